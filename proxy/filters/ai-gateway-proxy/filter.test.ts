@@ -48,6 +48,13 @@ const started = {
 };
 const counted = (output_tokens: number) => ({ type: 'message_delta', usage: { output_tokens } });
 const response = { error: null, usage: { input_tokens: 4, output_tokens: 2 } };
+const compacted = {
+  ...response.usage,
+  iterations: [
+    { type: 'compaction', input_tokens: 900, output_tokens: 50 },
+    { type: 'message', ...response.usage },
+  ],
+};
 
 it.each<[Format, object[], Partial<Tokens>]>([
   [
@@ -59,6 +66,12 @@ it.each<[Format, object[], Partial<Tokens>]>([
     'anthropic',
     [started, { type: 'content_block_delta', delta: { text: 'x'.repeat(40) } }],
     { input: 12_307, output: 10, isEstimated: true },
+  ],
+  ['anthropic', [{ type: 'message_delta', usage: compacted }], { input: 904, output: 52 }],
+  [
+    'openai',
+    [{ usage: { prompt_tokens: 9, prompt_tokens_details: { cache_write_tokens: 8 } } }],
+    { input: 9, cacheWrite: 8 },
   ],
   ['openai', [{ type: 'response.incomplete', response }], { input: 4, output: 2, isEstimated: false }],
   ['openai', [{ type: 'response.failed', response }], { input: 4, output: 2, isEstimated: false }],
@@ -100,6 +113,7 @@ it.each([
   ['{"model":"a","stream":"true"}', 'true or false'],
   ['{"model":"a"}{"model":"b"}', 'not a JSON object'],
   ['{"model":"a', 'not a JSON object'],
+  ['{"model":"a","fallbacks":[{"model":"b"}]}', '`fallbacks`'],
   ['{}', '`model`'],
 ])('refuses %s', (text, message) => {
   expect(() => new ClientRequest(chatApi, Buffer.from(text))).toThrow(message);

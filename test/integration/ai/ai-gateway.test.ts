@@ -314,6 +314,25 @@ describe('translation', () => {
     });
   });
 
+  it('does not turn a failure in the finish reason into a success', async () => {
+    first.scripts.push(events(hello, chunk({}, 'error')));
+    await expect(streams.messages().done()).rejects.toThrow('broke off its answer (error)');
+  });
+
+  it('drops hints, and asks for no more effort than all providers know', async () => {
+    await anthropic.messages.create({ ...ask, speed: 'standard', output_config: { effort: 'xhigh' } });
+    expect(sent()).toEqual({ ...ask, model: 'chat-1', reasoning_effort: 'high' });
+  });
+
+  it('offers only the tool that must be called', async () => {
+    const tools = ['a', 'b'].map((name) => ({ name, input_schema: { type: 'object' as const, title: name } }));
+    await anthropic.messages.create({ ...ask, tools, tool_choice: { type: 'tool', name: 'b' } });
+    expect(sent()).toMatchObject({
+      tool_choice: 'required',
+      tools: [{ function: { name: 'b', parameters: { title: 'b' } } }],
+    });
+  });
+
   it("passes a tool's schema unchanged", async () => {
     const schema = '{"properties": {"b":{},"1":{"maximum":9223372036854775807}}}';
     await post(
@@ -326,6 +345,7 @@ describe('translation', () => {
 
   it.each<[string, object]>([
     ['top_k', { top_k: 3 }],
+    ['tool_choice.name', { tool_choice: { type: 'tool', name: 'absent' } }],
     ['tools[0].type', { tools: [{ type: 'web_search_20250305', name: 'web_search' }] }],
     ['messages[0].content[0].type', { messages: [{ role: 'user', content: [{ type: 'document' }] }] }],
   ])('refuses %s by name', async (field, more) => {

@@ -59,17 +59,17 @@ export function invalid(param: string, problem: string): ApiError {
 const errorTypes: Readonly<Record<number, string>> = {
   400: 'invalid_request_error',
   401: 'authentication_error',
+  402: 'billing_error',
   403: 'permission_error',
   404: 'not_found_error',
   413: 'request_too_large',
   429: 'rate_limit_error',
+  504: 'timeout_error',
   529: 'overloaded_error',
 };
 
 export function statusOfErrorType(type: unknown): number | undefined {
-  return Object.keys(errorTypes)
-    .map(Number)
-    .find((status) => errorTypes[status] === type);
+  return Number(Object.entries(errorTypes).find(([, name]) => name === type)?.[0]) || undefined;
 }
 
 export function errorBody({ format }: Api, { status, code, message, param }: ApiError): object {

@@ -19,7 +19,7 @@ export class ClientRequest {
   /** The stream only has its usage if the gateway asks for it. */
   readonly lacksUsage: boolean;
   /** By name in upper case. Parsers in Go ignore the case of names, and all differ in which of two members counts. */
-  private readonly members = new Map<string, Member>();
+  readonly members = new Map<string, Member>();
 
   /** Throws ApiError. */
   constructor(api: Api, sent: Buffer) {
@@ -38,10 +38,10 @@ export class ClientRequest {
     if (typeof model !== 'string' || model === '') throw invalid('model', 'must be the name of a model');
     if (typeof stream !== 'boolean') throw invalid('stream', 'must be true or false');
     if (api.name === 'responses' && this.field('background') === true)
-      throw invalid(
-        'background',
-        'is not supported, because its tokens cannot be counted; stream the response instead',
-      );
+      throw invalid('background', 'is not supported, because its tokens cannot be counted; use a stream instead');
+    // The provider would call models that the consumer may not use.
+    if (Array.isArray(this.field('fallbacks')))
+      throw invalid('fallbacks', 'cannot list models, because the gateway chooses them; remove it');
     this.model = model;
     this.isStream = stream && api.name !== 'embeddings' && api.name !== 'count_tokens';
     this.lacksUsage =
@@ -67,13 +67,13 @@ export class ClientRequest {
   maxOutput(): number {
     if (this.api.name === 'embeddings') return 0;
     const count = (name: string): number => Math.max(0, Math.ceil(Number(this.field(name)) || 0));
-    const stated = Math.max(count('max_tokens'), count('max_completion_tokens'), count('max_output_tokens'));
+    const stated = Math.max(...['max_tokens', 'max_completion_tokens', 'max_output_tokens', 'n_predict'].map(count));
     return Math.min((stated || usualOutputTokens) * (count('n') || 1), 10_000_000);
   }
 
   /** Whether it refers to something that only the issuing provider knows. */
   continues(): boolean {
-    if (this.api.name === 'messages') return this.bytes.includes('"signature"');
+    if (this.api.name === 'messages') return this.members.has('THREAD') || this.bytes.includes('"signature"');
     const earlier = this.field('previous_response_id') ?? this.field('conversation') ?? null;
     return this.api.name === 'responses' && (earlier !== null || this.bytes.includes('"encrypted_content"'));
   }

@@ -63,7 +63,7 @@ export class EventReader {
   /** Some servers leave out the empty line after their last event. */
   end(): Buffer {
     const data = dataOf(this.pending);
-    return this.read(Buffer.from(data === '[DONE]' || tryJson(data) !== undefined ? '\n\n' : ''));
+    return this.read(Buffer.from(data === '[DONE]' || (data !== '' && tryJson(data) !== undefined) ? '\n\n' : ''));
   }
 
   private event(event: string): string {
@@ -101,11 +101,10 @@ function estimate(event: string): number {
 
 function dataOf(event: string): string {
   const text = /[\x80-\xff]/.test(event) ? Buffer.from(event, 'latin1').toString().trimStart() : event;
-  return text
-    .split('\n')
-    .flatMap((line) => (line.startsWith('data:') ? line.slice(5) : []))
-    .join('\n')
-    .trim();
+  if (text.startsWith('data:') && text.indexOf('\n') === text.length - 2) return text.slice(5).trim();
+  let data = '';
+  for (const line of text.split('\n')) if (line.startsWith('data:')) data += `${line.slice(5)}\n`;
+  return data.trim();
 }
 
 /** From the body of a response, or from an event, which has no status. */
@@ -115,9 +114,6 @@ export function providerError(body: unknown, status?: number): ApiError {
   const { type, code, message = error } = mappingOf(error);
   const stated =
     typeof code === 'number' && Number.isInteger(code) && code >= 400 && code < 600 ? code : statusOfErrorType(type);
-  return new ApiError(
-    status ?? stated ?? 502,
-    'provider_error',
-    textOf(message).slice(0, 4096) || 'the provider failed',
-  );
+  const text = textOf(message).slice(0, 4096) || 'the provider failed';
+  return new ApiError(status ?? stated ?? 502, 'provider_error', text);
 }

@@ -4,7 +4,7 @@ import type { Format } from '../providers/presets.ts';
 export function modelList(format: Format, names: readonly string[] | string): object {
   const entryOf = (id: string): object =>
     format === 'anthropic'
-      ? { type: 'model', id, display_name: id, created_at: '1970-01-01T00:00:00Z' }
+      ? { type: 'model', id, display_name: id, lifecycle: 'active', created_at: '1970-01-01T00:00:00Z' }
       : { id, object: 'model', created: 0, owned_by: 'easegress' };
   if (typeof names === 'string') return entryOf(names);
   const data = names.map(entryOf);

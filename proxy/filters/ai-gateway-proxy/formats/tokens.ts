@@ -1,6 +1,6 @@
 // The usage of one answer, from whichever form a provider reports it in.
 
-import { isMapping, memberOf } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, mappingOf, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import type { Format } from '../providers/presets.ts';
 import { memberNamed, valueAt, valueEnd } from './json-members.ts';
 
@@ -24,12 +24,15 @@ export class Tokens {
   take(usage: unknown, format: Format): void {
     if (!isMapping(usage)) return;
     this.isReported = true;
-    const input = count(usage['prompt_tokens'] ?? usage['input_tokens']);
-    this.output = count(usage['completion_tokens'] ?? usage['output_tokens']) || this.output;
+    // Anthropic leaves the compaction of a conversation out of its totals.
+    const parts = [usage, ...mappingsIn(usage['iterations']).filter(({ type }) => type === 'compaction')];
+    const sum = (name: string): number => parts.reduce((all, part) => all + count(part[name]), 0);
+    const input = sum('prompt_tokens') || sum('input_tokens');
+    this.output = sum('completion_tokens') || sum('output_tokens') || this.output;
     if (format === 'anthropic') {
       const uncached = input || this.uncached;
-      this.cacheRead = count(usage['cache_read_input_tokens']) || this.cacheRead;
-      this.cacheWrite = count(usage['cache_creation_input_tokens']) || this.cacheWrite;
+      this.cacheRead = sum('cache_read_input_tokens') || this.cacheRead;
+      this.cacheWrite = sum('cache_creation_input_tokens') || this.cacheWrite;
       this.input = uncached + this.cacheRead + this.cacheWrite;
       return;
     }
@@ -37,7 +40,9 @@ export class Tokens {
     this.input = input || this.input || Math.max(0, total - this.output);
     // Gemini has the tokens of reasoning only in the total.
     this.output = Math.max(this.output, total - this.input);
-    this.cacheRead = count(memberOf(usage['prompt_tokens_details'] ?? usage['input_tokens_details'], 'cached_tokens'));
+    const details = mappingOf(usage['prompt_tokens_details'] ?? usage['input_tokens_details']);
+    this.cacheRead = count(details['cached_tokens']);
+    this.cacheWrite = count(details['cache_write_tokens']);
   }
 
   /** `bytes` is a JSON response, or only its start and its end. */

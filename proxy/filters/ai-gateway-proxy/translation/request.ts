@@ -9,32 +9,23 @@ import type { Provider } from '../providers/provider.ts';
 import { ownSignature, providerCallOf } from './response.ts';
 
 /** Hints about billing, caching and trimming. */
-const ignored = new Set(['metadata', 'service_tier', 'cache_control', 'context_management']);
+const ignored = new Set(['metadata', 'service_tier', 'speed', 'diagnostics', 'cache_control', 'context_management']);
 
 /** Throws ApiError. */
-export function chatRequest({ bytes, isStream }: ClientRequest, model: string, provider: Provider): Buffer {
+export function chatRequest({ bytes, members, isStream }: ClientRequest, model: string, provider: Provider): Buffer {
   const body = tryJson(bytes.toString());
   if (!isMapping(body)) throw new ApiError(400, 'invalid_json', 'the body is not a JSON object');
-  const {
-    model: _model,
-    stream: _stream,
-    system,
-    messages,
-    max_tokens,
-    temperature,
-    top_p,
-    stop_sequences,
-    tools,
-    tool_choice,
-    thinking,
-    output_config,
-    ...rest
-  } = body;
+  const { model: _model, stream: _stream, system, messages, tools, tool_choice, ...settings } = body;
+  const { max_tokens, temperature, top_p, stop_sequences, thinking, output_config, ...rest } = settings;
   refuseOthers(rest, '');
   const { effort, format, ...restOfOutput } = mappingOf(output_config);
   refuseOthers(restOfOutput, 'output_config.');
   const instructions = textsOf(system ?? '', 'system');
-  const functions = functionsOf(bytes, itemsOf(tools ?? [], 'tools'));
+  const [offered, choice] = [itemsOf(tools ?? [], 'tools'), mappingOf(tool_choice)];
+  // llama.cpp ignores a choice by name. Requiring the only tool has the same effect.
+  const isWanted = offered.map(([{ name }]) => choice['type'] !== 'tool' || name === choice['name']);
+  const functions = functionsOf(bytes, members.get('TOOLS')?.start, offered).filter((_, index) => isWanted[index]);
+  if (choice['type'] === 'tool' && functions.length === 0) throw invalid('tool_choice.name', 'must be one of `tools`');
   const text = JSON.stringify({
     model,
     messages: [
@@ -45,7 +36,7 @@ export function chatRequest({ bytes, isStream }: ClientRequest, model: string, p
     temperature,
     top_p,
     stop: stop_sequences,
-    reasoning_effort: effort === 'max' ? 'high' : (effort ?? effortOf(mappingOf(thinking))),
+    reasoning_effort: effort === 'max' || effort === 'xhigh' ? 'high' : (effort ?? effortOf(mappingOf(thinking))),
     ...(isMapping(format) && {
       response_format: { type: 'json_schema', json_schema: { name: 'answer', schema: format['schema'] } },
     }),
@@ -76,6 +67,7 @@ function blocksOf(content: unknown, at: string): [Mapping, string][] {
 }
 
 function textsOf(content: unknown, at: string): string {
+  if (typeof content === 'string') return content;
   const texts = blocksOf(content, at).map(([{ type = null, text }, path]) => {
     if (type !== 'text') throw untranslatable(`${path}.type`, type);
     return textOf(text);
@@ -143,8 +135,8 @@ function assistantMessage(blocks: readonly [Mapping, string][]): Mapping {
 }
 
 /** As JSON, with each schema as the client wrote it. */
-function functionsOf(bytes: Buffer, tools: readonly [Mapping, string][]): string[] {
-  const places = tools.length === 0 ? [] : (membersOf(bytes, memberNamed(bytes, 'tools')?.start)?.members ?? []);
+function functionsOf(bytes: Buffer, start: number | undefined, tools: readonly [Mapping, string][]): string[] {
+  const places = tools.length === 0 ? [] : (membersOf(bytes, start)?.members ?? []);
   return tools.map(([{ type, name, description, strict }, at], index) => {
     if ((type ?? 'custom') !== 'custom') throw untranslatable(`${at}.type`, type);
     const schema = memberNamed(bytes, 'input_schema', places[index]?.start);
@@ -154,9 +146,9 @@ function functionsOf(bytes: Buffer, tools: readonly [Mapping, string][]): string
   });
 }
 
-function choiceOf({ type = null, name, disable_parallel_tool_use: isSerial }: Mapping): Mapping {
+function choiceOf({ type = null, disable_parallel_tool_use: isSerial }: Mapping): Mapping {
   if (!['auto', 'none', 'any', 'tool'].includes(textOf(type))) throw untranslatable('tool_choice.type', type);
-  const choice = type === 'tool' ? { type: 'function', function: { name } } : type === 'any' ? 'required' : type;
+  const choice = type === 'tool' || type === 'any' ? 'required' : type;
   return { tool_choice: choice, parallel_tool_calls: isSerial === true ? false : undefined };
 }
 

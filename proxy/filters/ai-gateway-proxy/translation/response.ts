@@ -17,7 +17,7 @@ export function messageText(completion: Mapping, tokens: Tokens): string {
   const { thinking, text, calls } = partsOf(message);
   const content = [
     ...(thinking === '' ? [] : [JSON.stringify({ type: 'thinking', thinking, signature: ownSignature })]),
-    ...(text === '' ? [] : [JSON.stringify({ type: 'text', text })]),
+    ...(text === '' ? [] : [JSON.stringify({ type: 'text', text, citations: null })]),
     ...calls.map((call) => {
       const input = argumentsOf(call) || '{}';
       const isValid = isMapping(tryJson(input));
@@ -33,12 +33,8 @@ export function messageText(completion: Mapping, tokens: Tokens): string {
 
 /** Of a message or a delta. */
 export function partsOf({ content, refusal, reasoning, reasoning_content: thinking, tool_calls: calls }: Mapping) {
-  const text = Array.isArray(content)
-    ? mappingsIn(content)
-        .map((part) => textOf(part['text']))
-        .join('')
-    : textOf(content);
-  return { thinking: textOf(thinking ?? reasoning), text: text || textOf(refusal), calls: mappingsIn(calls) };
+  const text = textOf(content) || mappingsIn(content).reduce((all, part) => all + textOf(part['text']), '');
+  return { thinking: textOf(thinking || reasoning), text: text || textOf(refusal), calls: mappingsIn(calls) };
 }
 
 export function headOf({ id, model }: Mapping): Mapping {
@@ -49,6 +45,8 @@ export function headOf({ id, model }: Mapping): Mapping {
     model,
     stop_reason: null,
     stop_sequence: null,
+    stop_details: null,
+    container: null,
   };
 }
 
@@ -77,18 +75,20 @@ export function providerCallOf(id: string): { readonly id: string; readonly extr
   };
 }
 
-/** Some providers say `stop` after a tool call. */
+/** Some providers say `stop` after a tool call, or report a failure only here. Throws ApiError. */
 export function stopReasonOf(finish: unknown, hasCalls: boolean): string {
-  if (finish === 'length') return 'max_tokens';
+  if (finish === 'error' || finish === 'abort' || finish === 'insufficient_system_resource')
+    throw new ApiError(502, 'provider_error', `the provider broke off its answer (${finish})`);
+  if (finish === 'length' || finish === 'model_length') return 'max_tokens';
   if (finish === 'content_filter') return 'refusal';
   return hasCalls ? 'tool_use' : 'end_turn';
 }
 
-export function usageOf({ uncached, output, cacheRead }: Tokens): Mapping {
+export function usageOf({ uncached, output, cacheRead, cacheWrite }: Tokens): Mapping {
   return {
     input_tokens: uncached,
     output_tokens: output,
     cache_read_input_tokens: cacheRead,
-    cache_creation_input_tokens: 0,
+    cache_creation_input_tokens: cacheWrite,
   };
 }

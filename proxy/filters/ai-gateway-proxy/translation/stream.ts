@@ -52,13 +52,8 @@ export class MessageStream {
 
   /** The usage comes after the finish reason, so both wait for the end. */
   end(): string {
-    const delta = {
-      stop_reason: stopReasonOf(
-        this.finish,
-        this.blocks.some(({ type }) => type === 'call'),
-      ),
-      stop_sequence: null,
-    };
+    const hasCalls = this.blocks.some(({ type }) => type === 'call');
+    const delta = { stop_reason: stopReasonOf(this.finish, hasCalls), stop_sequence: null, stop_details: null };
     const last = eventText('message_delta', { delta, usage: usageOf(this.tokens) }) + eventText('message_stop', {});
     return this.start({}) + this.flush(true) + this.close() + last;
   }
@@ -103,7 +98,7 @@ export class MessageStream {
       const empty =
         type === 'call'
           ? { ...toolUseOf(first), input: {} }
-          : { type, [type]: '', ...(type === 'thinking' && { signature: '' }) };
+          : { type, [type]: '', ...(type === 'thinking' ? { signature: '' } : { citations: null }) };
       out += this.close() + eventText('content_block_start', { index: ++this.open, content_block: empty });
     }
   }
