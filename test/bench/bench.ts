@@ -52,6 +52,7 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   sidecars: async (own) => (await import('./sidecars.ts')).measureSidecars(own),
   'proxy-wasm': async (own) => (await import('./proxy-wasm.ts')).measureProxyWasm(own),
   streams: async (own) => (await import('./streams.ts')).measureStreams(own),
+  ai: async (own) => (await import('./ai.ts')).measureAi(own),
   http3: () => program('http3.ts'),
   mqtt: () => program('mqtt.ts'),
   'mqtt-sqlite': () => program('mqtt-sqlite.ts'),

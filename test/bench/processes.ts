@@ -24,14 +24,14 @@ export async function startPinned(
   const pid = child.pid;
   if (pid === undefined) throw new Error(`cannot start ${command.join(' ')}`);
   const running: Running = { pid, child, [Symbol.asyncDispose]: () => endProcess(child) };
-  for (let tries = 0; tries < 600; tries++) {
+  for (let tries = 0; tries < 3600; tries++) {
     if (child.exitCode !== null)
       throw new Error(`ended with ${child.exitCode}: ${command.join(' ')}\n${read(errorFile).slice(-2000)}`);
     if (await accepts(port)) return running;
     await sleep(50);
   }
   await endProcess(child);
-  throw new Error(`nothing listens on ${port} after 30 s: ${command.join(' ')}\n${read(errorFile).slice(-2000)}`);
+  throw new Error(`nothing listens on ${port} after 3 minutes: ${command.join(' ')}\n${read(errorFile).slice(-2000)}`);
 }
 
 async function endProcess(child: ChildProcess): Promise<void> {
