@@ -6,18 +6,18 @@ import type { HeaderList } from './headers.ts';
 import { holdBytes } from './memory-budget.ts';
 import { firstPiece, Pieces } from './pieces.ts';
 
-/** A body made of bytes in memory. Delivered in one chunk on start(), or on resume() when paused before. */
+/** A body made of bytes in memory. Delivered all at once on start(), or on resume() when paused before. */
 export class BufferBody implements RepeatableBody {
   readonly length: number;
-  private readonly data: Buffer;
+  private readonly data: Buffer | Buffer[];
   private readonly trailers: HeaderList | null;
   private sink: BodySink | null = null;
   private paused = false;
   private done = false;
 
-  constructor(data: Buffer, trailers: HeaderList | null = null) {
+  constructor(data: Buffer | Buffer[], trailers: HeaderList | null = null) {
     this.data = data;
-    this.length = data.length;
+    this.length = Array.isArray(data) ? data.reduce((sum, part) => sum + part.length, 0) : data.length;
     this.trailers = trailers;
   }
 
@@ -55,7 +55,9 @@ export class BufferBody implements RepeatableBody {
     const sink = this.sink;
     if (sink === null || this.done) return;
     this.done = true;
-    if (this.data.length > 0) sink.chunk(this.data);
+    if (Array.isArray(this.data)) {
+      for (const part of this.data) if (part.length > 0) sink.chunk(part);
+    } else if (this.length > 0) sink.chunk(this.data);
     sink.end(this.trailers);
   }
 }

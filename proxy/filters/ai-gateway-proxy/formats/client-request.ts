@@ -78,10 +78,10 @@ export class ClientRequest {
     return this.api.name === 'responses' && (earlier !== null || this.bytes.includes('"encrypted_content"'));
   }
 
-  /** The same bytes, apart from the model and the request for usage. */
-  forwarded(model: string, asksForUsage: boolean): Buffer {
+  /** The same bytes, apart from the model and the request for usage. In parts, which saves a copy. */
+  forwarded(model: string, asksForUsage: boolean): Buffer[] {
     const { bytes } = this;
-    if (model === this.model && !asksForUsage) return bytes;
+    if (model === this.model && !asksForUsage) return [bytes];
     const values = new Map([['MODEL', JSON.stringify(model)]]);
     if (asksForUsage) {
       const options = JSON.stringify({ ...mappingOf(this.field('stream_options')), include_usage: true });
@@ -96,7 +96,7 @@ export class ClientRequest {
       parts.push(bytes.subarray(from, start), Buffer.from(value));
       from = end;
     }
-    return Buffer.concat([...parts, bytes.subarray(from)]);
+    return [...parts, bytes.subarray(from)];
   }
 
   /** Only for short values. */

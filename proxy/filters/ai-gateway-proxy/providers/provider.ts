@@ -40,7 +40,7 @@ export class Provider {
     if (/[^ -~]/.test(this.key)) throw new Error(`\`apiKey\` of provider ${spec.name} must be one line of ASCII`);
   }
 
-  request(api: Api, body: Buffer | null, ofClient: HeaderList): UpstreamRequest {
+  request(api: Api, body: Buffer | Buffer[] | null, ofClient: HeaderList): UpstreamRequest {
     const head = getOrInsert(this.heads, api, () => {
       const headers = HeaderList.of(['Content-Type', 'application/json'], ['User-Agent', 'easegress']);
       for (const [name, value] of headersOf(this.spec, api.format, this.key)) headers.set(name, headerBytes(value));
@@ -48,14 +48,13 @@ export class Provider {
     });
     const headers = head.headers.clone();
     for (const name of passed[api.format]) if (ofClient.has(name)) headers.set(name, ofClient.joined(name));
-    const sent = body === null ? null : new BufferBody(body);
     return {
       method: api.method,
       target: head.target,
       authority: this.url.host,
       scheme: 'http',
       headers,
-      body: sent,
+      body: body && new BufferBody(body),
       tunnel: null,
     };
   }
