@@ -2,8 +2,9 @@
 
 import { l4 } from '#proxy/features/l4/feature.ts';
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
+import { aiGateway } from './ai-gateway/feature.ts';
 import { http3 } from './http3/feature.ts';
 import { meshIdentity } from './mesh/feature.ts';
 import { mqtt } from './mqtt/feature.ts';
 
-export const features: readonly ProxyFeature[] = [http3, l4, meshIdentity, mqtt];
+export const features: readonly ProxyFeature[] = [aiGateway, http3, l4, meshIdentity, mqtt];

@@ -26,7 +26,7 @@ import { shareBody } from './bodies/shared-body.ts';
 import type { PipelineTrace, TraceStep } from './trace.ts';
 import { readTraceContext, type TraceContext } from './trace-context.ts';
 import { processNow } from './clock.ts';
-import type { AttemptSpan, RequestTrace } from './request-trace.ts';
+import type { AttemptSpan, Operation, RequestTrace } from './request-trace.ts';
 import { noReaders, type Reader } from './bodies/whole-response.ts';
 
 export const defaultNamespace = 'DEFAULT';
@@ -92,6 +92,8 @@ export class Context implements RequestContext {
   isLogged = true;
   tags: string[] | null = null;
   upstreamNotes: UpstreamNote[] | null = null;
+  /** Shared with all branches, whose streams can end after they have joined. */
+  operations: Operation[] | null = null;
   readonly traces: PipelineTrace[] = [];
 
   private readonly origin: ContextOrigin;
@@ -200,6 +202,11 @@ export class Context implements RequestContext {
     this.trace.attempted({ note, spanId, spanName, method, target, endedAt: processNow(), steps, step: steps.length });
   }
 
+  noteOperation(operation: Operation): void {
+    this.operations ??= [];
+    if (this.operations.length < maxTags) this.operations.push(operation);
+  }
+
   private keepNote(note: UpstreamNote): void {
     this.upstreamNotes ??= [];
     if (this.upstreamNotes.length < maxTags) this.upstreamNotes.push(note);
@@ -284,6 +291,7 @@ export class Context implements RequestContext {
     branch.trace = this.trace;
     branch.packet = this.packet;
     branch.dataFields = this.data;
+    branch.operations = this.operations ??= [];
     branch.doneHooks = this.doneHooks ??= [];
     const { requests, responses } = this;
     for (const [namespace, request] of requests) {

@@ -15,10 +15,14 @@ export interface ThreadDeps {
   readonly warn: Warn;
   /** Replaces this thread's part of a fleet topic. An empty part withdraws it. */
   readonly report: (topic: TopicName, values: FleetValues) => void;
+  /** Sends a value to the main thread's listener for that subject. */
+  readonly tell?: (subject: string, value: unknown) => void;
 }
 
 export class DataThread {
   readonly deps: ThreadDeps;
+  /** Handlers for the main thread's questions. Filters may add their own. */
+  readonly answers: Record<string, (input: never) => unknown> = {};
   private readonly made = new Map<string, unknown>();
   private readonly listeners = new Map<TopicName, (values: FleetValues) => void>();
 

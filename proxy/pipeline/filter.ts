@@ -20,7 +20,7 @@ import type { Background } from './background.ts';
 import type { DataThread } from './data-thread.ts';
 import type { Packet } from './packet.ts';
 import type { TraceContext } from './trace-context.ts';
-import type { AttemptSpan, RequestTrace } from './request-trace.ts';
+import type { AttemptSpan, Operation, RequestTrace } from './request-trace.ts';
 
 /** A request inside the pipeline: the head may be changed by filters, the body has one owner. */
 export interface PipelineRequest extends RequestHead {
@@ -129,6 +129,8 @@ export interface RequestContext {
   addTag(text: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
+  /** Also works while the response streams, and in an onDone() callback. */
+  noteOperation(operation: Operation): void;
   /** Records why the response is not the upstream's; the access log names its layer. Null clears it. */
   fail(error: ProxyError | null): void;
   /** What was last passed to fail(). */

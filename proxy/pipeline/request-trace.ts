@@ -35,3 +35,16 @@ export interface Attempt extends AttemptSpan {
   readonly steps: readonly TraceStep[];
   readonly step: number;
 }
+
+/** Work that a filter describes itself, such as the call of a language model. It gets a span, and fields in the access log. */
+export interface Operation {
+  readonly name: string;
+  /** Since the head of the request. */
+  readonly durationMs: number;
+  /** `` for success. */
+  readonly error: string;
+  /** A server failed after the client got a good status. Sampling treats the request as a 502. */
+  readonly hasFailedLate: boolean;
+  /** Only called if the request is logged or traced. The names are constants that need no escaping. */
+  attributes(): Record<string, string | number>;
+}

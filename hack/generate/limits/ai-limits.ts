@@ -3,10 +3,17 @@
 import { maxAccounts } from '#proxy/common/contract/reports/token-use.ts';
 import { maxRequestBytes } from '#proxy/filters/ai-gateway-proxy/formats/client-request.ts';
 import { maxEventBytes } from '#proxy/filters/ai-gateway-proxy/formats/event-reader.ts';
+import { usageLimits as usage } from '#proxy/common/contract/reports/ai-usage.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 
 export function aiRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
   return [
+    [
+      'combinations of consumer, model, target, API and error that a proxy counts; for one controller',
+      `${usage.rows.toLocaleString('en')}; ${usage.rowsOfController.toLocaleString('en')}`,
+      'none',
+      `counted as \`(other)\`. A controller is forgotten after ${usage.idleDays} days without calls`,
+    ],
     ['a request', size(maxRequestBytes), '`clientMaxBodySize` can lower it', '413'],
     ['one event of a stream; the text of a translated stream', size(maxEventBytes), 'none', 'an error event'],
     ['a translated response that is not streamed', size(maxWholeBody), 'none', 'the next target, or 502'],

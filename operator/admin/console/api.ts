@@ -36,6 +36,8 @@ export interface ConsoleReads {
   '/api/calls': { query: { q?: string }; response: CallGraph };
   '/api/broker': { query: { id: string }; response: BrokerHistory };
   '/api/brokers': { query: ListQuery; response: Listing<BrokerRow> };
+  /** `by` is `consumer`, `model` or `provider`. Default: by consumer and model. */
+  '/api/ai': { query: ListQuery & { by?: string }; response: AiListing };
   '/api/certificates': { query: ListQuery; response: Listing<CertificateRow> };
 }
 
@@ -133,6 +135,7 @@ export interface Overview {
   readonly gone: { readonly count: number; readonly time: number } | null;
   readonly hasMesh: boolean;
   readonly hasBrokers: boolean;
+  readonly hasAi: boolean;
   /** Certificates that have expired or expire within 21 days. */
   readonly expiringCertificates: number;
   /** Findings about files that could not be loaded as objects. */
@@ -444,6 +447,21 @@ export interface BrokerRow {
   readonly object: ObjectRef | null;
   readonly listeners: readonly string[];
   readonly states: ObjectDetail['states'];
+}
+
+type AiCount = 'calls' | 'failed' | 'input' | 'output' | 'cacheRead' | 'cost' | 'priced' | 'unpriced';
+
+/** Totals since the proxies started. `cost` is in US dollars, and only covers the `priced` calls. */
+export interface AiRow extends Readonly<Record<AiCount, number>> {
+  readonly labels: Readonly<Partial<Record<'controller' | 'consumer' | 'model' | 'provider', string>>>;
+  /** The mean; null without streams. */
+  readonly firstTokenMs: number | null;
+}
+
+export interface AiListing extends Listing<AiRow> {
+  /** Of all matches; null if there are none. */
+  readonly sum: AiRow | null;
+  readonly coverage: Coverage;
 }
 
 /** Ordered by expiry, soonest first. */

@@ -475,6 +475,7 @@ export class RequestRun {
       bytesOut: outcome.bytesOut,
       traces: ctx?.traces ?? noTraces,
       tags: ctx?.tags ?? noTags,
+      operations: ctx?.operations ?? null,
       isLogged: ctx?.isLogged ?? true,
       upstreams: ctx?.upstreamNotes ?? noNotes,
     };

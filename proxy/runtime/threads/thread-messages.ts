@@ -83,6 +83,7 @@ export type ToThread =
   | { type: 'drain'; graceMs: number; deadlineMs: number };
 
 export type FromThread =
+  | { readonly type: 'told'; readonly subject: string; readonly value: unknown }
   | { type: 'ready' }
   | { type: 'meshNeeded' }
   | { type: 'prepared'; id: number; rejected: readonly Rejection[] }

@@ -75,6 +75,8 @@ const gatherTimeoutMs = 1_500;
 export class ThreadGroup implements AsyncDisposable {
   /** Number of thread restarts since the process started. */
   restarts = 0;
+  /** By subject, for what filters `tell` the main thread. */
+  readonly listeners = new Map<string, (value: never) => void>();
   private readonly options: ThreadGroupOptions;
   private readonly threads: Thread[];
   private readonly answerTimeoutMs: number;
@@ -285,6 +287,9 @@ export class ThreadGroup implements AsyncDisposable {
       case 'meshNeeded':
         this.options.meshNeeded?.();
         return;
+      case 'told':
+        // Threads run the same program, so the listener knows the type.
+        return this.listeners.get(message.subject)?.(message.value as never);
       case 'part':
         this.options.part?.(thread.index, message.topic, message.values);
         return;

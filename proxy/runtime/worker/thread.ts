@@ -118,6 +118,7 @@ export function startPlane(
     shared: (key, slots) => arena.counters(key, slots),
     warn: (fields, message) => log.warn(fields, message),
     report: (topic, values) => answer({ type: 'part', topic, values }),
+    tell: (subject, value) => answer({ type: 'told', subject, value }),
   });
   const plane = createDataPlane({
     log,
@@ -204,11 +205,7 @@ export function startPlane(
       trimHeap();
     },
     takeTable: (id, table) => tables.take(id, table),
-    answers: {
-      ...requests.answers,
-      ...plane.answers,
-      traffic: figures.answer,
-    },
+    answers: Object.assign(thread.answers, requests.answers, plane.answers, { traffic: figures.answer }),
     reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);

@@ -2,7 +2,9 @@
 
 import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineTrace, TraceStep } from '#proxy/pipeline/trace.ts';
-import { fixed } from '#proxy/common/process/metrics/text-bytes.ts';
+import type { Operation } from '#proxy/pipeline/request-trace.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { fixed, type FixedText } from '#proxy/common/process/metrics/text-bytes.ts';
 import type { LogLine } from './access-log-line.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
@@ -111,6 +113,11 @@ export function writeTags(line: LogLine, record: RequestRecord): void {
     separateTags(line, start);
     line.value(tag);
   }
+  if (record.operations)
+    for (const operation of record.operations) {
+      separateTags(line, start);
+      writeAttributes(line, operation, asText);
+    }
   if (record.error === null) return;
   separateTags(line, start);
   line.value(record.errorLayer);
@@ -119,6 +126,32 @@ export function writeTags(line: LogLine, record: RequestRecord): void {
   if (record.errorDetail === '') return;
   line.fixed(texts.colon);
   line.short(record.errorDetail);
+}
+
+/** How attributes are written in one format. `names` has the text before each value. */
+export interface AttributeStyle {
+  readonly names: Map<string, FixedText>;
+  readonly before: (name: string) => string;
+  readonly between: FixedText;
+  readonly quote: FixedText;
+}
+
+const asText: AttributeStyle = {
+  names: new Map(),
+  before: (name) => `${name}=`,
+  between: texts.space,
+  quote: fixed(''),
+};
+
+export function writeAttributes(line: LogLine, operation: Operation, style: AttributeStyle): void {
+  const start = line.length;
+  for (const [name, value] of Object.entries(operation.attributes())) {
+    if (line.length > start) line.fixed(style.between);
+    line.fixed(getOrInsert(style.names, name, () => fixed(style.before(name))));
+    if (typeof value === 'string') line.fixed(style.quote);
+    line.value(String(value));
+    if (typeof value === 'string') line.fixed(style.quote);
+  }
 }
 
 function separateTags(line: LogLine, start: number): void {

@@ -4,7 +4,14 @@
 
 import { fixed, type FixedText } from '#proxy/common/process/metrics/text-bytes.ts';
 import { type ExtraFields, writeRouteFields } from './access-log-extra-fields.ts';
-import { userAgent, writeDuration, writeTime, writeTrace } from './access-log-fields.ts';
+import {
+  type AttributeStyle,
+  userAgent,
+  writeAttributes,
+  writeDuration,
+  writeTime,
+  writeTrace,
+} from './access-log-fields.ts';
 import { escaped, type LogLine, maxValueLength } from './access-log-line.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
@@ -57,6 +64,7 @@ export function writeJson(line: LogLine, record: RequestRecord, sampleRate: numb
   writeRoute(line, record);
   writeFlow(line, record);
   writeCalls(line, record);
+  if (record.operations) writeOperations(line, record.operations);
   if (sampleRate < 1) {
     line.fixed(before.sampleRate);
     line.number(sampleRate);
@@ -175,6 +183,22 @@ function writeCalls(line: LogLine, { upstreams }: RequestRecord): void {
     next = before.nextCall;
   }
   if (upstreams.length > 0) line.fixed(after.calls);
+}
+
+const asJson: AttributeStyle = {
+  names: new Map(),
+  before: (name) => `"${name}":`,
+  between: fixed(','),
+  quote: after.text,
+};
+
+/** The attributes of the first are fields of the line. A request seldom has more. */
+function writeOperations(line: LogLine, operations: NonNullable<RequestRecord['operations']>): void {
+  for (const [index, operation] of operations.entries()) {
+    line.utf8(index === 0 ? ',' : index === 1 ? ',"easegress.more_operations":[{' : '},{');
+    writeAttributes(line, operation, asJson);
+  }
+  if (operations.length > 1) line.fixed(after.calls);
 }
 
 interface RouteText extends Pick<RequestRecord, 'listener' | 'owner' | 'pipelineTitle'> {

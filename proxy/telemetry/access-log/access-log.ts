@@ -8,7 +8,7 @@ import { compileFields, type ExtraFields } from './access-log-extra-fields.ts';
 import { writeJson } from './access-log-json.ts';
 import { LogLine } from './access-log-line.ts';
 import { writeText } from './access-log-text.ts';
-import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { lateError, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
 /** `logged` = JSON, because JSON logs share the stream, but text for routes that set their own format. */
 export type AccessLogFormat = 'text' | 'json' | 'logged';
@@ -58,7 +58,8 @@ export class AccessLog {
     const slow = path?.keepSlowerThan ?? owner?.keepSlowerThan ?? defaults?.keepSlowerThan ?? 0;
     if (slow > 0 && record.durationMs > slow) return true;
     // An interrupted response still has its original status, or none.
-    const failure = status < 400 && record.error !== null && record.error !== 'ClientAbort' ? 502 : status;
+    const isBroken = (record.error !== null && record.error !== 'ClientAbort') || lateError(record) !== undefined;
+    const failure = status < 400 && isBroken ? 502 : status;
     for (const { from, to } of path?.keepStatuses ?? owner?.keepStatuses ?? defaults?.keepStatuses ?? serverErrors) {
       if ((status >= from && status <= to) || (failure >= from && failure <= to)) return true;
     }

@@ -1,14 +1,9 @@
 // Counts requests as Easegress's metrics need them: by HTTPServer and backend, with its buckets for durations and sizes.
 // Only runs with --easegress-metrics. proxy/runtime/main/metrics/easegress-metrics.ts gives out the slots and renders them.
 
+import { type CellHistogram, observe } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { addToCell, type SeriesHandle, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import { answeringCall, type RequestObserver, type RequestRecord } from './record.ts';
-
-/** A histogram in a slot: a cell for each bound, one for larger values, and the sum. */
-export interface CellHistogram {
-  readonly first: number;
-  readonly bounds: readonly number[];
-}
 
 /** Ten bounds from 200 to 400,000 bytes. Each is the same multiple of the one before. */
 const sizeBounds = Array.from({ length: 10 }, (_, index) => 200 * (2000 ** (1 / 9)) ** index);
@@ -51,12 +46,4 @@ function observeSizes(handle: SeriesHandle, { bytesIn, bytesOut }: RequestRecord
 function countStatus(handle: SeriesHandle, status: number): void {
   addToCell(handle, easegressCell.requests);
   if (status === 0 || status >= 400) addToCell(handle, easegressCell.errors);
-}
-
-function observe(handle: SeriesHandle, { first, bounds }: CellHistogram, value: number): void {
-  let bucket = 0;
-  while (bucket < bounds.length && value > (bounds[bucket] as number)) bucket++;
-  addToCell(handle, first + bucket);
-  const sum = handle.base + first + bounds.length + 1;
-  handle.cells[sum] = (handle.cells[sum] as number) + value;
 }

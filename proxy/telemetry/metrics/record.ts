@@ -6,6 +6,7 @@ import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
+import type { Operation } from '#proxy/pipeline/request-trace.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 
 export interface RequestRecord {
@@ -61,6 +62,7 @@ export interface RequestRecord {
   bytesOut: number;
   traces: readonly PipelineTrace[];
   tags: readonly string[];
+  operations?: readonly Operation[] | null;
   /** False if a filter has left the request out of the access log. */
   isLogged?: boolean;
   upstreams: readonly UpstreamNote[];
@@ -70,6 +72,11 @@ export interface RequestRecord {
 export function answeringCall({ upstreams, status }: RequestRecord): UpstreamNote | null {
   const last = upstreams.at(-1);
   return last !== undefined && last.error === null && last.status === status ? last : null;
+}
+
+/** The error of an operation that the status does not show. */
+export function lateError({ operations }: RequestRecord): string | undefined {
+  return operations?.find(({ hasFailedLate }) => hasFailedLate)?.error;
 }
 
 export interface RequestObserver {

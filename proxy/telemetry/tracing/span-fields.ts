@@ -8,9 +8,11 @@ export function microseconds([seconds, nanoseconds]: HrTime): number {
   return seconds * 1e6 + Math.round(nanoseconds / 1000);
 }
 
-/** The gateway only sets strings and integers. */
+/** The gateway only sets strings and numbers. Fractions become text, because our Thrift has no doubles. */
 export function tagsOf(attributes: Attributes): Tag[] {
   return Object.entries(attributes).flatMap(([key, value]): Tag[] =>
-    typeof value === 'string' || typeof value === 'number' ? [[key, value]] : [],
+    typeof value === 'string' || typeof value === 'number'
+      ? [[key, Number.isSafeInteger(value) ? value : String(value)]]
+      : [],
   );
 }

@@ -9,10 +9,10 @@
 
 import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
-import type { Attempt } from '#proxy/pipeline/request-trace.ts';
+import type { Attempt, Operation } from '#proxy/pipeline/request-trace.ts';
 import type { TraceStep } from '#proxy/pipeline/trace.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
-import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { lateError, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import { newSpanId } from './ids.ts';
 import type { Service } from './policy.ts';
@@ -47,8 +47,11 @@ const meshPool = /^upstream\/ServiceMesh\/[^/]+\/([^/]+)\/(outgoing|incoming)\//
 const knownMethods = new Set(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH', 'QUERY']);
 
 /** A client error or disconnect is not a gateway failure. */
-export function hasFailed({ status, error }: RequestRecord): boolean {
-  return status >= 500 || (error !== null && proxyErrors[error].source !== 'downstream');
+export function hasFailed(record: RequestRecord): boolean {
+  const { status, error } = record;
+  return (
+    status >= 500 || (error !== null && proxyErrors[error].source !== 'downstream') || lateError(record) !== undefined
+  );
 }
 
 /** Must be called as soon as the request is over. */
@@ -120,7 +123,15 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
       attributes,
     });
   }
+  for (const operation of record.operations ?? []) spans.push(operationSpan(operation, spans[0]));
   return spans;
+}
+
+function operationSpan(operation: Operation, request: SpanFacts): SpanFacts {
+  const { name, durationMs, error } = operation;
+  const attributes = operation.attributes();
+  addText(attributes, 'error.type', error);
+  return { ...request, spanId: newSpanId(), parentId: request.spanId, kind: 'client', name, durationMs, attributes };
 }
 
 /** The wall clock has whole milliseconds. The monotonic one is more precise, as long as the two agree. */
@@ -144,7 +155,7 @@ function methodName(method: string): string {
 function requestAttributes(record: RequestRecord, route: string, { isSampled, path }: TracedRequest): Attributes {
   const { status, error, requestHeaders: headers, peer } = record;
   const attributes = messageAttributes(record, status);
-  if (hasFailed(record)) attributes['error.type'] = error ?? String(status);
+  if (hasFailed(record)) attributes['error.type'] = lateError(record) ?? error ?? String(status);
   if (record.grpcStatus !== undefined) attributes['rpc.grpc.status_code'] = record.grpcStatus;
   attributes['url.scheme'] = record.scheme;
   addText(attributes, 'http.route', route);

@@ -5,7 +5,10 @@ import { createServer, type IncomingHttpHeaders, type RequestListener } from 'no
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
-type Pairs = readonly { key: string; value: { stringValue?: string; intValue?: string | number } }[];
+type Pairs = readonly {
+  key: string;
+  value: { stringValue?: string; doubleValue?: number; intValue?: string | number };
+}[];
 
 interface OtlpSpan {
   readonly traceId: string;
@@ -36,7 +39,9 @@ export function spansIn(json: string): Span[] {
       .flatMap(({ spans }) => spans)
       .map((span) => {
         const pairs = [...resource.attributes, ...(span.attributes ?? [])];
-        const entries = pairs.map(({ key, value }) => [key, value.stringValue ?? Number(value.intValue)] as const);
+        const entries = pairs.map(
+          ({ key, value }) => [key, value.stringValue ?? value.doubleValue ?? Number(value.intValue)] as const,
+        );
         return { ...span, attributes: Object.fromEntries(entries) };
       }),
   );

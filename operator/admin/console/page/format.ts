@@ -14,7 +14,7 @@ export function plural(value: number, one: string, many = `${one}s`): string {
   return `${count(value)} ${value === 1 ? one : many}`;
 }
 
-function amount(value: number): string {
+export function amount(value: number): string {
   if (value > 0 && value < 0.01) return '<0.01';
   return compact.format(value < 1 ? Number(value.toFixed(2)) : value);
 }

@@ -11,6 +11,7 @@ import { readGoneProxies } from '#operator/admin/traffic/gone-proxies.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { CertificateRow, Listing, ObjectRef, Overview, ProxyList, ProxyRow } from '../api.ts';
+import { visibleControllers } from './ai-view.ts';
 import { maySee } from './catalogue.ts';
 import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.ts';
 import { visibleRoutes } from './nodes.ts';
@@ -44,6 +45,7 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
     gone: gone[0] === undefined ? null : { count: gone.length, time: gone[0].time },
     hasMesh: context.catalogue.objects.some((object) => object.kind === 'ServiceMesh' && context.rights.object(object)),
     hasBrokers: visibleBrokers(context).length > 0,
+    hasAi: visibleControllers(context).length > 0,
     expiringCertificates: expiring.length,
     fileFindings: fileFindings.slice(0, maxListed),
   };

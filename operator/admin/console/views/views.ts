@@ -8,6 +8,7 @@ import { threadCpuMs } from '#proxy/common/process/clock.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { TimeShares } from '#proxy/common/process/time-shares.ts';
 import type { ConsoleReads, Listing, Trouble } from '../api.ts';
+import { aiQuery, listAiUsage } from './ai-view.ts';
 import { Catalogue, maySee, objectOf } from './catalogue.ts';
 import { explainBody, explainRequest } from './explain-view.ts';
 import { stateText } from './state-text.ts';
@@ -49,6 +50,7 @@ const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/calls': view(listQuery, listCalls),
   '/api/broker': view(statsQuery, showBroker),
   '/api/brokers': view(listQuery, listBrokers),
+  '/api/ai': view(aiQuery, listAiUsage),
   '/api/certificates': view(listQuery, listCertificates),
 };
 const readsByPath: ReadonlyMap<string, View<unknown>> = new Map(Object.entries(reads));

@@ -13,20 +13,14 @@ import {
   type Format,
   type MetricHelp,
 } from '#proxy/common/process/metrics/exposition.ts';
+import { type Counted, countedText } from '#proxy/common/process/metrics/cell-histogram.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { CustomFamily } from '#proxy/common/process/metrics/series-table.ts';
 import type { Row } from '#proxy/common/process/metrics/series-text.ts';
-import {
-  easegressCell,
-  easegressHistograms,
-  easegressSeries,
-  type CellHistogram,
-} from '#proxy/telemetry/metrics/easegress-counts.ts';
+import { easegressCell, easegressHistograms, easegressSeries } from '#proxy/telemetry/metrics/easegress-counts.ts';
 import { backendFamily, poolFamily, serverFamily, serverOf } from './easegress-slots.ts';
 import type { Serving } from '../serving.ts';
 import { trafficOf } from '../fleet/traffic.ts';
-
-type Counted = MetricHelp & ({ readonly cell: number } | CellHistogram);
 
 const { requests, errors } = easegressCell;
 const { milliseconds, requestBytes, responseBytes } = easegressHistograms;
@@ -69,7 +63,8 @@ export function registerEasegressMetrics(metrics: Metrics, { runtime, series }: 
     }
     for (const metric of all) {
       yield familyHead(metric, 'cell' in metric ? 'counter' : 'histogram', format);
-      for (const [labels, rows] of groups) yield countedText(metric, `${common},${labels}`, rows);
+      for (const [labels, rows] of groups)
+        yield countedText(metric, `${common},${labels}`, (cell) => rows.reduce((sum, row) => sum + row.value(cell), 0));
     }
   }
   function* health(format: Format): Generator<string> {
@@ -95,20 +90,6 @@ export function registerEasegressMetrics(metrics: Metrics, { runtime, series }: 
     });
     return gaugesText(servers, format);
   });
-}
-
-function countedText(metric: Counted, labels: string, rows: readonly Row[]): string {
-  const value = (cell: number): number => rows.reduce((sum, row) => sum + row.value(cell), 0);
-  if ('cell' in metric) return `${metric.name}{${labels}} ${value(metric.cell)}\n`;
-  const { name, first, bounds } = metric;
-  let total = 0;
-  let lines = '';
-  for (let bucket = 0; bucket <= bounds.length; bucket++) {
-    total += value(first + bucket);
-    lines += `${name}_bucket{${labels},le="${bounds[bucket] ?? '+Inf'}"} ${total}\n`;
-  }
-  const sum = numberText(value(first + bounds.length + 1));
-  return `${lines}${name}_sum{${labels}} ${sum}\n${name}_count{${labels}} ${total}\n`;
 }
 
 type Gauge = MetricHelp & { readonly value: number };

@@ -50,7 +50,12 @@ export function StatsSummary({ stats, window }: { readonly stats: NodeStats; rea
   );
 }
 
-function Tile(props: { readonly name: string; readonly value: string; readonly note: string; readonly tone?: string }) {
+export function Tile(props: {
+  readonly name: string;
+  readonly value: string;
+  readonly note: string;
+  readonly tone?: string;
+}) {
   return (
     <div class={props.tone}>
       <dt>{props.name}</dt>

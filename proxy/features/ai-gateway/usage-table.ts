@@ -1,0 +1,53 @@
+// A proxy's totals of usage. Above its limits, calls still count for their controller, but under the name `(other)`.
+
+import type { z } from 'zod';
+import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
+import * as usage from '#proxy/common/contract/reports/ai-usage.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+
+const { usageLimits: limits, usageCell } = usage;
+const other = { consumer: '(other)', model: '(other)', provider: '(other)' };
+
+export class UsageTable {
+  private readonly now: () => number;
+  private readonly byController = new Map<string, Map<string, usage.UsageRow & { usedAt: number }>>();
+  private size = 0;
+
+  constructor(now: () => number) {
+    this.now = now;
+  }
+
+  add(additions: readonly usage.UsageRow[]): void {
+    for (const { labels: stated, cells } of additions) {
+      const { controller = '', error = '' } = stated;
+      const rows = getOrInsert(this.byController, controller, () => new Map());
+      const fits = (this.size < limits.rows && rows.size < limits.rowsOfController) || rows.has(JSON.stringify(stated));
+      const labels = fits ? stated : { controller, ...other, error };
+      const row = getOrInsert(rows, JSON.stringify(labels), () => ({ labels, cells: [], usedAt: 0 }));
+      if (row.cells.length === 0) this.size++;
+      row.usedAt = this.now();
+      usage.addCells(row.cells, cells);
+    }
+  }
+
+  /** Also forgets idle controllers. Single rows stay, because a sum that shrinks would look like a restart. */
+  rows(): usage.UsageRow[] {
+    const since = this.now() - limits.idleDays * 86_400_000;
+    for (const [controller, rows] of this.byController) {
+      if ([...rows.values()].some(({ usedAt }) => usedAt > since)) continue;
+      this.size -= rows.size;
+      this.byController.delete(controller);
+    }
+    return [...this.byController.values()].flatMap((rows) => [...rows.values()]);
+  }
+
+  answer({ by, controllers }: z.infer<typeof usage.usageQuestion>): z.infer<typeof usage.usageAnswer> {
+    const wanted = this.rows().filter(({ labels }) => controllers?.includes(labels.controller ?? '') ?? true);
+    const all = usage
+      .sumUsage(wanted, by)
+      .toSorted((a, b) => (b.cells[usageCell.input] ?? 0) - (a.cells[usageCell.input] ?? 0));
+    let bytes = 4096;
+    const rows = all.filter((row) => (bytes += Buffer.byteLength(JSON.stringify(row)) + 1) <= maxAnswerBytes);
+    return { rows, isCut: rows.length < all.length };
+  }
+}

@@ -1,0 +1,57 @@
+// The estimated cost of a call. List prices are those that were bundled with the release; they are never fetched.
+
+import type { ModelPrice } from '@pydantic/genai-prices';
+import { LRUCache } from 'lru-cache';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import type { ProviderSpec } from '../fields.ts';
+import type { Tokens } from '../formats/tokens.ts';
+import type { Target } from '../providers/models.ts';
+import { baseUrlOf } from '../providers/presets.ts';
+import type { AiGatewaySpec } from '../schema.ts';
+
+/** US dollars; null if the price is unknown. */
+type CostOf = (target: Target, askedModel: string, tokens: Tokens) => number | null;
+type Rate = ModelPrice[string];
+type Rates = Readonly<Partial<Record<'input' | 'output' | 'cacheRead' | 'cacheWrite', Rate>>>;
+
+export async function loadPrices({ providers, models, providerName }: AiGatewaySpec): Promise<CostOf> {
+  const targets = models.flatMap((model) => [...model.targets, ...model.fallback]);
+  const unpriced = new Set([providerName, ...targets.map(({ provider, price }) => (price ? '' : provider))]);
+  const isNeeded = providers.some((provider) => unpriced.has(provider.name) && sellerOf(provider) !== null);
+  const list = isNeeded ? await import('@pydantic/genai-prices') : null;
+  // Clients can choose the names of models, and some prices depend on the time of day.
+  const known = new LRUCache<string, Rates>({ max: 512, ttl: 60_000, ttlResolution: 0 });
+  return ({ price, provider: { spec }, model }, askedModel, tokens) => {
+    if (price !== undefined || list === null) return costOf(price ?? {}, tokens);
+    const rates = getOrInsert<string, Rates>(known, `${spec.name} ${model ?? askedModel}`, () => {
+      const seller = sellerOf(spec);
+      const found = (seller && list.calcPrice({}, model ?? askedModel, seller)?.model_price) ?? {};
+      const {
+        input_mtok: input,
+        output_mtok: output,
+        cache_read_mtok: cacheRead,
+        cache_write_mtok: cacheWrite,
+      } = found;
+      return { input, output, cacheRead, cacheWrite };
+    });
+    return costOf(rates, tokens);
+  };
+}
+
+/** Any server can have the type `openai`, so only its URL tells whose prices apply. */
+function sellerOf(spec: ProviderSpec): { providerId: string } | { providerApiUrl: string } | null {
+  const { providerType: type, service } = spec;
+  if (service !== undefined || type === 'ollama') return null;
+  if (type !== 'openai') return { providerId: type === 'bedrock' ? 'aws' : type === 'gemini' ? 'google' : type };
+  const { protocol, href } = baseUrlOf(spec);
+  return protocol === 'https:' ? { providerApiUrl: href } : null;
+}
+
+function costOf({ input, output, cacheRead = input, cacheWrite = input }: Rates, tokens: Tokens): number | null {
+  if (input === undefined) return null;
+  // The size of the input selects one tier for all tokens.
+  const of = (rate: Rate = 0): number =>
+    typeof rate === 'number' ? rate : (rate.tiers.findLast(({ start }) => tokens.input > start)?.price ?? rate.base);
+  const cached = tokens.cacheRead * of(cacheRead) + tokens.cacheWrite * of(cacheWrite);
+  return (tokens.uncached * of(input) + cached + tokens.output * of(output)) / 1e6;
+}
