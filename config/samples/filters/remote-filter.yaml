@@ -42,7 +42,7 @@ spec:
     - name: plan
       kind: RemoteFilter
       url: http://127.0.0.1:8082/plan
-      timeout: 2s
+      timeout: 10s
     - name: proxy
       kind: Proxy
       pools:

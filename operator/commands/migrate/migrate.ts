@@ -27,6 +27,8 @@ export const migrateFields = {
   nginxClass: ingressFields.nginxClass.describe('class of the Ingresses to check; default: nginx'),
 };
 
+type Asked = CommandArguments<z.infer<z.ZodObject<typeof migrateFields>>>;
+
 export async function migrateCommand(argv: readonly string[], given: Terminal): Promise<number> {
   const [from, ...rest] = argv;
   if (from !== 'nginx') throw new SettingsError('name the controller to move from: `easegress migrate nginx`');
@@ -37,7 +39,7 @@ export async function migrateCommand(argv: readonly string[], given: Terminal): 
   return asked.settings.configmap === '' ? printIngresses(found, asked, terminal) : printValues(found, asked, terminal);
 }
 
-function printValues(found: ControllerConfig, { settings }: CommandArguments, terminal: Terminal): number {
+function printValues(found: ControllerConfig, { settings }: Asked, terminal: Terminal): number {
   if ('problem' in found)
     throw new Error(`${found.problem}; name it with --configmap NAMESPACE/NAME, or its file with -f`);
   const { nginxClass: name, nginxClassless: classless, output } = settings;
@@ -51,7 +53,7 @@ function printValues(found: ControllerConfig, { settings }: CommandArguments, te
   return lost.some(({ protectionMissing }) => protectionMissing) ? 1 : 0;
 }
 
-async function printIngresses(found: ControllerConfig, asked: CommandArguments, terminal: Terminal): Promise<number> {
+async function printIngresses(found: ControllerConfig, asked: Asked, terminal: Terminal): Promise<number> {
   const chart = chartValues('data' in found ? found.data : {});
   const assumed = [
     `--nginx-config=${JSON.stringify(chart.config)}`,

@@ -371,7 +371,7 @@ type ResolvedFilter =
       /** The object that has the fields, if the entry refers to one, and the Filter in between. */
       readonly from: Source | null;
       readonly via?: Source | null;
-      readonly policies?: PipelineSpec['resilience'] | undefined;
+      readonly policies?: Readonly<PipelineSpec['resilience']> | undefined;
     }
   | { readonly missing: Diagnostic };
 
@@ -397,8 +397,8 @@ function resolve(
   if (schema.expandsTo === undefined) return { kind, spec, schema, imported, from };
   const target = expandFilter(read, kind, spec, place);
   if ('missing' in target) return target;
-  // The pipeline behind the route of a function already has it as its source.
   const expanded = { kind, spec: target.spec, schema: schema.expandsTo, imported: false, policies: target.policies };
+  // The pipeline behind the route of a function already has it as its source.
   return input.source.origin.kind === target.source.origin.kind
     ? { ...expanded, from }
     : { ...expanded, from: target.source, via: from };

@@ -82,6 +82,8 @@ export function readWhole(
     if (settled) return;
     settled = true;
     held.release();
+    // The source keeps its sink for as long as the exchange lasts.
+    chunks.length = 0;
     done(error, data, trailers);
   };
   const refuse = (error: ProxyError): void => {

@@ -169,6 +169,17 @@ describe('passing on', () => {
     });
   });
 
+  it('does not count a request against the memory share while its answer streams', async () => {
+    const gate = Promise.withResolvers<void>();
+    const responses: Response[] = [];
+    for (let turn = 0; turn < 8; turn++) {
+      first.scripts.push(events(hello, gate.promise, rest));
+      responses.push(await post('/v1/chat/completions', { ...ask, stream: true, user: 'word '.repeat(4_000_000) }));
+    }
+    gate.resolve();
+    for (const response of responses) expect(await response.text()).toContain('[DONE]');
+  });
+
   it('understands gzip, and hides a key that the provider quotes', async () => {
     const zipped =
       (status: number, type: string, body: string): Script =>

@@ -61,7 +61,8 @@ export const controllerCell: CellKind<Output> = {
 
 export const expansion: FilterExpansion = {
   kind: aiGatewayProxySchema.kind,
-  expand(read, { controller: stated, middlewares: _, ...own }, place) {
+  expand(read, fields, place) {
+    const { controller: stated, middlewares: _, ...own } = fields;
     const found = controllerFor(read, textOf(stated), { ...place, path: `${place.path}.controller` });
     if ('code' in found) return { missing: found };
     const { source, object } = found;

@@ -50,7 +50,10 @@ export class ModelCall implements AttemptListener {
   private readonly held: HeldBytes;
   private consumer: ConsumerSpec | null = null;
   private model: Model | undefined;
-  /** Null for the list of models. */
+  private askedModel = '';
+  /** What the current attempt sends. */
+  private sent: Buffer[] = [];
+  /** Null for the list of models, and once the answer has begun. */
   private asked: ClientRequest | null = null;
   private estimatedInput = 0;
   /** Those that have not been tried yet. */
@@ -124,11 +127,14 @@ export class ModelCall implements AttemptListener {
     const { scope } = this.gateway;
     if (error?.code === 'PayloadTooLarge')
       throw new ApiError(413, 'request_too_large', `the request has over ${sizeText(maxRequestBytes)}; send less`);
-    if (error !== null) throw new ApiError(error.status, 'unreadable_request', error.message);
-    // The body, and its copy for the provider.
-    this.held.add(2 * data.length);
+    if (error !== null)
+      throw new ApiError(error.status, 'unreadable_request', error.message, {
+        retryAfterMs: error.status === 503 ? 1000 : 0,
+      });
+    this.held.add(data.length);
     const asked = new ClientRequest(this.api, data);
     this.asked = asked;
+    this.askedModel = asked.model;
     this.model = this.modelNamed(asked.model);
     this.estimatedInput = asked.estimateInput();
     // The turns of a conversation must meet the same provider, on every proxy.
@@ -184,18 +190,24 @@ export class ModelCall implements AttemptListener {
       throw new ApiError(429, 'provider_rate_limited', 'the provider has asked for a pause', { retryAfterMs });
     const hidesUsage = asked?.lacksUsage === true && provider.needsUsageRequest;
     const body = asked && (translates ? chatRequest(asked, model, provider) : asked.forwarded(model, hidesUsage));
+    this.sent = [body ?? []].flat();
+    if (translates && asked !== null) this.held.add(2 * asked.bytes.length - this.held.bytes);
     const api = translates ? chatApi : this.api;
     if (this.failures.length > 0) this.gateway.scope.count('fallback');
     this.attempt = new Attempt(
       { ctx, reply, target, api, translates, isStream: asked?.isStream === true, hidesUsage, estimatedInput },
       this,
     );
-    this.attempt.send(provider.request(api, body, this.request.headers));
+    this.attempt.send(provider.request(api, body && this.sent, this.request.headers));
   }
 
   committed(): void {
     this.targets = [];
     this.failures.length = 0;
+    // A stream can last for minutes, and must not keep the request in memory.
+    this.sent.length = 0;
+    this.asked = this.request.body = null;
+    this.held.release();
   }
 
   succeeded(error: string): void {
@@ -206,7 +218,7 @@ export class ModelCall implements AttemptListener {
     const { attempt, asked } = this;
     const { status } = failure.error;
     if (status === 429 && attempt !== null && this.usesTokens) {
-      this.gateway.models.rest(attempt.plan.target, asked?.model ?? '', attempt.headers);
+      this.gateway.models.rest(attempt.plan.target, this.askedModel, attempt.headers);
       this.gateway.scope.count('rested');
     }
     this.guarded(() => {
@@ -232,22 +244,17 @@ export class ModelCall implements AttemptListener {
     this.finish(code);
     if (response !== undefined && this.reply.status === 0)
       return this.reply.whole(status, response.headers, response.body, 'providerError');
-    const isOwn = code.includes('budget');
-    const isOfProvider = (status >= 500 && !isOwn) || code.startsWith('provider_');
+    if (cause !== undefined) return this.reply.fail(this.api, error, cause, 'internalError');
+    const isOfProvider = status === 502 || code.startsWith('provider_');
     const logged =
-      cause ??
-      (status >= 500 && !isOwn
+      isOfProvider && status >= 500
         ? new ProxyError('UpstreamProtocol', code, { status })
-        : rejection(this.gateway.scope, status, code));
+        : rejection(this.gateway.scope, status, code);
     this.reply.fail(
       this.api,
       error,
       logged,
-      cause !== undefined || (isOwn && status >= 500)
-        ? 'internalError'
-        : isOfProvider
-          ? 'providerError'
-          : 'clientError',
+      isOfProvider ? 'providerError' : status < 500 ? 'clientError' : 'internalError',
     );
   }
 
@@ -278,13 +285,13 @@ export class ModelCall implements AttemptListener {
     const tokens = isCharged ? attempt.tokens : new Tokens();
     if (isCharged) tokens.complete(this.estimatedInput, isWhole);
     this.settle?.(tokens.input + tokens.output);
-    const { ctx, api, model, consumer, asked } = this;
+    const { ctx, api, model, consumer, askedModel } = this;
     this.gateway.record({
       ctx,
       api,
       model,
       consumer: consumer?.name ?? '',
-      askedModel: asked?.model ?? '',
+      askedModel,
       attempt,
       tokens,
       error,
