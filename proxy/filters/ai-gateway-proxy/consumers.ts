@@ -1,7 +1,6 @@
 // Who sends a request: by its key, or by what a Validator has verified. Headers that a Validator sets are never trusted.
 
 import { hash } from 'node:crypto';
-import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
@@ -53,7 +52,7 @@ export class Consumers {
     }
     if (verifiedToken === undefined && verifiedUser === undefined) throw unknown;
     const identities =
-      verifiedToken === undefined ? [verifiedUser] : [memberOf(claimsOfVerified(verifiedToken), this.claim)].flat();
+      verifiedToken === undefined ? [verifiedUser] : claimValues(claimsOfVerified(verifiedToken) ?? {}, this.claim);
     const consumer = this.all[Math.min(...identities.map((identity) => this.byIdentity.get(identity) ?? Infinity))];
     if (consumer === undefined) throw unlisted;
     return consumer;
