@@ -101,7 +101,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [easegress.megaease.com]
-    resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, mqttproxies, autocertmanagers]
+    resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, mqttproxies, autocertmanagers, aigatewaycontrollers]
     verbs: [get, list, watch]
 ---
 # Source: easegress/templates/aggregated-roles.yaml
@@ -724,7 +724,7 @@ webhooks:
     rules:
       - apiGroups: [easegress.megaease.com]
         apiVersions: [v1alpha1]
-        resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, autocertmanagers, mqttproxies]
+        resources: [httpservers, pipelines, filters, globalfilters, functionspecs, servicemeshes, serviceregistries, autocertmanagers, aigatewaycontrollers, mqttproxies]
         operations: [CREATE, UPDATE]
         scope: Namespaced
       - apiGroups: [networking.k8s.io]

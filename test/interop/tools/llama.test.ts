@@ -9,7 +9,8 @@ import { Readable } from 'node:stream';
 import Anthropic from '@anthropic-ai/sdk';
 import OpenAI from 'openai';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { parseAllDocuments } from 'yaml';
+import { loadAll } from 'js-yaml';
+import { type Mapping, setMember } from '#proxy/common/primitives/mapping.ts';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -173,10 +174,10 @@ it('serves the sample from the local model, and from the other provider once tha
   const [localPort, samplePort] = [await reservePort(), await reservePort()];
   const local = await startLlama(localPort);
   using hosted = await startModelProvider();
-  const documents = parseAllDocuments(readFileSync(join(root, 'config/ai-sample/chat.yaml'), 'utf8'));
+  const documents = loadAll(readFileSync(join(root, 'config/ai-sample/chat.yaml'), 'utf8')) as Mapping[];
   const urls = [urlOf(localPort), hosted.url];
-  for (const [index, url] of urls.entries()) documents[0]?.setIn(['providers', index, 'baseURL'], url);
-  documents[2]?.set('port', samplePort);
+  for (const [index, url] of urls.entries()) setMember(documents, [0, 'providers', index, 'baseURL'], url);
+  setMember(documents, [2, 'port'], samplePort);
   // No provider may keep its default URL.
   expect(documents.map((document): unknown => document.toJS())).toMatchObject([
     { providers: urls.map((baseURL) => ({ baseURL })) },
@@ -185,7 +186,7 @@ it('serves the sample from the local model, and from the other provider once tha
   ]);
   stack.use(
     await startWorld({
-      manifests: { 'chat.yaml': documents.map(String).join(''), 'openai.key': 'key-in-file\n' },
+      manifests: { 'chat.yaml': manifest(...documents), 'openai.key': 'key-in-file\n' },
       threads: 0,
     }),
   );
