@@ -52,7 +52,7 @@ export class Consumers {
     }
     if (verifiedToken === undefined && verifiedUser === undefined) throw unknown;
     const identities =
-      verifiedToken === undefined ? [verifiedUser] : claimValues(claimsOfVerified(verifiedToken) ?? {}, this.claim);
+      verifiedToken === undefined ? [verifiedUser] : claimValues(claimsOfVerified(verifiedToken), this.claim);
     const consumer = this.all[Math.min(...identities.map((identity) => this.byIdentity.get(identity) ?? Infinity))];
     if (consumer === undefined) throw unlisted;
     return consumer;

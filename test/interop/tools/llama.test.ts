@@ -179,7 +179,7 @@ it('serves the sample from the local model, and from the other provider once tha
   for (const [index, url] of urls.entries()) setMember(documents, [0, 'providers', index, 'baseURL'], url);
   setMember(documents, [2, 'port'], samplePort);
   // No provider may keep its default URL.
-  expect(documents.map((document): unknown => document.toJS())).toMatchObject([
+  expect(documents).toMatchObject([
     { providers: urls.map((baseURL) => ({ baseURL })) },
     { kind: 'Pipeline' },
     { kind: 'HTTPServer' },
