@@ -1,6 +1,7 @@
 // The budgets of a controller's consumers. Their counts are in the proxy's token table, which outlives this filter.
 
 import { accountOf } from '#proxy/common/contract/reports/token-use.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type Settle, TokenTable, tokenTableKey, tokenTableWords } from '#proxy/upstream/limits/token-table.ts';
 import type { ConsumerSpec } from './fields.ts';
@@ -26,8 +27,10 @@ export function openBudgets({ controller, consumers = [] }: AiGatewaySpec, scope
   if (consumers.every(({ budget }) => budget === undefined)) return null;
   const table = new TokenTable(scope.sharedByAll(tokenTableKey, tokenTableWords), () => scope.now());
   table.want();
+  const accounts = new Map<string, string>();
   return ({ name, budget = {} }, tokens) => {
-    const outcome = table.reserve(accountOf(controller, name), budget, tokens);
+    const account = getOrInsert(accounts, name, () => accountOf(controller, name));
+    const outcome = table.reserve(account, budget, tokens);
     if (typeof outcome === 'function') return outcome;
     if (typeof outcome === 'string') return outcome === 'full' ? noRoom : unknownBudget;
     const { period, resetMs } = outcome;

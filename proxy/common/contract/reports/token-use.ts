@@ -72,6 +72,10 @@ export type TokenLimits = { readonly [field in Period['field']]?: number | undef
 /** The sum, without the periods that have ended by `time`. */
 export function useAt(time: number, ...uses: readonly TokenUse[]): TokenUse {
   const sum: TokenUse = [time, 0, 0, 0];
-  for (const use of uses) for (const { index, endOf } of periods) if (time < endOf(use[0])) sum[index] += use[index];
+  for (const use of uses) {
+    // Every period ends with a minute, and the end of a month is slow to compute.
+    const isCurrent = Math.floor(time / 60_000) <= use[0] / 60_000;
+    for (const { index, endOf } of periods) if (isCurrent || time < endOf(use[0])) sum[index] += use[index];
+  }
   return sum;
 }

@@ -29,7 +29,8 @@ export function membersOf(bytes: Buffer, from = 0): { readonly members: Member[]
     if (open === openBrace) {
       at = afterSpace(bytes, at);
       const end = bytes[at] === quote ? valueEnd(bytes, at) : at;
-      name = valueAt(bytes, { start: at, end });
+      const text = end === at ? '\\' : bytes.toString('utf8', at + 1, end - 1);
+      name = text.includes('\\') ? valueAt(bytes, { start: at, end }) : text;
       at = afterSpace(bytes, end);
       if (bytes[at++] !== colon) return null;
     }
@@ -67,12 +68,19 @@ export function valueEnd(bytes: Buffer, start: number): number {
 
 /** The position of the closing quote. */
 function stringEnd(bytes: Buffer, start: number): number {
-  for (let at = bytes.indexOf(0x22, start + 1); at !== -1; at = bytes.indexOf(0x22, at + 1)) {
+  for (let at = nextQuote(bytes, start); at !== -1; at = nextQuote(bytes, at)) {
     let before = at - 1;
     while (bytes[before] === backslash) before--;
     if ((at - before) % 2 === 1) return at;
   }
   return bytes.length;
+}
+
+/** `indexOf` only pays for itself over a distance. */
+function nextQuote(bytes: Buffer, after: number): number {
+  const near = Math.min(after + 16, bytes.length);
+  for (let at = after + 1; at < near; at++) if (bytes[at] === 0x22) return at;
+  return bytes.indexOf(0x22, near);
 }
 
 function afterSpace(bytes: Buffer, from: number): number {
