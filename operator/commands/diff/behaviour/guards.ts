@@ -44,10 +44,10 @@ export function exposureOf(name: string, { flow, filters, serverFollows }: Flow)
   return refused.filter((role) => role === 'forwarder').length + Number(guardsNothing);
 }
 
-/** Each new backend of a split must be guarded as well as one of the old ones. */
+/** If a split gains or loses backends, each needs every guard that any of them had. */
 export function guardDifferences(before: readonly Guard[][], after: readonly Guard[][]): Difference[] {
-  return after.flatMap(
-    (now) => before.map((old) => compared(old, now)).toSorted((a, b) => a.length - b.length)[0] ?? [],
+  return after.flatMap((now, index) =>
+    (before.length === after.length ? before.slice(index, index + 1) : before).flatMap((old) => compared(old, now)),
   );
 }
 
