@@ -77,8 +77,6 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject> {
   readonly selectors?: (spec: z.infer<S>) => readonly RequestSelector[];
   /** `planned`: known, but refused because nothing runs it. */
   readonly status: 'stable' | 'beta' | 'alpha' | 'planned';
-  /** For a planned kind: the alternative, worded to follow `use …`. */
-  readonly instead?: string;
   /** Whether the filter may be exposed to input from untrusted clients. */
   readonly untrusted: 'yes' | 'no';
   readonly since: string;

@@ -8,7 +8,6 @@ interface Planned<S extends z.ZodObject> {
   readonly kind: string;
   readonly description: string;
   readonly results: readonly string[];
-  readonly instead?: string;
   readonly spec: S;
 }
 
