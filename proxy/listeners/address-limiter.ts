@@ -3,9 +3,9 @@
 // after the other do not exceed the limit.
 
 import type { Socket } from 'node:net';
-import { addressOf } from '#proxy/protocols/http/server-context.ts';
+import { addressOf, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import type { AddressSlots } from './address-slots.ts';
-import type { Arrival } from './arrival.ts';
+import { Arrival } from './arrival.ts';
 
 /** Longer than any pause of a thread. */
 const timeoutMs = 1_000;
@@ -31,6 +31,7 @@ export class AddressLimiter {
   /** Counters of the port, if it has its own limit. */
   private own: AddressSlots | null = null;
   private readonly waiting = new Map<Arrival, Wait>();
+  private readonly held = new Map<ServedConnection, () => void>();
 
   /** `scope` identifies the port in `shared`, which has the counters of all ports. */
   constructor(shared: AddressSlots, scope: string, owner: AddressLimiterOwner) {
@@ -62,9 +63,16 @@ export class AddressLimiter {
     }
   }
 
+  /** Keeps the result of claim() for a connection that has no TCP socket. */
+  hold(connection: ServedConnection, leave: () => void): void {
+    this.held.set(connection, leave);
+  }
+
   /** Called when the connection has been closed. */
-  forget(arrival: Arrival): void {
-    this.waiting.delete(arrival);
+  forget(connection: ServedConnection): void {
+    if (connection instanceof Arrival) this.waiting.delete(connection);
+    this.held.get(connection)?.();
+    this.held.delete(connection);
   }
 
   /** Checks waiting connections again, because other threads may have closed some. */

@@ -323,10 +323,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
       this.counters.waiting--;
     } else {
       this.open.delete(connection);
-      if (connection instanceof Arrival) {
-        this.handshakes.delete(connection.socket);
-        this.addresses.forget(connection);
-      }
+      if (connection instanceof Arrival) this.handshakes.delete(connection.socket);
+      this.addresses.forget(connection);
       releaseSlot(this.options);
       if (this.waiting.size > 0) this.admitWaiting();
     }
@@ -360,7 +358,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
       return null;
     }
     const connection = create();
-    connection.memory?.onClosed(leave);
+    this.addresses.hold(connection, leave);
     this.counters.open++;
     this.open.add(connection);
     this.closeIfOutdated(connection);
