@@ -72,9 +72,13 @@ export class Session implements OpenTunnel {
   }
 
   isRouted(): boolean {
-    const { listener, host, owner } = this.target;
+    const { listener, host, owner, scheme } = this.target;
     const current = this.deps.hosts(listener).chooseStream(host);
-    return current !== null && current.name === owner?.name && current.allows(this.address);
+    if (current === null || current.name !== owner?.name || !current.allows(this.address)) return false;
+    // A UDP client does not notice when a former backend disappears, and would send to it forever.
+    return (
+      scheme !== 'udp' || current.content.stream?.backends.some(({ endpoints }) => endpoints === this.backend) === true
+    );
   }
 
   finish(peer: Peer, { error, ...counts }: Omit<Outcome, 'status'> & Pick<RequestRecord, 'isLogged'>): void {

@@ -1,5 +1,5 @@
 // The datagrams between one client and one endpoint. The flow has a connected socket of its own, so only that endpoint can
-// answer. It ends when it is idle, when the endpoint's port is closed, or when the endpoint leaves its Service.
+// answer. It ends when it is idle, when the endpoint's port is closed, or when the endpoint no longer serves.
 
 import { createSocket, type Socket } from 'node:dgram';
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
@@ -101,13 +101,16 @@ export class UdpFlow implements ServedConnection {
     this.end(null);
   }
 
-  /** A client that keeps sending would otherwise stay with a Pod that is gone. */
+  /** A client that keeps sending would otherwise stay with a Pod that is gone or not ready. */
   private isListed(): boolean {
     const current = this.deps.backends.endpointsOf(this.session.backend);
-    // Without the unit, the route has changed, and the flow stays like a TCP connection.
+    // Without the unit, the route has changed, and the flow gets the time of a drain.
     if (current === null || current === this.listed) return true;
     this.listed = current;
-    return current.addresses.some(({ ip, port }) => ip === this.endpoint.ip && port === this.endpoint.port);
+    return current.addresses.some(
+      ({ ip, port, ready, terminating }) =>
+        (ready || terminating) && ip === this.endpoint.ip && port === this.endpoint.port,
+    );
   }
 
   private end(error: ProxyError | null): void {
