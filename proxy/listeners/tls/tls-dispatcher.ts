@@ -80,8 +80,8 @@ export class TlsDispatcher {
       arrival.secure(hello);
       return this.port.present(arrival.socket, challenge, acmeProtocol);
     }
-    const route = hosts.streamOf(host);
-    if (route?.terminates === false && !this.verifiesClients) return this.owner.onStream(arrival, route, hello);
+    const route = streamFor(hosts, host, this.verifiesClients);
+    if (route?.terminates === false) return this.owner.onStream(arrival, route, hello);
     arrival.secure(hello);
     if (route?.terminates === true) {
       this.owner.willTerminate(arrival.socket, route);
@@ -95,10 +95,10 @@ export class TlsDispatcher {
     return this.verifiesClients ? undefined : this.hosts?.of(host);
   }
 
-  /** Whether a new connection for the same name would be verified differently, or passed through. */
+  /** Whether a new connection for the same name would be verified differently, or not be served as HTTP. */
   isOutdated({ servername, clientPolicy }: PeerTls): boolean {
     const settings = this.settingsOf(servername);
-    return settings?.clients?.id !== clientPolicy || settings?.passthrough !== undefined;
+    return settings?.clients?.id !== clientPolicy || streamFor(this.hosts, servername, this.verifiesClients) !== null;
   }
 
   setDefault(certificate: string | null): void {
@@ -130,4 +130,14 @@ export class TlsDispatcher {
     }
     return acceptor;
   }
+}
+
+/** The route that takes the connections for `host`. A port that verifies clients passes nothing through. */
+export function streamFor(
+  hosts: HostTlsSource | undefined,
+  host: string,
+  verifiesClients: boolean,
+): StreamRoute | null {
+  const route = hosts?.any() === true ? hosts.streamOf(host) : null;
+  return verifiesClients && route?.terminates === false ? null : route;
 }

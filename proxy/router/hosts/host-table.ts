@@ -138,6 +138,7 @@ export class HostTable<T = unknown> {
 
   /** Whether the host belongs to a different Gateway listener than the server name selected. */
   isForOtherListener(servername: string, host: string): boolean {
+    if (this.withTls > 0 && this.chooseStream(host)?.content.stream !== undefined) return true;
     const listener = this.serverNames.of(host);
     if (listener === null || listener === this.serverNames.of(servername)) return false;
     // A Gateway does not decide for the hosts of Ingresses and HTTPServers.

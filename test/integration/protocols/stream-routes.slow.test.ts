@@ -12,6 +12,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { compile, readDocument } from '#test/support/extensions.ts';
 import { explainCommand } from '#operator/commands/explain/explain.ts';
 import { explain } from '#proxy/runtime/explain/explain.ts';
+import { get } from '#test/support/clients/http3-frames.ts';
+import { RawQuic } from '#test/support/clients/quic-client.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { tlsSecret } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, mock, object } from '#test/support/fixtures/manifests.ts';
@@ -248,6 +250,30 @@ describe('a UDPRoute', () => {
     await expect.poll(() => two.ask('x', 200), { timeout: 10_000 }).toMatch(/^ax/);
   });
 
+  it('moves a busy flow away from a Service that its route no longer names', async () => {
+    await using world = await start([udpRoute({ to: { a: 1 } })], { flags: { deadline: '100ms' } });
+    using client = udpClient();
+    expect(await client.ask('x')).toMatch(/^ax/);
+    await world.write('routes.yaml', manifest(udpRoute({ to: { b: 1 } })));
+    await expect.poll(() => client.ask('x', 500), { timeout: 10_000 }).toMatch(/^bx/);
+  });
+
+  it('ends a flow whose endpoint is no longer ready', async () => {
+    await using silent = createSocket('udp4');
+    await once(silent.bind(0, '127.0.0.1'), 'listening');
+    const [service = {}, slice] = streamService('logs', silent.address().port);
+    const objects = (ready: boolean) => [
+      udpRoute({ to: { logs: 1 } }),
+      service,
+      { ...slice, endpoints: [{ addresses: ['127.0.0.1'], conditions: { ready } }] },
+    ];
+    await using world = await start(objects(true));
+    using client = udpClient();
+    await Promise.all([once(silent, 'message'), client.ask('x', 1)]);
+    await world.write('routes.yaml', manifest(...objects(false)));
+    await expect.poll(() => logOf(world), { timeout: 10_000 }).toContain('UDP to 127.0.0.1');
+  });
+
   it('does not get the port of HTTP/3', async () => {
     const server = object('HTTPServer', 'web', { port: ports.udp, https: true, http3: true, rules: [] });
     const { diagnostics } = compile(
@@ -273,7 +299,31 @@ describe('TLSRoutes', () => {
     expect(await ask('through.test', '')).toMatchObject({ text: 'secure', names: 'through.test, backend.test' });
     expect(await ask('ends.test', 'plain')).toMatchObject({ text: 'plain', names: 'ends.test, web.test' });
     expect((await ask('web.test', request('web.test'))).text).toContain('hello');
-    expect((await ask('web.test', request('ends.test'))).text).toMatch(/^HTTP\/1.1 (421|503)/);
+    expect((await ask('web.test', request('ends.test'))).text).toMatch(/^HTTP\/1.1 421/);
+  });
+
+  it.each(['through', 'ends'])('take their name away from HTTP/3, also on open connections: %s', async (name) => {
+    await using world = await start([], { operatorFlags: { http3: 'true' } });
+    using quic = new RawQuic();
+    const host = `${name}.test`;
+    const dial = () => quic.dial({ address: `127.0.0.1:${ports.tls}`, name: host });
+    const before = await dial();
+    expect((await quic.ask(before, get('/', host))).error).toBeUndefined();
+    await world.write(
+      'routes.yaml',
+      manifest(streamRoute('TLSRoute', name, name, { to: { a: 1 }, hostnames: [host] })),
+    );
+    expect((await dial()).error).toBe('transport');
+    expect(await quic.run('closed', before.id)).toMatchObject({ code: 0x100 });
+  });
+
+  it('have a browser connect again that reuses the connection of another name', async () => {
+    await using _ = await start([
+      streamRoute('TLSRoute', 'db', 'through', { to: { secure: 1 }, hostnames: ['through.test'] }),
+    ]);
+    const send = 'GET / HTTP/1.1\r\nHost: through.test\r\nConnection: close\r\n\r\n';
+    // The gateway has the same certificate for both names: its default.
+    expect((await askTls({ port: ports.tls, servername: 'other.test', send })).text).toMatch(/^HTTP\/1.1 421/);
   });
 });
 

@@ -20,8 +20,10 @@ async function visit({ address }: Http3Listener, more: Partial<Dial> = {}) {
 }
 
 function withHosts(hosts: Readonly<Record<string, HostTls>>) {
+  const route = { terminates: false, idleTimeout: undefined, open() {}, close() {} };
+  const streamOf = (host: string) => (hosts[host]?.passthrough === undefined ? null : route);
   return {
-    hostTls: { any: () => true, of: (host: string) => hosts[host], streamOf: () => null, challengeOf: () => null },
+    hostTls: { any: () => true, of: (host: string) => hosts[host], streamOf, challengeOf: () => null },
   };
 }
 

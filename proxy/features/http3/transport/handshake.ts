@@ -10,6 +10,7 @@ import { ClientVerifier } from '#proxy/listeners/tls/client-verifier.ts';
 import type { HandshakeFailure } from '#proxy/listeners/tls/handshake-failure.ts';
 import type { TlsDeps } from '#proxy/listeners/tls/tls-acceptor.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
+import { streamFor } from '#proxy/listeners/tls/tls-dispatcher.ts';
 import type { TransportOwner } from '#proxy/listeners/transport.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { deadlineIn } from '#proxy/protocols/http/clock.ts';
@@ -111,8 +112,8 @@ export class Handshake {
     }
     // As on TCP, the settings of a host cannot bypass those of the port.
     const settings = content.clientAuth === 'none' ? this.owner.options.hostTls?.of(host) : undefined;
-    if (settings?.passthrough !== undefined) {
-      this.report('policy', 'a host with TLS passthrough has no HTTP/3');
+    if (streamFor(this.owner.options.hostTls, host, content.clientAuth !== 'none') !== null) {
+      this.report('policy', 'a host with a TLSRoute or TLS passthrough has no HTTP/3');
       return null;
     }
     this.hostPolicy = settings?.clients;
