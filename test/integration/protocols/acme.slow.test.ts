@@ -230,6 +230,22 @@ describe('an AutoCertManager', () => {
     );
   });
 
+  it('recovers from an order without a URL, and from an account that the CA has lost', async () => {
+    relay.intercept = ({ step }) => (step === 'order-plz' ? { status: 201, body: {} } : null);
+    await using gateway = await start([manager(), ...site('one.test', 'two.test')]);
+    const { world, domains } = gateway;
+    await expect.poll(() => domains()[0]?.['error']).toContain('has no `Location`');
+    await world.stopOperator();
+    const folder = join(world.dir, 'operator', 'acme');
+    const file = join(folder, readdirSync(folder).find((name) => name.startsWith('account')) ?? '');
+    const account = JSON.parse(readFileSync(file, 'utf8')) as { url: string };
+    writeFileSync(file, JSON.stringify({ ...account, url: `${account.url}0` }));
+    relay.intercept = () => null;
+    await world.startOperator();
+    await trusted('one.test', 'two.test');
+    expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual(account);
+  });
+
   it("obeys a rate limit across a restart, lets no bad name delay another, and shows the CA's words", async () => {
     relay.intercept = ({ payload }) =>
       JSON.stringify(payload).includes('limited.test') ? problem('rateLimited', 429, { 'Retry-After': '3600' }) : null;

@@ -90,11 +90,12 @@ export class AcmeClient {
       { contact, termsOfServiceAgreed: true, externalAccountBinding },
       signal,
     );
+    const location = locationOf(answer, url);
     // An account that exists keeps its former contact.
     const known = parsed(z.object({ contact: z.array(z.string()).optional() }), answer).contact;
     if (known !== undefined && known.join() !== contact.join())
-      await this.post({ key, url: answer.location }, answer.location, { contact }, signal);
-    return answer.location;
+      await this.post({ key, url: location }, location, { contact }, signal);
+    return location;
   }
 
   /** Without a payload, this reads the resource. */
@@ -155,6 +156,13 @@ export function parsed<T>(schema: z.ZodType<T>, { text }: Answer): T {
   const { data } = schema.safeParse(tryJson(text));
   if (data === undefined) throw new Error('the response of the CA is not ACME; check `directoryURL`');
   return data;
+}
+
+/** The URL of what a request to `url` has created. It is stored, so an unusable one would fail every later attempt. */
+export function locationOf({ location }: Answer, url: string): string {
+  if (location === '') throw new Error('the response of the CA has no `Location`; check `directoryURL`');
+  // The CA compares URLs as text, so an absolute one stays as it is.
+  return URL.canParse(location) ? location : new URL(location, url).href;
 }
 
 export async function keyAuthorizationOf(token: string, accountKey: string): Promise<string> {

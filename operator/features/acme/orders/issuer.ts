@@ -15,7 +15,7 @@ import { issuerOf } from '../schedule.ts';
 import { type Storage, type CertificateRecord, type Issued, accountRecord, readRecord } from '../storage/storage.ts';
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { AcmeClient, AcmeError, type Answer, keyAuthorizationOf, parsed } from './client.ts';
+import { AcmeClient, AcmeError, type Answer, keyAuthorizationOf, locationOf, parsed } from './client.ts';
 import { publishText } from './dns-update.ts';
 
 /** The work on one certificate. */
@@ -64,6 +64,8 @@ export class Issuer {
   private readonly client: AcmeClient;
   private readonly accountName: string;
   private registering: Promise<Account> | null = null;
+  /** The URL of an account that the CA no longer knows. */
+  private lostUrl: string | undefined;
 
   constructor(manager: string, access: ManagerAccess, storage: Storage, policy: ConnectPolicy) {
     this.access = access;
@@ -75,6 +77,17 @@ export class Issuer {
   }
 
   async order(job: Job): Promise<void> {
+    try {
+      await this.attempt(job);
+    } catch (error) {
+      if (!isAccountLost(error)) throw error;
+      // The orders of an account are lost with it.
+      await job.save({ order: undefined });
+      await this.attempt(job);
+    }
+  }
+
+  private async attempt(job: Job): Promise<void> {
     const issuer = issuerOf(this.access.spec);
     let order = job.record.order?.issuer === issuer ? job.record.order : { issuer, key: newPrivateKey() };
     // This also shows that the result can be stored, and that no other leader is at work.
@@ -84,8 +97,7 @@ export class Issuer {
       try {
         return await this.client.post(account, url, payload ?? null, job.signal);
       } catch (error) {
-        const isLost = error instanceof AcmeError && error.type === 'accountDoesNotExist';
-        if (isLost) await this.storage.write(this.accountName, JSON.stringify({ ...account, url: undefined }));
+        if (isAccountLost(error)) this.lostUrl = account.url;
         throw error;
       }
     };
@@ -136,12 +148,13 @@ export class Issuer {
     const { storage, accountName } = this;
     const { email } = this.access.spec;
     const stored = readRecord(storage, accountName, accountRecord);
-    if (stored?.url !== undefined && stored.email === email) return stored;
+    if (stored?.url !== undefined && stored.url !== this.lostUrl && stored.email === email) return stored;
     const { key = newPrivateKey() } = stored ?? {};
     // A key for external account binding often works only once, so the account's key must not get lost.
     if (stored === undefined) await storage.write(accountName, JSON.stringify({ version: 1, key }));
     const account: Account = { version: 1, key, email, url: await this.client.register(key, signal) };
     await storage.write(accountName, JSON.stringify(account));
+    this.lostUrl = undefined;
     return account;
   }
 
@@ -152,12 +165,12 @@ export class Issuer {
     const replaces =
       renewalInfo !== undefined && issued?.issuer === issuerOf(spec) ? renewalIdOf(issued.certificate) : undefined;
     try {
-      return (await post(newOrder, { ...request, replaces })).location;
+      return locationOf(await post(newOrder, { ...request, replaces }), newOrder);
     } catch (error) {
       // After a replacement that broke off, the CA refuses further ones until the certificate expires.
       const isRefused = error instanceof AcmeError && error.status < 500 && error.status !== 429;
       if (replaces === undefined || !isRefused) throw error;
-      return (await post(newOrder, request)).location;
+      return locationOf(await post(newOrder, request), newOrder);
     }
   }
 
@@ -199,6 +212,10 @@ export class Issuer {
       signal,
     );
   }
+}
+
+function isAccountLost(error: unknown): boolean {
+  return error instanceof AcmeError && error.type === 'accountDoesNotExist';
 }
 
 /** Reads a resource until it has left the status. The job's signal bounds the wait. */

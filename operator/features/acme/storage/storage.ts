@@ -75,8 +75,6 @@ export function readRecord<T>(storage: Storage, name: string, schema: z.ZodType<
   if (text === undefined) return undefined;
   const { data } = schema.safeParse(tryJson(text));
   if (data === undefined)
-    throw new Error(
-      `${storage.placeOf(name)} is damaged or from a newer version; restore it, or delete it to start again`,
-    );
+    throw new Error(`${storage.placeOf(name)} is damaged or from a newer version; restore or delete it, and restart`);
   return data;
 }
