@@ -141,6 +141,18 @@ describe.each(['rust', 'go'])('a module in %s', (language) => {
     expect((await send('upper', '/', { method: 'POST', body: body.slice(0, 4_200_000) })).status).toBe(413);
   });
 
+  it('changes the size of a streamed body after it has set another length', async () => {
+    const body = 'x'.repeat(1_000_000);
+    expect(await outcome(send('longer', '/echo', { method: 'POST', body }))).toBe(`200 ${body}!`);
+  });
+
+  it('sees its own response, and trailers, when it logs a request', async () => {
+    await outcome(send('log', '/trailers'));
+    await expect.poll(() => outcome(send('recall'))).toBe('200 200/97');
+    await outcome(send('deny'));
+    await expect.poll(() => outcome(send('recall'))).toBe('200 403/');
+  });
+
   it('changes trailers', async () => {
     const request = httpRequest({ host: '127.0.0.1', port, path: '/trailers', headers: { te: 'trailers' } }).end();
     const [response] = await once(request, 'response');

@@ -40,6 +40,9 @@ export function valueOf(map: HeaderMap, name: string): string | undefined {
 }
 
 export function putValue(map: HeaderMap, name: string, value: string, replaces: boolean): void {
+  // Another length announces that the size will change. The gateway does not rely on it, and frames the body itself.
+  if (sameName(name, 'content-length') && value !== map.headers.get('content-length'))
+    map.headers.delete('content-length');
   if (!name.startsWith(':')) putHeader(map, name, value, replaces);
   else if (name === ':status' && 'status' in map) setStatus(map, Number(value));
   else if (!('method' in map)) throw new Error('it set a pseudo-header that this message cannot have');

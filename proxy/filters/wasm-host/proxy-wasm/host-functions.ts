@@ -66,6 +66,7 @@ function change({ stream }: InstanceHost, bytes: number, make: (stream: StreamHo
 function headerFunctions(instance: InstanceHost) {
   const mapOf = (type: number): HeaderMap | undefined => {
     const { stream, calls } = instance;
+    if (type === 2) return stream?.responseHead;
     if (type === 6) return calls.response?.head;
     if (type === 7) return calls.response === null ? undefined : { headers: calls.response.trailers };
     const passage = type < 2 ? stream?.request : type < 4 ? stream?.response : null;

@@ -47,6 +47,8 @@ export interface StreamHost {
   readonly ctx: RequestContext;
   readonly request: Passage<PipelineRequest>;
   readonly response: Passage<PipelineResponse> | null;
+  /** Also that of a local response, which a module reads when it logs the request. */
+  readonly responseHead: PipelineResponse | undefined;
   properties: Map<string, string> | null;
   headerBytes: number;
   respond(response: PipelineResponse, details: string): void;

@@ -100,8 +100,9 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
     this.isChanged = true;
   }
 
-  /** A module can add trailers at the end of a body. */
+  /** A module can add trailers at the end of a body, and read them when it logs the request. */
   get trailers(): HeaderMap | undefined {
+    if (this.step === 'passed' && this.trailerList !== null) return { headers: this.trailerList };
     return this.step === 'ended' ? { headers: (this.trailerList ??= new HeaderList()) } : undefined;
   }
 

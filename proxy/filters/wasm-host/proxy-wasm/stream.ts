@@ -37,6 +37,10 @@ export class Stream implements StreamHost {
     return this.local === null && !this.isDone;
   }
 
+  get responseHead(): PipelineResponse | undefined {
+    return this.response?.message ?? this.local?.response;
+  }
+
   start(): ResultOrToken {
     const { ctx, instance } = this;
     ctx.onDone(() => this.done());

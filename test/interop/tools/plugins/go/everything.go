@@ -96,6 +96,9 @@ func (r *request) OnHttpRequestHeaders(int, bool) types.Action {
 		host.SetSharedData("count", value, cas)
 		stale := cas != 0 && host.SetSharedData("count", []byte("lost"), cas) != nil
 		return respond(200, string(value), [2]string{"x-stale", strconv.FormatBool(stale)})
+	case "recall":
+		value, _, _ := host.GetSharedData("logged")
+		return respond(200, string(value))
 	case "panic":
 		panic("on purpose")
 	case "loop":
@@ -130,6 +133,8 @@ func (r *request) OnHttpResponseHeaders(int, bool) types.Action {
 		return r.ask()
 	case "hide":
 		respond(404, "hidden")
+	case "longer":
+		host.ReplaceHttpResponseHeader("content-length", "1000001")
 	case "wrap", "chunks":
 		host.RemoveHttpResponseHeader("content-length")
 	}
@@ -137,6 +142,9 @@ func (r *request) OnHttpResponseHeaders(int, bool) types.Action {
 }
 
 func (r *request) OnHttpResponseBody(size int, isLast bool) types.Action {
+	if r.task == "longer" && isLast {
+		host.AppendHttpResponseBody([]byte("!"))
+	}
 	if r.task == "wrap" && !isLast {
 		return types.ActionPause
 	}
@@ -154,7 +162,10 @@ func (r *request) OnHttpResponseTrailers(int) types.Action {
 }
 
 func (r *request) OnHttpStreamDone() {
-	if r.task == "log" {
+	if r.task == "log" || r.task == "deny" {
+		status, _ := host.GetHttpResponseHeader(":status")
+		sum, _ := host.GetHttpResponseTrailer("x-sum")
+		host.SetSharedData("logged", []byte(status+"/"+sum), 0)
 		host.LogWarn("the request has ended")
 	}
 }

@@ -94,6 +94,10 @@ impl HttpContext for Request {
                 self.send_http_response(200, vec![("x-stale", &stale.to_string())], Some(&value));
                 return Action::Pause;
             }
+            "recall" => {
+                self.send_http_response(200, vec![], self.get_shared_data("logged").0.as_deref());
+                return Action::Pause;
+            }
             "panic" => panic!("on purpose"),
             "loop" => loop {
                 std::hint::black_box(());
@@ -126,6 +130,7 @@ impl HttpContext for Request {
         match self.task.as_str() {
             "ask-later" => return self.ask(),
             "hide" => self.send_http_response(404, vec![], Some(b"hidden")),
+            "longer" => self.set_http_response_header("content-length", Some("1000001")),
             "wrap" | "chunks" => self.set_http_response_header("content-length", None),
             _ => {}
         }
@@ -133,6 +138,9 @@ impl HttpContext for Request {
     }
 
     fn on_http_response_body(&mut self, size: usize, is_last: bool) -> Action {
+        if self.task == "longer" && is_last {
+            self.set_http_response_body(size, 0, b"!");
+        }
         if self.task == "wrap" && !is_last {
             return Action::Pause;
         }
@@ -149,7 +157,10 @@ impl HttpContext for Request {
     }
 
     fn on_log(&mut self) {
-        if self.task == "log" {
+        if self.task == "log" || self.task == "deny" {
+            let status = self.get_http_response_header(":status").unwrap_or_default();
+            let sum = self.get_http_response_trailer("x-sum").unwrap_or_default();
+            self.set_shared_data("logged", Some(format!("{status}/{sum}").as_bytes()), None).unwrap();
             hostcalls::log(LogLevel::Warn, "the request has ended").unwrap();
         }
     }
