@@ -142,6 +142,8 @@ it('draws targets by weight', () => {
 it.each<[Parameters<typeof baseUrlOf>[0], string]>([
   [{ providerType: 'openai', baseURL: 'https://api.openai.com' }, 'https://api.openai.com/v1/embeddings'],
   [{ providerType: 'openai', baseURL: 'http://llm/api/v4/' }, 'http://llm/api/v4/embeddings'],
+  [{ providerType: 'openai', baseURL: 'http://llm/v4/chat/completions' }, 'http://llm/v4/embeddings'],
+  [{ providerType: 'anthropic', baseURL: 'http://llm/v1/messages/' }, 'http://llm/v1/embeddings'],
   [{ providerType: 'qwen', baseURL: 'https://a.test/compatible-mode' }, 'https://a.test/compatible-mode/v1/embeddings'],
   [{ providerType: 'anthropic', baseURL: 'https://a.test/anthropic' }, 'https://a.test/anthropic/v1/embeddings'],
   [{ providerType: 'azure', endpoint: 'a.test' }, 'https://a.test/openai/v1/embeddings'],

@@ -28,11 +28,13 @@ interface Stated {
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
-/** People leave out the version, or all of the path, as Easegress and Anthropic's SDK expect. */
+/** People leave out the version, or all of the path, as Easegress and Anthropic's SDK expect. Others paste an API's URL. */
 export function baseUrlOf({ providerType, baseURL, endpoint }: Stated): URL {
   const usual = new URL(presets[providerType]);
   const url = new URL(baseURL ?? endpoint?.replace(/^(?:https:\/\/)?/, 'https://') ?? usual);
-  const path = url.pathname.replace(/\/+$/, '');
+  const path = url.pathname
+    .replace(/\/+$/, '')
+    .replace(/\/chat\/completions$|(?<=\/v1)\/(?:completions|messages|responses|embeddings)$/, '');
   if (usual.pathname.startsWith(`${path}/`)) url.pathname = usual.pathname;
   else url.pathname = providerType === 'anthropic' ? path.replace(/(?:\/v1)?$/, '/v1') : path;
   return url;
