@@ -1,7 +1,7 @@
 // Functions and filters that import other files and packages: served from their folder, and after `easegress bundle`.
 
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -44,7 +44,8 @@ export const checked = (url: string) =>
   check(url);`;
 const library = {
   'lib/words.ts': words('Hello'),
-  'node_modules/checks/index.js': "exports.check = (url) => { if (url.endsWith('bad')) throw new Error('bad URL'); };",
+  'node_modules/checks/index.js':
+    "require('util'); exports.check = (url) => { if (url.endsWith('bad')) throw new Error('bad URL'); };",
 };
 const app = {
   ...library,
@@ -95,6 +96,48 @@ it('a function and a filter follow every file that they import, and name file an
   save(world.manifests, { 'node_modules/missing/index.js': "export default () => new Response('installed');" });
   await expect.poll(() => world.body()).toBe('installed');
   await expect.poll(() => JSON.stringify(world.logs)).toContain('at app.ts:2');
+});
+
+it('a function follows the links of pnpm and the paths of tsconfig.json', async () => {
+  await using world = await serve();
+  const paths = (file: string) => ({ 'tsconfig.json': `{"compilerOptions": {"paths": {"@/word": ["./${file}"]}}}` });
+  const install = (version: number): void => {
+    const packages = path.join(world.manifests, 'node_modules');
+    save(packages, { [`.pnpm/${version}/index.js`]: `export default ${version};` });
+    symlinkSync(`.pnpm/${version}`, `${packages}/new`);
+    renameSync(`${packages}/new`, `${packages}/version`);
+  };
+  install(1);
+  save(world.manifests, {
+    ...paths('a.txt'),
+    'a.txt': 'a',
+    'b.txt': 'b',
+    'app.ts': "import word from '@/word'; import n from 'version'; export default () => new Response(word + n);",
+    'app.yaml': app['app.yaml'],
+  });
+  await expect.poll(() => world.body(), slowly).toBe('a1');
+  save(world.manifests, paths('b.txt'));
+  await expect.poll(() => world.body(), slowly).toBe('b1');
+  install(2);
+  await expect.poll(() => world.body(), slowly).toBe('b2');
+});
+
+it.each([
+  ['__dirname', "module.exports = require('path').join(__dirname, 'a');", '/a'],
+  ['import.meta.url', "import url from 'node:url'; export default url.fileURLToPath(import.meta.url);", '/function.js'],
+  ['the name of a class', 'class Gone { static of = () => new Gone(); } export default Gone.name;', 'Gone'],
+  ['the `browser` field', "import './off'; export { default } from './http.js';", 'fetch/undefined'],
+])('a package of a function can rely on %s', async (_, code, expected) => {
+  await using world = await serve({
+    'node_modules/used/package.json': '{"browser": {"./http.js": "./fetch.js", "./off.js": false}}',
+    'node_modules/used/off.js': "import 'https';",
+    'node_modules/used/http.js': "export { default } from 'http';",
+    'node_modules/used/fetch.js': "import { sep } from 'path'; export default 'fetch' + sep + process.env.NODE_ENV;",
+    'node_modules/used/index.js': code,
+    'app.ts': "import text from 'used'; export default () => new Response(text);",
+    'app.yaml': app['app.yaml'],
+  });
+  await expect.poll(() => world.body(), slowly).toBe(expected);
 });
 
 it('a filter that relies on where its files are is left to Node', async () => {

@@ -2,6 +2,7 @@
 // `load`, which keeps imports inside the folder. esbuild runs in a child process, which ends when it is not needed.
 
 import { realpath } from 'node:fs/promises';
+import { builtinModules } from 'node:module';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build, type BuildFailure, type BuildOptions, type OnLoadResult, stop } from 'esbuild-wasm';
@@ -11,13 +12,35 @@ import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { isInside, readInside, signatureOf } from '../manifest-folder.ts';
 
+/** A function has no files, but many packages compute a path while they load. */
+const ownPlace = {
+  __dirname: '"/"',
+  __filename: '"/function.js"',
+  'import.meta.dirname': '"/"',
+  'import.meta.filename': '"/function.js"',
+  'import.meta.url': '"file:///function.js"',
+};
+
 const targets = {
   // Builds for browsers use `fetch` instead of `node:http`, which functions lack.
-  function: { conditions: ['browser'] },
+  function: { conditions: ['browser'], define: ownPlace },
   filter: { external: ['easegress/filter'] },
   // Node loads the packages, so they can have native code and files of their own.
   'local filter': { packages: 'external' },
 } satisfies Record<string, BuildOptions>;
+
+/**
+ * Also replaces files as the `browser` field of their package says, which axios needs. Such files may expect a `window`,
+ * so this is only for a function that could not load otherwise.
+ */
+const withBrowserFiles: BuildOptions = {
+  platform: 'browser',
+  conditions: ['node'],
+  mainFields: ['main', 'module'],
+  external: ['node:*', ...builtinModules],
+  // esbuild would replace it by a constant.
+  define: { ...ownPlace, 'process.env.NODE_ENV': 'process.env.NODE_ENV' },
+};
 
 export type BundleTarget = keyof typeof targets;
 
@@ -50,9 +73,10 @@ class Build {
   private readonly folder: string;
   private readonly target: BundleTarget;
   private readonly inputs = new Map<string, string>();
-  /** Where a missing import could appear. */
+  /** What decides where imports lead, and the folders (`/.`) where a missing one could appear. */
   private readonly searched = new Map<string, string>();
   private needsItsPlace = false;
+  private usesBrowserFiles = false;
 
   constructor(root: string, entry: string, target: BundleTarget) {
     this.root = root;
@@ -71,8 +95,8 @@ class Build {
     const result = await Promise.race([this.build().catch((error: unknown) => this.explain(error)), late.promise]);
     clearTimeout(timer);
     timer = setTimeout(() => void stop(), idleMs).unref();
-    const inputs = typeof result === 'string' ? new Map([...this.searched, ...this.inputs]) : this.inputs;
-    return { inputs, result, needsItsPlace: this.needsItsPlace };
+    const searched = [...this.searched].filter(([file]) => typeof result === 'string' || !file.endsWith('/.'));
+    return { inputs: new Map([...searched, ...this.inputs]), result, needsItsPlace: this.needsItsPlace };
   }
 
   private async build(): Promise<Buffer | string> {
@@ -83,6 +107,8 @@ class Build {
       entryPoints: [this.entry],
       bundle: true,
       platform: 'node',
+      ...(this.usesBrowserFiles && withBrowserFiles),
+      keepNames: true,
       format: 'esm',
       target: 'node24',
       sourcemap: 'inline',
@@ -94,6 +120,13 @@ class Build {
         { name: 'folder', setup: (on) => on.onLoad({ filter: /^\// }, (file) => this.load(file.path, packages)) },
       ],
     });
+    const needsHttp = Object.values(metafile.outputs)
+      .flatMap(({ imports }) => imports)
+      .some((one) => one.kind === 'import-statement' && /^(?:node:)?http[s2]?$/.test(one.path));
+    if (needsHttp && this.target === 'function' && !this.usesBrowserFiles) {
+      this.usesBrowserFiles = true;
+      return this.build();
+    }
     const name = path.basename(this.entry);
     if (!Object.values(metafile.outputs).some(({ exports }) => exports.includes('default'))) {
       return `${name} has no default export; add \`export default\` before the ${this.target === 'function' ? 'handler or the app' : 'filter'}`;
@@ -117,6 +150,8 @@ class Build {
     if (isOwn) await this.search(path.dirname(file));
     const { signature, contents } = await readInside(within, path.relative(within, file));
     this.inputs.set(file, signature);
+    // esbuild also asks for a file that a `browser` field sets to `false`, by its unresolved path.
+    if (contents === null && !isOwn && this.usesBrowserFiles) return { contents: '' };
     if (!Buffer.isBuffer(contents)) return { errors: [{ text: `${name}: ${contents?.message ?? 'it is gone'}` }] };
     if (!/\.(?:[cm]?[jt]sx?|json|txt)$/.test(file)) return { contents, loader: 'default' };
     const text = fileText(contents);
