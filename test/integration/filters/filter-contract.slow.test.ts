@@ -317,9 +317,9 @@ const scenarios: readonly Scenario[] = [
       const { upload, reply, leave } = trial.open('POST', { 'content-length': '2000' });
       upload.write('x'.repeat(1000));
       if (trial.subject.readsRequest === true) upload.end('x'.repeat(1000));
-      const { upload: status } = trial.subject;
+      const { upload: status, uploadBody = '' } = trial.subject;
       expect(gist(await whole(await reply))).toEqual(
-        status === undefined ? trial.expected(413, 'too large') : [status, ''],
+        status === undefined ? trial.expected(413, 'too large') : [status, uploadBody],
       );
       if (!upload.writableEnded) leave();
     },

@@ -30,6 +30,7 @@ it("takes Easegress's form, verifies providers, and shows no key", async () => {
 
 it.each<[string, Fields[]]>([
   ['there is no AIGatewayController in namespace default', [controller({ namespace: 'ai' }), user()]],
+  ['[ControllerNotFound]', [user()]],
   ['ReferenceGrant', foreign],
   ['SemanticCache', [controller({ middlewares: [{ name: 'c', kind: 'SemanticCache' }] }), user()]],
   ['SemanticCache', [controller(), user({ middlewares: ['c'] })]],

@@ -34,6 +34,8 @@ interface Traits {
   readonly upgrade?: number;
   /** The status with which the filter itself refuses an upload. */
   readonly upload?: number;
+  /** The body of that refusal, if it has one. */
+  readonly uploadBody?: string;
   /** Replaces the flow, in which the filter is `it`. */
   readonly flow?: readonly Fields[];
   /** Further filters for that flow. */
@@ -112,6 +114,8 @@ function traits({ http1, http2, companion }: Servers['ports'], closedPort: numbe
       headers: { 'x-api-key': 'key-of-shop' },
       answers: { status: 200, body: '{"id":"chat","object":"model","created":0,"owned_by":"easegress"}' },
       upload: 405,
+      uploadBody:
+        '{"error":{"message":"this API needs GET","type":"invalid_request_error","param":null,"code":"method_not_allowed"}}',
       flow: [{ filter: 'fixed' }, { filter: 'it' }],
       others: [{ ...fixed, path: { replace: '/v1/models/chat' } }],
     },
