@@ -51,8 +51,8 @@ describe('the image', () => {
     expect(config).toMatchObject({ os: 'linux', config: { User: '65532:65532', Entrypoint: ['/usr/bin/easegress'] } });
   });
 
-  it('is at most 180 MB, and is writable only by root', async () => {
-    expect((await stat(archive)).size).toBeLessThan(180_000_000);
+  it('is at most 190 MB, and is writable only by root', async () => {
+    expect((await stat(archive)).size).toBeLessThan(190_000_000);
     const loose = (await files()).filter((line) => /^-.{7}w|^-.*[sS]/.test(line.slice(0, 10)));
     expect(loose).toEqual([]);
   });
@@ -62,7 +62,9 @@ describe('the image', () => {
     const expected = [
       /^\/usr\/bin\/(node|easegress)$/,
       /^\/lib(64)?\/.*\.so\.\d+$/,
-      /^\/usr\/lib\/easegress\/(easegress|cli|filter|chunks\/[\w-]+)\.js$/,
+      /^\/usr\/lib\/easegress\/(easegress|cli|filter|function|chunks\/[\w-]+)\.js$/,
+      /^\/usr\/lib\/easegress\/chunks\/(quic|esbuild-wasm\/esbuild)\.wasm$/,
+      /^\/usr\/lib\/easegress\/chunks\/esbuild-wasm\/(bin\/esbuild|lib\/main\.js|package\.json|wasm_exec\w*\.js)$/,
       /^\/usr\/lib\/easegress\/(package\.json|docs\/.*\.md)$/,
       /^\/usr\/share\/easegress\/(sbom\.spdx\.json|LICENSE|LICENSES\.txt)$/,
       /^\/etc\/(passwd|group|nsswitch\.conf)$/,
