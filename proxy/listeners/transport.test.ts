@@ -6,7 +6,10 @@ import type { TransportOwner } from './transport.ts';
 it('frees the slot of an address when its flow ends, although a flow has no memory account', async () => {
   const { promise, resolve } = Promise.withResolvers<TransportOwner>();
   const content = { limits: { connectionsPerAddress: 1 } };
-  await using _ = await startTls({}, {}, { content, transportOf: (_content, made) => void resolve(made) });
+  const transportOf = (_content: unknown, made: TransportOwner): undefined => {
+    resolve(made);
+  };
+  await using _ = await startTls({}, {}, { content, transportOf });
   const owner = await promise;
   const flow: ServedConnection = {
     madeAt: Number.POSITIVE_INFINITY,

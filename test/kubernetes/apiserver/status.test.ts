@@ -272,7 +272,7 @@ describe('the address of an Ingress on an API server', () => {
     const said = (await eventsIn(published.namespace)).map(
       ({ reason, note, regarding }) => `${regarding.name} ${reason} ${note}`,
     );
-    expect(said).toEqual([]);
+    expect(said, said.join()).toEqual([]);
     expect(await operatorWrites(published.namespace)).toHaveLength(3);
   });
 });
