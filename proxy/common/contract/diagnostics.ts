@@ -478,7 +478,7 @@ export const diagnosticCodes = {
     severity: 'error',
     title: 'Proxy cannot use the object',
     cause: 'The proxy cannot load the configuration that was compiled from the object. It keeps the previous version.',
-    remedy: 'Correct the problem that the message describes.',
+    remedy: 'Correct the problem that the message describes. A filter that was not ready in time is tried twice more.',
   },
 } as const satisfies Record<string, CatalogueEntry>;
 

@@ -8,7 +8,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
 import { SharedTexts } from '#proxy/common/primitives/text/shared-texts.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { PipelineBuildError } from './build-error.ts';
+import { maxPreparationMs, PipelineBuildError, preparationTimedOut } from './build-error.ts';
 import { BuiltScope, type FilterValues, type ScopeDeps } from './built-scope.ts';
 import type { FilterDefinition, FilterInstance } from '../filter.ts';
 import { HeldFilter, type UpstreamsByPath } from '../held-filter.ts';
@@ -77,15 +77,12 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
 
 const noEvents: readonly string[] = [];
 
-/** The rest of the change waits while a filter is prepared. */
-const maxPreparationMs = 10_000;
-
 async function inTime(made: Promise<FilterInstance>, { timer }: ScopeDeps): Promise<FilterInstance> {
   const { promise: late, reject } = Promise.withResolvers<never>();
   let isLate = false;
   const cancel = timer(maxPreparationMs, () => {
     isLate = true;
-    reject(new Error(`the filter was not ready within ${maxPreparationMs / 1000} s`));
+    reject(new Error(preparationTimedOut));
   });
   // An instance that arrives after the timeout has no owner, so dispose of it.
   made.then((instance) => isLate && instance.dispose?.()).catch(() => undefined);

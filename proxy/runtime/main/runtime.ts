@@ -21,7 +21,7 @@ import type { ApplyResult, UnitSink, UnitTable as SentTable } from '#proxy/runti
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
-import { addressText, mayHeal } from '#proxy/runtime/threads/bind-rejection.ts';
+import { addressText } from '#proxy/runtime/threads/bind-rejection.ts';
 import { Addresses } from './addresses.ts';
 import { ChangeQueue, type QueuedChange } from './change-queue.ts';
 import { Fleet } from './fleet/fleet.ts';
@@ -46,7 +46,7 @@ export interface RuntimeSettings {
   readonly portOffset: number;
   /** How long a removed listener keeps serving. Its address stays locked for that time. */
   readonly grace: number;
-  /** Milliseconds until a listener that could not bind is tried again. */
+  /** Milliseconds until a listener that could not bind, or a filter that was late, is tried again. */
   readonly retryMs?: number;
   /** The operator in the same process reports rejected units, so they are not logged here. */
   readonly tellsRejections?: boolean;
@@ -374,7 +374,7 @@ class MainRuntime implements Runtime {
       const level = this.settings.tellsRejections === true ? 'debug' : 'warn';
       this.deps.log[level]({ unit: rejection.unit, diagnostics: rejection.diagnostics, version }, 'unit is rejected');
     }
-    if ([...this.units.rejected.values()].some(({ rejection }) => mayHeal(rejection))) {
+    if (this.units.retryable().length > 0) {
       this.setTimer('retry', this.settings.retryMs ?? defaultRetryMs, () => void this.retry());
     }
   }
@@ -402,9 +402,8 @@ class MainRuntime implements Runtime {
 
   /** Offers the data threads the rejected units that may succeed on a retry. */
   private async retry(): Promise<void> {
-    const healing = [...this.units.rejected.values()].filter(({ rejection }) => mayHeal(rejection));
     const before = this.units.rejected.size;
-    const result = await this.queue.again(healing.map(({ unit }) => unit));
+    const result = await this.queue.again(this.units.retryable());
     if (result.rejected.length !== before) this.onVerdict?.(result);
   }
 

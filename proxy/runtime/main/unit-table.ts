@@ -4,6 +4,8 @@
 
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
+import { preparationTimedOut } from '#proxy/pipeline/build/build-error.ts';
+import { mayHeal } from '#proxy/runtime/threads/bind-rejection.ts';
 import { PackedUnits } from './packed-units.ts';
 import type { ApplyResult, UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
 import type { Packed } from '#proxy/runtime/sources/unit-blocks.ts';
@@ -11,7 +13,12 @@ import type { Packed } from '#proxy/runtime/sources/unit-blocks.ts';
 interface Refused {
   readonly unit: WireUnit;
   readonly rejection: Rejection;
+  /** How often this version of the unit was refused. */
+  readonly attempts: number;
 }
+
+/** A busy machine can make a filter late. Each attempt holds up other changes, so one that hangs must be given up. */
+const maxLateAttempts = 3;
 
 export class UnitTable {
   /** Version of the last applied view; `` = none. */
@@ -71,9 +78,20 @@ export class UnitTable {
     this.accept(acceptedOf(change.upserts, refused));
     for (const unit of refused.size === 0 ? [] : change.upserts) {
       const rejection = refused.get(unit.name);
-      if (rejection !== undefined) this.rejected.set(unit.name, { unit, rejection });
+      if (rejection === undefined) continue;
+      const before = this.rejected.get(unit.name);
+      const attempts = before?.unit.hash === unit.hash ? before.attempts + 1 : 1;
+      this.rejected.set(unit.name, { unit, rejection, attempts });
     }
     this.version = change.version;
+  }
+
+  /** The rejected units that may succeed on a retry. */
+  retryable(): WireUnit[] {
+    return [...this.rejected.values()].flatMap(({ unit, rejection, attempts }) => {
+      const wasLate = rejection.diagnostics.some(({ message }) => message.endsWith(preparationTimedOut));
+      return mayHeal(rejection) || (wasLate && attempts < maxLateAttempts) ? [unit] : [];
+    });
   }
 
   applyLive(change: LiveChange): void {

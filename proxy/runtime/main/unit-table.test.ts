@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { preparationTimedOut } from '#proxy/pipeline/build/build-error.ts';
+import { reject } from '#proxy/runtime/worker/read-unit.ts';
+import { UnitTable } from './unit-table.ts';
+
+function retriesAfter(message: string, hashes: readonly string[]): number[] {
+  const table = new UnitTable();
+  return hashes.map((hash) => {
+    const unit = { kind: 'pipeline', name: 'pipeline/default/a', hash, content: {}, origins: [], refs: [] };
+    const rejection = reject(unit, 'BuildFailed', 'filters[0].spec', message);
+    table.apply({ version: hash, upserts: [unit], removes: [] }, [rejection]);
+    return table.retryable().length;
+  });
+}
+
+it('gives each version of a late filter three attempts', () => {
+  expect(retriesAfter(preparationTimedOut, ['a', 'a', 'a', 'b'])).toEqual([1, 1, 0, 1]);
+});
+
+it('does not retry a filter that is wrong', () => {
+  expect(retriesAfter('no such policy', ['a'])).toEqual([0]);
+});
