@@ -24,6 +24,9 @@ export interface RawObject extends ObjectKey {
   readonly refusedEdit?: readonly Diagnostic[];
 }
 
+/** For objects that the operator creates itself. */
+export const noMetadata = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
+
 /** The key of an object, such as `HTTPServer/default/web`. */
 export function keyOf(object: ObjectKey): string {
   return `${object.kind}/${object.namespace}/${object.name}`;

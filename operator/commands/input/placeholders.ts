@@ -2,7 +2,7 @@
 // hide every edit of them, so this makes up those that are missing.
 
 import type { ReadOptions } from '#operator/resources/kind.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, noMetadata, type RawObject } from '#operator/resources/object.ts';
 import { referencesOf } from '#operator/resources/references.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
@@ -42,8 +42,7 @@ export function placeholdersFor(objects: readonly RawObject[], options: ReadOpti
   }
   return Array.from(wanted, ([key, parts]) => {
     const [kind = '', namespace = '', name = ''] = key.split('/');
-    const rest = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
-    return { kind, namespace, name, spec: specOf(key, [...parts]), ...rest };
+    return { kind, namespace, name, spec: specOf(key, [...parts]), ...noMetadata };
   });
 }
 

@@ -1,6 +1,7 @@
 // Everything in which the configuration under test differs from the real one. Routes and flows are never changed.
 
 import type { Control } from '#operator/control/control.ts';
+import { noMetadata } from '#operator/resources/object.ts';
 import { autoCertLabel } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { AnyUnit, EndpointsContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
@@ -21,7 +22,6 @@ export async function addMissing({ compiler, store, loop }: Control, hosts: read
   const added = new Map<string, string[]>();
   const { certificate, key } = certificateFor(hosts);
   const secret = { type: 'kubernetes.io/tls', stringData: { 'tls.crt': certificate, 'tls.key': key } };
-  const plain = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
   // Compile only names the ports that a Service lacks once the Service exists.
   for (let before = -1; before !== store.sequence; await loop.settled()) {
     before = store.sequence;
@@ -35,7 +35,7 @@ export async function addMissing({ compiler, store, loop }: Control, hosts: read
       added.set(title, wanted);
       const ports = wanted.map((each, i) => ({ name: each, port: Number(each) || 60_000 + i }));
       const spec = kind === 'Secret' ? secret : { ports };
-      store.apply([{ type: 'upsert', object: { ...plain, kind, namespace, name, spec } }]);
+      store.apply([{ type: 'upsert', object: { ...noMetadata, kind, namespace, name, spec } }]);
     }
   }
   return [...added.keys()];

@@ -11,7 +11,7 @@ import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { type FileValue, namedFileKey } from '#operator/resources/named-file.ts';
-import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, noMetadata, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { type FileReference, fileReferences } from '#operator/resources/references.ts';
 import { type NamedReading, readNamed } from './code/read-named.ts';
 import { isInside, signatureOf } from './manifest-folder.ts';
@@ -311,6 +311,5 @@ function told(owner: string, file: string, spec: FileValue): ObjectEvent {
 }
 
 export function fileEvent(key: ObjectKey, spec: RawObject['spec']): ObjectEvent {
-  const rest = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
-  return { type: 'upsert', object: { ...key, spec, ...rest } };
+  return { type: 'upsert', object: { ...key, spec, ...noMetadata } };
 }

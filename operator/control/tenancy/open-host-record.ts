@@ -1,6 +1,7 @@
 // Connects the record of host holders to its storage, to compile, to the metrics and to the debug port. Called by the
 // composition root.
 
+import { noMetadata } from '#operator/resources/object.ts';
 import type { Admin } from '#proxy/common/process/admin.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -70,12 +71,11 @@ export async function openHostRecord(
 }
 
 function withShards(source: ObjectSource, keeper: HostKeeper): ObjectSource {
-  const rest = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
   return {
     start(listener) {
       keeper.follow((index, spec) => {
         listener([
-          { type: 'upsert', object: { kind: hostRecordKind, namespace: '', name: String(index), spec, ...rest } },
+          { type: 'upsert', object: { kind: hostRecordKind, namespace: '', name: String(index), spec, ...noMetadata } },
         ]);
       });
       return source.start(listener);

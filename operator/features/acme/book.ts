@@ -1,6 +1,7 @@
 // The managers, the names that they must certify, and what is stored about each. Every replica has one, and passes stored
 // certificates and challenges on to compile.
 
+import { noMetadata } from '#operator/resources/object.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { digest } from '#operator/compile/engine/emit.ts';
@@ -29,8 +30,6 @@ export interface Standing {
 
 /** Each is a Secret or a file. */
 export const maxNamesPerManager = 10_000;
-
-const internal = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
 
 export class Book {
   readonly managers = new Map<string, Manager>();
@@ -129,5 +128,5 @@ export function timeOf(time: number): string {
 /** Without a namespace, no object of a user can have the same key. */
 function eventOf(kind: string, name: string, spec: Mapping | undefined): ObjectEvent {
   const key = { kind, namespace: '', name };
-  return spec === undefined ? { type: 'delete', key } : { type: 'upsert', object: { ...key, ...internal, spec } };
+  return spec === undefined ? { type: 'delete', key } : { type: 'upsert', object: { ...key, ...noMetadata, spec } };
 }

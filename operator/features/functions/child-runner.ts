@@ -9,7 +9,7 @@ import type { CompileDelta } from '#operator/compile/result.ts';
 import type { Session } from '#operator/fleet/publish/sessions/session.ts';
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
-import type { RawObject } from '#operator/resources/object.ts';
+import { noMetadata, type RawObject } from '#operator/resources/object.ts';
 import type { Store } from '#operator/control/store.ts';
 import { allFunctions, runnerService } from '#proxy/common/contract/units/function-unit.ts';
 import type { FromRunner, ToRunner } from '#proxy/common/contract/runner-child.ts';
@@ -133,14 +133,14 @@ export class ChildRunner implements AsyncDisposable {
   private objectsIn(namespace: string): RawObject[] {
     const { name, port } = runnerService(this.deps.release);
     const { address } = this;
-    const plain = { namespace, name, createdAt: '', generation: 0, annotations: {}, location: '', imported: false };
+    const plain = { ...noMetadata, namespace, name };
     const slice = {
       addressType: address?.host.includes(':') === true ? 'IPv6' : 'IPv4',
       endpoints: address === null ? [] : [{ addresses: [address.host] }],
       ports: address === null ? [] : [{ name: port, port: address.port }],
     };
     return [
-      { ...plain, kind: 'Service', labels: {}, spec: { ports: [{ name: port, port: 80 }] } },
+      { ...plain, kind: 'Service', spec: { ports: [{ name: port, port: 80 }] } },
       { ...plain, kind: 'EndpointSlice', labels: { [serviceNameLabel]: name }, spec: slice },
     ];
   }

@@ -1,7 +1,7 @@
 // Revisions of functions from a folder. They are objects in the store, like those of a cluster, and end with the process.
 
 import { functionRevisionKind, readyLabel } from '../resources/revision.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, noMetadata } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import type { Store } from '#operator/control/store.ts';
 import type { Backend, BackendDeps } from './backend.ts';
@@ -46,8 +46,7 @@ function eventOf(step: RevisionStep, namespace: string, store: Store): ObjectEve
   if (step.type === 'create') {
     if (present !== undefined) return null;
     const { labels, body: spec } = step.revision;
-    const plain = { createdAt: '', generation: 0, annotations: {}, location: '', imported: false };
-    return { type: 'upsert', object: { ...key, ...plain, labels, spec } };
+    return { type: 'upsert', object: { ...key, ...noMetadata, labels, spec } };
   }
   if (present === undefined) return null;
   if (step.type === 'delete') return { type: 'delete', key };

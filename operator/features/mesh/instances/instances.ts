@@ -7,7 +7,7 @@
 // long as no other instance of their service reports that it is alive.
 
 import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
-import type { RawObject } from '#operator/resources/object.ts';
+import { noMetadata, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import { announcedInstanceLabel, type InstanceReport, type MeshServiceName } from '#proxy/common/contract/sidecar.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -134,7 +134,6 @@ export class Instances implements Disposable {
   }
 }
 
-const plain = { createdAt: '', generation: 0, annotations: {}, location: '', imported: false };
 const reasons = { alive: 'its sidecar is silent', failing: 'its alive probe fails', leaving: 'it is leaving' };
 
 function nameOf(service: MeshServiceName, { ip, port }: InstanceReport): string {
@@ -144,7 +143,7 @@ function nameOf(service: MeshServiceName, { ip, port }: InstanceReport): string 
 export function sliceOf({ service, report }: Pick<Instance, 'service' | 'report'>, ready: boolean): RawObject {
   const { ip, port, labels } = report;
   return {
-    ...plain,
+    ...noMetadata,
     kind: 'EndpointSlice',
     namespace: service.namespace,
     name: nameOf(service, report),

@@ -3,6 +3,7 @@
 //
 //   compile ─▶ compiled() ─▶ watcher ─▶ address book ─▶ DiscoveredService in the store ─▶ compile ─▶ live endpoints
 
+import { noMetadata } from '#operator/resources/object.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { type RegistryAccess, registriesIn } from '../compile/registry.ts';
@@ -219,7 +220,7 @@ export class Registries implements KindStatus, AsyncDisposable {
       for (const service of services) {
         const key = discoveredKey(registry, service);
         const addresses = book?.addressesOf(service) ?? null;
-        if (addresses !== null) events.push({ type: 'upsert', object: { ...key, ...internal, spec: { addresses } } });
+        if (addresses !== null) events.push({ type: 'upsert', object: { ...key, ...noMetadata, spec: { addresses } } });
         else if (book?.has(service) !== true) events.push({ type: 'delete', key });
       }
     }
@@ -228,8 +229,6 @@ export class Registries implements KindStatus, AsyncDisposable {
     if (changedStates.size > 0) this.deps.refresh([...changedStates]);
   }
 }
-
-const internal = { createdAt: '', generation: 0, labels: {}, annotations: {}, location: '', imported: false };
 
 function lazyDriver(load: Drivers[keyof Drivers]): Pick<Driver, 'watch' | 'read'> {
   const loaded = (): Promise<Driver> =>
