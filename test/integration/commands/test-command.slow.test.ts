@@ -105,7 +105,7 @@ curl orders.localhost:${port}`,
   });
   const { code, out } = await test(folder, '.', '--junit', 'out/results.xml', '--fail-on=unreached');
   expect(code).toBe(1);
-  expect(out).toContain(`FAIL a.tests:2: <a> & b
+  expect(out, JSON.stringify(out.split('FAIL a.tests:')[1])).toContain(`FAIL a.tests:2: <a> & b
      expected: 200
           got: 401
         route: api.shop.example.com/keys of HTTPServer default/api
