@@ -159,6 +159,15 @@ describe.each(['rust', 'go'])('a module in %s', (language) => {
     expect([await text(response), response.trailers]).toEqual(['a', { 'x-sum': '97', 'x-copy': '97' }]);
   });
 
+  it('gets the end of a buffered body that has trailers', async () => {
+    const request = httpRequest({ host: '127.0.0.1', port, method: 'POST', headers: { 'x-do': 'upper' } });
+    request.write('secret');
+    request.addTrailers({ 'x-sum': '1' });
+    const [response] = await once(request.end(), 'response');
+    expect(await text(response)).toBe('found a secret');
+    for (const task of ['wrap', 'chunks']) expect(await outcome(send(task, '/trailers'))).toBe('200 [a]');
+  });
+
   it('holds a request or a response while it calls a pool', async () => {
     const seen = await jsonOf(await send('ask', '/', { method: 'POST', body: 'kept' }));
     expect([seen.headers['x-verdict'], seen.body]).toEqual(['fine', 'kept']);

@@ -51,6 +51,7 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
   private pieces: Pieces | null = null;
   private held: HeldBytes | null = null;
   private receivedBytes = 0;
+  private bodyReads = 0;
   private isChanged = false;
   /** What it has let go, until the reader takes it. */
   private readonly ready: Buffer[] = [];
@@ -84,6 +85,7 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
   /** Undefined outside of the body. */
   get body(): Buffer | undefined {
     if (this.step !== 'body' && this.step !== 'ended') return undefined;
+    this.bodyReads++;
     if (this.kept.length > 1) this.kept = [Buffer.concat(this.kept)];
     return this.kept[0] ?? empty;
   }
@@ -141,13 +143,12 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
 
   end(trailers: HeaderList | null): void {
     if (this.step !== 'body') return;
-    if (trailers !== null && this.receivedBytes === this.source?.length) this.bodyPasses(false);
+    const hasUnshown = trailers !== null && this.receivedBytes === this.source?.length;
+    const isBuffered = hasUnshown ? !this.bodyPasses(false) : this.keptBytes > 0;
     if (this.step !== 'body') return;
     this.step = 'ended';
     this.trailerList = trailers;
-    const { exports } = this.stream.instance;
-    const callback = this.isRequest ? exports.proxy_on_request_trailers : exports.proxy_on_response_trailers;
-    if (trailers === null ? this.bodyPasses(true) : this.passes(callback, trailers.length, false)) this.proceed();
+    if (trailers === null ? this.bodyPasses(true) : this.trailersPass(trailers, isBuffered)) this.proceed();
   }
 
   error(cause: ProxyError): void {
@@ -201,6 +202,15 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
       this.keptBytes,
       isLast,
     );
+  }
+
+  /** Many modules check a buffered body only at `end_of_stream`. A client must not avoid that by sending a trailer. */
+  private trailersPass(trailers: HeaderList, isBuffered: boolean): boolean {
+    const { exports } = this.stream.instance;
+    const callback = this.isRequest ? exports.proxy_on_request_trailers : exports.proxy_on_response_trailers;
+    const { bodyReads } = this;
+    if (!this.passes(callback, trailers.length, false)) return false;
+    return !isBuffered || this.bodyReads > bodyReads || this.bodyPasses(true);
   }
 
   private readBody(): void {
