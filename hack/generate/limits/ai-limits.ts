@@ -12,7 +12,7 @@ export function aiRows(size: (bytes: number) => string): (readonly [string, stri
       'combinations of consumer, model, target, API and error that a proxy counts; for one controller',
       `${usage.rows.toLocaleString('en')}; ${usage.rowsOfController.toLocaleString('en')}`,
       'none',
-      `counted as \`(other)\`. A controller is forgotten after ${usage.idleDays} days without calls`,
+      `counted by consumer alone, and above twice the limit as \`(other)\`. A controller is forgotten after ${usage.idleDays} days without calls`,
     ],
     ['a request', size(maxRequestBytes), '`clientMaxBodySize` can lower it', '413'],
     ['one event of a stream; the text of a translated stream', size(maxEventBytes), 'none', 'an error event'],

@@ -1,4 +1,5 @@
-// A proxy's totals of usage. Above its limits, calls still count for their controller, but under the name `(other)`.
+// A proxy's totals of usage. Above its limits, calls count under the name `(other)`: first for model and provider, and only then
+// for the consumer, because that decides who pays.
 
 import type { z } from 'zod';
 import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
@@ -6,7 +7,7 @@ import * as usage from '#proxy/common/contract/reports/ai-usage.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 
 const { usageLimits: limits, usageCell } = usage;
-const other = { consumer: '(other)', model: '(other)', provider: '(other)' };
+const other = { model: '(other)', provider: '(other)' };
 
 export class UsageTable {
   private readonly now: () => number;
@@ -19,10 +20,13 @@ export class UsageTable {
 
   add(additions: readonly usage.UsageRow[]): void {
     for (const { labels: stated, cells } of additions) {
-      const { controller = '', error = '' } = stated;
+      const { controller = '', consumer = '', error = '' } = stated;
       const rows = getOrInsert(this.byController, controller, () => new Map());
-      const fits = (this.size < limits.rows && rows.size < limits.rowsOfController) || rows.has(JSON.stringify(stated));
-      const labels = fits ? stated : { controller, ...other, error };
+      const fits = (labels: object, times: number): boolean =>
+        (this.size < times * limits.rows && rows.size < times * limits.rowsOfController) ||
+        rows.has(JSON.stringify(labels));
+      const coarse = { controller, consumer, ...other, error: error === '' ? '' : '(other)' };
+      const labels = fits(stated, 1) ? stated : fits(coarse, 2) ? coarse : { ...coarse, consumer: '(other)', error };
       const row = getOrInsert(rows, JSON.stringify(labels), () => ({ labels, cells: [], usedAt: 0 }));
       if (row.cells.length === 0) this.size++;
       row.usedAt = this.now();

@@ -283,13 +283,14 @@ describe('translation', () => {
 
   it('gives the same message streamed or not, and returns reasoning, signatures and results in the next turn', async () => {
     const signed = { extra_content: { google: { thought_signature: 'c2ln' } } };
-    const tool_calls = [call(0, '{}', 'a', signed), call(1, '', 'b')];
+    const tool_calls = [call(0, '{}', 'functions.f:0', signed), call(1, '', 'b')];
     first.scripts.push(
       events(chunk({ reasoning_content: 'Hm' }), hello, chunk({ tool_calls }), chatEnd),
       json(completion({ reasoning_content: 'Hm', content: 'Hel', tool_calls })),
     );
     const message = await streams.messages().finalMessage();
     expect(message.content.map(({ type }) => type)).toEqual(['thinking', 'text', 'tool_use', 'tool_use']);
+    expect(message.content[2]).toMatchObject({ id: expect.stringMatching(/^[\w-]+$/) });
     expect(message).toMatchObject({ ...(await anthropic.messages.create(ask)) });
     const image = { type: 'image', source: { type: 'base64', media_type: 'image/png', data: 'AA==' } } as const;
     const results = message.content.flatMap((block) =>
@@ -316,9 +317,9 @@ describe('translation', () => {
           role: 'assistant',
           content: 'Hel',
           reasoning_content: 'Hm',
-          tool_calls: [{ id: 'a', ...signed }, { id: 'b' }],
+          tool_calls: [{ id: 'functions.f:0', ...signed }, { id: 'b' }],
         },
-        { role: 'tool', tool_call_id: 'a', content: 'ok' },
+        { role: 'tool', tool_call_id: 'functions.f:0', content: 'ok' },
         { role: 'tool', tool_call_id: 'b' },
         { role: 'user', content: [{ image_url: { url: 'data:image/png;base64,AA==' } }] },
       ],

@@ -53,6 +53,17 @@ it.each<[string, Fields[]]>([
   expect(out).not.toContain('pipeline/');
 });
 
+it('warns of a key that two consumers have, without showing it', async () => {
+  const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 's' }, stringData: { k: 'canary\r\n' } };
+  const consumers = [
+    { name: 'c', keys: ['canary', 'canary'] },
+    { name: 'd', keys: ['own', { valueFrom: { secretKeyRef: { name: 's', key: 'k' } } }] },
+  ];
+  const { err } = await compiled(controller({ consumers }), secret, user());
+  expect(err.match(/consumers\[\d\].keys\[\d\]/g)).toEqual(['consumers[1].keys[1]']);
+  expect(err).not.toContain('canary');
+});
+
 it('does not trust the identities of another namespace', async () => {
   const group = 'easegress.megaease.com';
   const spec = {

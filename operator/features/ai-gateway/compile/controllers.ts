@@ -6,13 +6,16 @@ import type { Group } from '#operator/compile/engine/group.ts';
 import { find, objects, type Parsed, type Place } from '#operator/compile/engine/inputs.ts';
 import type { FilterExpansion } from '#operator/compile/hooks.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
-import { takeValues } from '#operator/compile/pipelines/values.ts';
+import { type FilterValues, takeValues } from '#operator/compile/pipelines/values.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
 import { takePools } from '#operator/compile/upstreams/upstreams.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { TokenLimits } from '#proxy/common/contract/reports/token-use.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
+import { type SourcedText, sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { aiGatewayProxySchema } from '#proxy/filters/schemas.ts';
 import { providerFault } from '../resources/controller.ts';
 
@@ -55,9 +58,28 @@ export const controllerCell: CellKind<Output> = {
       budget ? { consumer: name, limits: budget } : [],
     );
     const facts: BudgetFacts = { budgets };
-    return { units: [], diagnostics: [...parsed.diagnostics, ...missing, ...pools.diagnostics], facts };
+    const shared = sharedKeys(spec.consumers ?? [], values ?? {}, source.origin);
+    return { units: [], diagnostics: [...parsed.diagnostics, ...missing, ...pools.diagnostics, ...shared], facts };
   },
 };
+
+function sharedKeys(
+  consumers: readonly { readonly name: string; readonly keys: readonly SourcedText[] }[],
+  values: FilterValues,
+  object: Place['object'],
+): Diagnostic[] {
+  const holders = new Map<string, string>();
+  return consumers.flatMap(({ name, keys }, index) =>
+    keys.flatMap((key, at) => {
+      const text =
+        typeof key === 'string' ? key : fileText(Buffer.from(values[sourceId(key.valueFrom)]?.base64 ?? '', 'base64'));
+      const holder = getOrInsert(holders, text.trim(), () => name);
+      if (holder === name || text === '') return [];
+      const message = `consumer "${holder}" has the same key, and gets its calls; give "${name}" a key of its own`;
+      return diagnostic('ConsumerKeyShared', object, `spec.consumers[${index}].keys[${at}]`, message);
+    }),
+  );
+}
 
 export const expansion: FilterExpansion = {
   kind: aiGatewayProxySchema.kind,

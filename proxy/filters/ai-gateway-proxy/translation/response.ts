@@ -8,6 +8,10 @@ import type { Tokens } from '../formats/tokens.ts';
 /** Marks reasoning that was translated, since clients only send it back if it has a signature. */
 export const ownSignature = 'easegress';
 const extraMark = '__extra_';
+const encodedMark = 'encoded__';
+
+const encode = (text: string): string => Buffer.from(text).toString('base64url');
+const decode = (text: string): string => Buffer.from(text, 'base64url').toString();
 
 /** Throws ApiError. */
 export function messageText(completion: Mapping, tokens: Tokens): string {
@@ -57,21 +61,23 @@ export function argumentsOf(call: Mapping): string {
 
 /** Gemini wants the signature in `extra_content` back in the next turn, and the ID is all that clients keep. */
 export function toolUseOf({ id, function: called, extra_content: extra }: Mapping): Mapping {
-  const suffix = isMapping(extra) ? extraMark + Buffer.from(JSON.stringify(extra)).toString('base64url') : '';
+  const suffix = isMapping(extra) ? extraMark + encode(JSON.stringify(extra)) : '';
+  const own = textOf(id) || `toolu_${randomUUID().slice(-12)}`;
   return {
     type: 'tool_use',
     caller: { type: 'direct' },
-    id: (textOf(id) || `toolu_${randomUUID().slice(-12)}`) + suffix,
+    // Anthropic refuses other characters, and the next turn may fall back to it.
+    id: (/^[\w-]+$/.test(own) ? own : encodedMark + encode(own)) + suffix,
     name: mappingOf(called)['name'],
   };
 }
 
 export function providerCallOf(id: string): { readonly id: string; readonly extra_content?: unknown } {
   const at = id.indexOf(extraMark);
-  if (at === -1) return { id };
+  const own = at === -1 ? id : id.slice(0, at);
   return {
-    id: id.slice(0, at),
-    extra_content: tryJson(Buffer.from(id.slice(at + extraMark.length), 'base64url').toString()),
+    id: own.startsWith(encodedMark) ? decode(own.slice(encodedMark.length)) : own,
+    ...(at !== -1 && { extra_content: tryJson(decode(id.slice(at + extraMark.length))) }),
   };
 }
 
