@@ -5,14 +5,25 @@
 //                                                                └─▶ udp-port.ts, udp-flow.ts
 
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
+import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { ConnectionCounts } from './connection-counts.ts';
 import { Session } from './session.ts';
 import { TcpRoute } from './tcp-route.ts';
 import { UdpPort } from './udp-port.ts';
 
+const dropsKey = 'udp/dropped';
+
 export const l4: ProxyFeature = {
+  start({ metrics, serving }) {
+    const drops = new SharedArena(serving.runtime.memory.arena, () => {}).counters(dropsKey, 1);
+    const help = 'Datagrams of UDP routes that were dropped, because a queue for sending was full.';
+    metrics.counter({ name: 'easegress_udp_dropped_total', help }, () => Atomics.load(drops, 0) >>> 0);
+    return Promise.resolve({});
+  },
   thread(context) {
-    const deps = { ...context, counts: new ConnectionCounts(context) };
+    let drops: Int32Array | undefined;
+    const dropped = (): void => void Atomics.add((drops ??= context.shared(dropsKey, 1)), 0, 1);
+    const deps = { ...context, counts: new ConnectionCounts(context), dropped };
     return {
       stream(listener, { streams }, host) {
         const owner = context.hosts(listener).chooseStream(host);

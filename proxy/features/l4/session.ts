@@ -17,6 +17,8 @@ import { ConnectionCounts } from './connection-counts.ts';
 
 export interface SessionDeps extends Pick<ThreadContext, 'hosts' | 'backends' | 'tunnels' | 'observer' | 'log'> {
   readonly counts: ConnectionCounts;
+  /** Counts a datagram for which a queue had no room. */
+  readonly dropped: () => void;
 }
 
 interface Target {

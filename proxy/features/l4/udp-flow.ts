@@ -18,6 +18,7 @@ interface FlowDeps {
   readonly backends: Backends;
   /** Returns false if the datagram was dropped. */
   readonly reply: (data: Buffer) => boolean;
+  readonly dropped: () => void;
   readonly closed: (flow: UdpFlow) => void;
 }
 
@@ -54,6 +55,7 @@ export class UdpFlow implements ServedConnection {
     this.socket.on('message', (data) => {
       this.usedAt = clock.now;
       if (deps.reply(data)) this.bytesOut += data.length;
+      else deps.dropped();
     });
     // Deferred, because the socket can fail before the port knows the flow.
     this.socket.on('error', (error) => queueMicrotask(() => this.end(new ProxyError('ConnectFailed', codeOf(error)))));
@@ -71,9 +73,9 @@ export class UdpFlow implements ServedConnection {
   forward(data: Buffer): void {
     this.usedAt = clock.now;
     this.bytesIn += data.length;
-    if (this.early === null) {
-      if (this.socket.getSendQueueSize() < maxQueuedBytes) this.socket.send(data);
-    } else if (this.early.length < maxEarly) this.early.push(data);
+    if (this.early === null && this.socket.getSendQueueSize() < maxQueuedBytes) this.socket.send(data);
+    else if (this.early !== null && this.early.length < maxEarly) this.early.push(data);
+    else this.deps.dropped();
   }
 
   sweep(): boolean {

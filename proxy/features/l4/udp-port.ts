@@ -98,6 +98,7 @@ export class UdpPort implements Transport, UdpOwner, Swept {
       return new UdpFlow(session, endpoint, {
         peer,
         backends: deps.backends,
+        dropped: deps.dropped,
         reply: (data) => sockets.send(socket, data, data.length, from),
         closed: (closed) => {
           this.flows.delete(key);

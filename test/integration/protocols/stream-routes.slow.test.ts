@@ -240,6 +240,7 @@ describe('a UDPRoute', () => {
     expect(await one.ask('x')).toBe(first);
     await expect.poll(() => logOf(world).match(/"url.scheme":"udp"/g)?.length, { timeout: 10_000 }).toBe(2);
     expect(await one.ask('x')).toMatch(/^bx /);
+    expect(await world.metrics()).toContain('easegress_udp_dropped_total 0');
   });
 
   it('limits its flows, and gives the place of an idle one to a new client', async () => {
