@@ -3,6 +3,7 @@
 
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { gunzipSync } from 'node:zlib';
+import { isGzip } from '../primitives/content-codings.ts';
 import { messageOf } from '../primitives/errors.ts';
 import { sizeText } from '../primitives/text/wording.ts';
 
@@ -26,9 +27,7 @@ export interface Bundle {
   readonly placeOf?: (frames: readonly Position[]) => SourcePlace | null;
 }
 
-export function isBundle(bytes: Uint8Array): boolean {
-  return bytes[0] === 0x1f && bytes[1] === 0x8b;
-}
+export const isBundle = isGzip;
 
 /** Throws if the bytes are damaged or too large. */
 export function unpack(bytes: Uint8Array): Bundle {

@@ -15,6 +15,6 @@ export const contentDecoders: ReadonlyMap<string, Decoder> = new Map<string, Dec
 ]);
 
 /** No text begins with these bytes (RFC 1952 2.3.1). */
-export function isGzip(bytes: Buffer): boolean {
+export function isGzip(bytes: Uint8Array): boolean {
   return bytes[0] === 0x1f && bytes[1] === 0x8b;
 }

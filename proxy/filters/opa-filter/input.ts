@@ -4,6 +4,7 @@ import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts'
 import { decodedPathOf, escapeAt } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { canonicalName } from '#proxy/protocols/exchange/headers.ts';
 import { validText } from './values.ts';
 
 type ReadInput = (request: PipelineRequest, ctx: Pick<RequestContext, 'realIp' | 'sentTarget'>, body: string) => object;
@@ -14,7 +15,7 @@ export function inputReader(included: string): ReadInput {
     .split(',')
     .map((name) => name.replaceAll(' ', '').toLowerCase())
     .filter((name) => name !== '')
-    .map((name) => ({ name, shown: name.replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase()) }));
+    .map((name) => ({ name, shown: canonicalName(name) }));
 
   return ({ method, target, scheme, headers }, { realIp: realIP, sentTarget }, body) => {
     const path = decodedPathOf(target);

@@ -4,7 +4,7 @@
 import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import { z } from 'zod';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
-import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { canonicalName, HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -52,7 +52,7 @@ function fieldsOf(headers: HeaderList, except: string): Record<string, string[]>
   const fields = new Map<string, string[]>();
   headers.names.forEach((name, at) => {
     if (name.toLowerCase() === except) return;
-    const spelled = name.toLowerCase().replace(/(?:^|-)[a-z]/g, (letter) => letter.toUpperCase());
+    const spelled = canonicalName(name);
     const values = fields.get(spelled) ?? [];
     values.push(headerText(headers.values[at] as string));
     fields.set(spelled, values);

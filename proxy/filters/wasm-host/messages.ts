@@ -2,7 +2,7 @@
 // a module sets is checked or escaped, so it cannot break the framing of a message.
 
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
-import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
+import { canonicalName, type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { escapePath, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
@@ -38,7 +38,7 @@ export function putHeader(message: Message, name: string, value: string, replace
 
 /** Sorted, with names such as `User-Agent` whatever the protocol, because modules look them up in a map. */
 export function headerBlock({ headers }: Message): string {
-  const fields = headers.names.map((name, i) => [canonical(name), headers.values[i] as string] as const);
+  const fields = headers.names.map((name, i) => [canonicalName(name), headers.values[i] as string] as const);
   return fields
     .filter(([name]) => name !== 'Host')
     .toSorted(([a], [b]) => (a === b ? 0 : a < b ? -1 : 1))
@@ -104,10 +104,6 @@ function cookiesIn(text: string): string[] {
     const [name = '', ...rest] = trimmed(pair).split('=');
     return headerToken.test(name) ? [`${name}=${rest.join('=').replace(/^"([^ ,]*)"$/, '$1')}`] : [];
   });
-}
-
-function canonical(name: string): string {
-  return name.toLowerCase().replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase());
 }
 
 /** String.trim() would also remove the byte 0xA0, which can end a UTF-8 character. */

@@ -116,6 +116,11 @@ export class HeaderList {
   }
 }
 
+/** Go's spelling, such as `X-User-Id`. */
+export function canonicalName(name: string): string {
+  return name.toLowerCase().replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase());
+}
+
 /** True when `name`, in any case, is the lower-case name `lower`. */
 export function sameName(name: string, lower: string): boolean {
   const last = name.length - 1;

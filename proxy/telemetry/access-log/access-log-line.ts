@@ -2,6 +2,7 @@
 // backslashes and non-ASCII characters are escaped, so that such text cannot split the line, control a terminal or end
 // a quoted field.
 
+import { jsonEscape } from '#proxy/common/primitives/text/control-characters.ts';
 import { fixed, TextBytes } from '#proxy/common/process/metrics/text-bytes.ts';
 
 /** `text` writes `\xHH` as nginx does, and `\u{H…}` above Latin-1. `json` writes the inside of a JSON string. */
@@ -56,8 +57,4 @@ export function escaped(text: string, escapes: Escapes): string {
 function textEscape(character: string): string {
   const digits = character.charCodeAt(0).toString(16);
   return digits.length > 2 ? `\\u{${digits}}` : `\\x${digits.padStart(2, '0')}`;
-}
-
-function jsonEscape(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

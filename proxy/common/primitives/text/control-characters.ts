@@ -11,12 +11,12 @@ export function hasControls(text: string): boolean {
 
 /** Escapes control characters as `\u001b`, which is valid in JSON strings and double-quoted YAML strings. */
 export function escapeControls(text: string): string {
-  return text.replace(everyControl, escape);
+  return text.replace(everyControl, jsonEscape);
 }
 
 /** Like escapeControls(), but keeps tabs and line feeds, for multi-line output. */
 export function escapeControlsInLines(text: string): string {
-  return text.replace(everyControlInLines, escape);
+  return text.replace(everyControlInLines, jsonEscape);
 }
 
 /** Returns the text on one line, with `�` for each control character, so that columns keep their width. */
@@ -24,6 +24,6 @@ export function visible(text: string): string {
   return text.replace(everyControl, '�');
 }
 
-function escape(character: string): string {
+export function jsonEscape(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

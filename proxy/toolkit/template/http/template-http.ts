@@ -5,7 +5,7 @@ import { STATUS_CODES } from 'node:http';
 import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Peer, PeerTls } from '#proxy/protocols/exchange/exchange.ts';
-import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { canonicalName, type HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -81,10 +81,6 @@ const headerMethods = members<HeaderMap>(
     Values: (self, name) => self.get(canonicalName(name)) ?? typedList('[]string', []),
   },
 );
-
-function canonicalName(name: string): string {
-  return name.toLowerCase().replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase());
-}
 
 /** Header values have one character per byte. */
 function headerText(value: string): string {
