@@ -58,7 +58,7 @@ export const proxySettingsSchema = z.strictObject({
   stateDir: z
     .string()
     .default('')
-    .describe('folder for the last good configuration, to serve after a restart; default: not saved'),
+    .describe('folder for data that survives a restart, such as the last good configuration; default: not saved'),
   threads: numberField(0, 256)
     .prefault(String(Math.max(1, availableParallelism() - 1)))
     .describe('number of data threads; 0: the main thread serves requests'),

@@ -3,21 +3,26 @@
 import { homedir } from 'node:os';
 import { catalog } from '#operator/commands/help/catalog.ts';
 import { groupedFlags } from '#operator/commands/help/help.ts';
+import type { FlagLine } from '#proxy/common/process/flags.ts';
 import { table } from './markdown.ts';
 
 export function commandsPage(): string {
   const describedAt = new Map<string, string>();
+  const earlier = new Map<string, readonly FlagLine[]>();
   const sections = Object.entries(catalog).map(([name, { usage, about, examples, flags }]) => {
     const all = groupedFlags(flags).flatMap(([, lines]) => lines);
-    const byPlace = Map.groupBy(all, (flag) => describedAt.get(flag.join()) ?? name);
+    const { inherited, sentence } = inheritance(all, earlier);
+    earlier.set(name, all);
+    const byPlace = Map.groupBy(
+      all.filter((flag) => !inherited.has(flag.join())),
+      (flag) => describedAt.get(flag.join()) ?? name,
+    );
     const own = byPlace.get(name) ?? [];
     for (const flag of own) describedAt.set(flag.join(), name);
     const shared = [...byPlace]
       .filter(([place]) => place !== name)
-      .map(
-        ([place, lines]) =>
-          `As for [${place}](#${place}): ${lines.map(([flag]) => code(flag.replace(/ [A-Z].*/, ''))).join(', ')}.`,
-      );
+      .map(([place, lines]) => `As for [${place}](#${place}): ${lines.map(nameOf).join(', ')}.`);
+    if (sentence !== '') shared.unshift(sentence);
     const commands = (forms: readonly string[]): string => forms.map((form) => code(`easegress ${form}`)).join(', ');
     return [
       `## ${name}`,
@@ -45,11 +50,36 @@ ${sections.join('\n\n')}
 `;
 }
 
+/** If a command has most flags of `run` or `validate`, the page lists those that it lacks instead. */
+function inheritance(
+  flags: readonly FlagLine[],
+  earlier: ReadonlyMap<string, readonly FlagLine[]>,
+): { inherited: ReadonlySet<string>; sentence: string } {
+  const names = new Set(flags.map(nameOf));
+  for (const base of ['run', 'validate']) {
+    const ofBase = earlier.get(base) ?? [];
+    const missing = ofBase.map(nameOf).filter((name) => !names.has(name));
+    if (missing.length * 3 >= ofBase.length) continue;
+    const except = missing.length === 0 ? '' : `, except ${missing.join(', ')}`;
+    return {
+      inherited: new Set(ofBase.map((flag) => flag.join())),
+      sentence: `It takes the flags of [${base}](#${base})${except}.`,
+    };
+  }
+  return { inherited: new Set(), sentence: '' };
+}
+
+function nameOf([usage]: FlagLine): string {
+  return code(usage.replace(/ [A-Z].*/, ''));
+}
+
 function code(text: string): string {
   return `\`${text}\``;
 }
 
-/** The page must be the same for every user who generates it. */
+/** The page must be the same for every user and machine that generates it. */
 function portable(text: string): string {
-  return text.replaceAll(`default ${homedir()}/`, 'default ~/');
+  return text
+    .replaceAll(`default ${homedir()}/`, 'default ~/')
+    .replace(/(?<=^number of data threads.*)\(default \d+\)/, '(default: the number of CPUs minus one, at least 1)');
 }

@@ -51,6 +51,7 @@ import { table } from './markdown.ts';
 import { structuralSchema, type Structural } from './structural.ts';
 import { sidecarRows } from './limits/sidecar-limits.ts';
 import { snippetRows } from './limits/snippet-limits.ts';
+import { streamRows } from './limits/stream-limits.ts';
 import { wasmRows } from './limits/wasm-limits.ts';
 import { gatewayRows } from './limits/gateway-limits.ts';
 import { tenancyRows } from './limits/tenancy-limits.ts';
@@ -66,8 +67,7 @@ export function limitsPage(): string {
 
 # Limits
 
-The defaults are high enough for most users, and a metric, a diagnostic or a log line shows when a limit applies. Limits of a
-port are set in its HTTPServer, or in a cluster in the chart's \`proxy.ports\`. Flags are those of \`easegress proxy\`. If a
+Where a row has several limits, semicolons separate them in each column. Limits of a port are set in its HTTPServer, or in a cluster in the chart's \`proxy.ports\`. Flags are those of \`easegress proxy\`. If a
 request is refused, the access log has the reason and the setting to change, and \`easegress_http_errors_total\` counts it
 under the code shown here.
 
@@ -77,6 +77,11 @@ ${table(head, requests())}
 ## Connections
 
 ${table(head, connections())}
+## TCP, UDP and TLS routes
+
+The limits above for ports and client addresses also apply, and a UDP flow counts as a connection ([guide](../guides/tcp-udp-tls.md#settings)).
+
+${table(head, streamRows)}
 ## Memory and processes
 
 ${table(head, processes())}
@@ -274,6 +279,7 @@ function connections(): Row[] {
       none,
       'the proxy stops reading from the connection',
     ],
+    ...http3Rows,
     [
       'idle timeout of tunnels such as WebSockets',
       time(flags.tunnelIdle),
@@ -298,7 +304,7 @@ function connections(): Row[] {
     [
       'idle upstream connections per data thread',
       count(freelyKept),
-      '`maxIdleConns` of a pool',
+      '`maxIdleConns` of the Proxy filter',
       `the ones idle for longest are closed after a second, above ${count(maxIdleConnections)} at once; \`easegress_upstream_idle_connections\``,
     ],
   ];
@@ -306,7 +312,6 @@ function connections(): Row[] {
 
 function processes(): Row[] {
   return [
-    ...http3Rows,
     ...accessLogRows(size),
     ...statsLimitRows(size),
     ...tracingRows,

@@ -7,7 +7,7 @@ export function accessLogRows(size: (bytes: number) => string): [string, string,
   const dropped = (metric: string): string =>
     `further ones are dropped; \`easegress_access_log_${metric}_dropped_total\``;
   const shared = (bytes: number): string =>
-    `${size(bytes)}; of the second half, each owner of routes leaves as much free as it takes`;
+    `${size(bytes)}; once the queue is half full, one HTTPServer or host may only hold as much as is still free`;
   return [
     ['access log lines of a thread that wait to be written', shared(waiting), 'none', dropped('lines')],
     ['access log records of a thread that wait for the collector', shared(exporting), 'none', dropped('export')],

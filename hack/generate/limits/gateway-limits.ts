@@ -29,12 +29,14 @@ export const gatewayRows = [
     'none',
     '`InvalidField`: its matches answer 503',
   ],
+  ['ACME: host names of one object', count(maxNamesPerObject), 'none', '`AutoCertUnavailable`'],
   [
-    'names with certificates by ACME: of an object; of an AutoCertManager; on order at once',
-    [maxNamesPerObject, maxNamesPerManager, maxJobsPerManager].map(count).join('; '),
+    'ACME: host names of an AutoCertManager',
+    count(maxNamesPerManager),
     'none',
-    '`AutoCertUnavailable`; an error in its status and `easegress_acme_failures`; the others wait',
+    'an error in its status; `easegress_acme_failures`',
   ],
+  ['ACME: concurrent orders of an AutoCertManager', count(maxJobsPerManager), 'none', 'further orders wait'],
   [
     'hosts, splits, and paths with `rewriteHost` of a Knative Ingress',
     [knativeBounds.hosts, knativeBounds.splits, knativeBounds.rewrites].map(count).join('; '),

@@ -4,16 +4,23 @@ import { maxHandshakes, maxUnvalidated } from '#proxy/features/http3/transport/e
 import { maxQueued } from '#proxy/features/http3/transport/thread-relay.ts';
 
 export const http3Rows = [
+  ['HTTP/3: streams of a connection', 'as for HTTP/2', 'none', 'the client waits for a free stream'],
   [
-    'open handshakes of [HTTP/3](../guides/http3.md) in a thread and port: without a Retry; all. Its streams have the limits of HTTP/2',
-    `${maxUnvalidated}; ${maxHandshakes.toLocaleString('en')}`,
+    'HTTP/3: handshakes in progress without address validation, per port and data thread',
+    String(maxUnvalidated),
     'none',
-    '`easegress_http3_retries_total`; `easegress_http3_refused_total`',
+    'clients get a Retry packet; `easegress_http3_retries_total`',
   ],
   [
-    'QUIC datagrams that wait for another thread',
+    'HTTP/3: all handshakes in progress, per port and data thread',
+    `${maxHandshakes.toLocaleString('en')}, and at most a quarter of the memory for clients`,
+    'none',
+    'refused; `easegress_http3_refused_total`',
+  ],
+  [
+    'HTTP/3: datagrams that wait for another thread',
     maxQueued.toLocaleString('en'),
     'none',
-    '`easegress_http3_dropped_total`',
+    'dropped; `easegress_http3_dropped_total`',
   ],
 ] as const;

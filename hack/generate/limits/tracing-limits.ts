@@ -9,13 +9,13 @@ const count = (value: number): string => value.toLocaleString('en-US');
 export const tracingRows = [
   [
     'spans that wait for the collector of the proxy, per data thread',
-    `${count(proxyBatchLimits.maxQueueSize)}; of the second half, each owner of routes leaves as much free as it takes`,
+    `${count(proxyBatchLimits.maxQueueSize)}; once the queue is half full, one HTTPServer or host may only hold as much as is still free`,
     'none',
     'the spans of its further requests are dropped; `easegress_spans_dropped_total`',
   ],
   [
     'spans that wait for the collector of an HTTPServer, per data thread',
-    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all of these together, and each leaves as much free as it takes`,
+    `${count(usualBatchLimits.maxQueueSize)}; ${count(maxWaitingSpans)} for all of these together, and each may only hold as much as is still free`,
     `\`tracing.batchLimits.maxQueueSize\`, up to ${count(largestBatchLimits.maxQueueSize)}`,
     'the spans of further requests are dropped; `easegress_spans_dropped_total`',
   ],

@@ -1,14 +1,23 @@
 // The rows of the limits page for WasmHost.
 
 import { dataLimits } from '#proxy/common/contract/reports/shared-data.ts';
+import { maxModuleBytes } from '#proxy/filters/wasm-host/abi.ts';
 import { maxHttpCalls } from '#proxy/filters/wasm-host/proxy-wasm/http-calls.ts';
 import { wasmHostSchema } from '#proxy/filters/wasm-host/schema.ts';
+import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 
 export function wasmRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
   const { timeout, maxMemoryMiB } = wasmHostSchema.spec.parse({ code: 'a.wasm' });
   const { keys, bytes, keyBytes, valueBytes, stores, storesPerTenant } = dataLimits;
   const fails = '500, `wasmError`';
   return [
+    [
+      'size of a WebAssembly module from a URL, or after decompression',
+      size(maxModuleBytes),
+      'none',
+      'it is not loaded',
+    ],
+    ['body that is buffered for a WebAssembly module', size(maxWholeBody), 'none', '413, or 500 for a response'],
     ['CPU time of a WebAssembly run', timeout, '`timeout`, up to 1s', fails],
     ['memory of a WebAssembly module, in each data thread', `${maxMemoryMiB} MiB`, '`maxMemoryMiB`', fails],
     [

@@ -141,7 +141,11 @@ operator. Exit code 1 if a proxy is missing from the statistics.`,
 the host, it lists the objects that name the host and why they are not served. Without a port it checks all listeners.
 Exit code 1 if none of them serves the request, or if the gateway itself would answer with an error other than 404.
 ${reads}`,
-    examples: ['explain localhost:8080/orders --local', 'explain shop.example/cart manifests --method POST'],
+    examples: [
+      'explain localhost:8080/orders --local',
+      'explain shop.example/cart manifests --method POST',
+      'explain tcp://localhost:5432 manifests',
+    ],
     flags: [places, local, headers, ...of(explainFields)],
   },
   console: {

@@ -30,7 +30,8 @@ export const configMapKind = {
   fetch: 'referenced',
   feature: 'configMaps',
   annotations: 'unused',
-  description: 'Values that filters refer to. In a cluster they are read with `--config-maps=true` only.',
+  description:
+    'Values and code that other objects refer to. In a cluster they are read with `--config-maps=true` only.',
   schema: configMapSchema,
   columns: [],
 } as const satisfies ResourceKind;

@@ -40,7 +40,7 @@ export const referenceGrantKind = {
   shortNames: [],
   body: 'spec',
   optional: 'references to other namespaces are refused',
-  description: 'Allows objects in other namespaces to refer to Services and Secrets in this one.',
+  description: 'Allows objects in other namespaces to refer to Services, Secrets and other objects in this one.',
   schema: referenceGrantSchema,
   columns: [],
 } as const satisfies ResourceKind;

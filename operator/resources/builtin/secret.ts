@@ -22,7 +22,7 @@ export const secretKind = {
   body: 'whole',
   fetch: 'referenced',
   annotations: 'unused',
-  description: 'Certificates and private keys that other objects refer to.',
+  description: 'Certificates, keys and credentials that other objects refer to.',
   schema: secretSchema,
   columns: [],
 } as const satisfies ResourceKind;

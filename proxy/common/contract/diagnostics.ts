@@ -146,7 +146,7 @@ export const diagnosticCodes = {
     title: 'No certificate for https',
     cause:
       '`https` is enabled, but no certificate is configured. Clients get the default certificate of the port, which they do not trust.',
-    remedy: 'Set `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`.',
+    remedy: 'Set `autoCert`, `certificateRefs`, `certBase64` and `keyBase64`, or `certs` and `keys`.',
   },
   InlineKey: {
     severity: 'warning',
@@ -429,8 +429,7 @@ export const diagnosticCodes = {
     severity: 'warning',
     title: 'Annotation of another controller',
     cause: 'The annotation is for another ingress controller and has no effect here.',
-    remedy:
-      'Delete it if no other controller needs it, or set `easegress.ingress.kubernetes.io/ignore-foreign: "true"`.',
+    remedy: 'Delete it if no other controller needs it, or list it in `easegress.ingress.kubernetes.io/ignore`.',
   },
   ForeignProtection: {
     severity: 'error',
@@ -438,7 +437,7 @@ export const diagnosticCodes = {
     cause:
       'The annotation restricts access under another ingress controller and has no effect here. The paths answer 503 rather than be open to everyone.',
     remedy:
-      'Restrict access as the message says. Once the paths are protected, set `easegress.ingress.kubernetes.io/ignore-foreign: "true"`.',
+      'Restrict access as the message says. Once the paths are protected, list the annotation in `easegress.ingress.kubernetes.io/ignore`.',
   },
   ...nginxDiagnostics,
   ...functionDiagnostics,

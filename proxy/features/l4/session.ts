@@ -31,7 +31,7 @@ interface Target {
 
 export type Endpoint = ReturnType<typeof endpointServers>[number];
 
-const maxAttempts = 3;
+export const maxAttempts = 3;
 
 export class Session implements OpenTunnel {
   unroutedAt = 0;

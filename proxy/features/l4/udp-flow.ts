@@ -23,7 +23,7 @@ interface FlowDeps {
 }
 
 /** Datagrams that wait while the socket connects, which takes one turn of the event loop. */
-const maxEarly = 64;
+export const maxEarly = 64;
 /** The idle timeout on a port that is closing: enough for an answer that is on its way. */
 const closingIdleMs = 2000;
 

@@ -11,7 +11,7 @@ export interface UdpOwner {
   onBindError(address: string, error: Error): void;
 }
 
-const maxSockets = 256;
+export const maxSockets = 256;
 /** The kernel reduces this to `net.core.rmem_max` and `wmem_max`. */
 const kernelBufferBytes = 4 * 1024 * 1024;
 /** Bytes that wait in the process for a full kernel buffer. Further datagrams are lost, as in a router. */

@@ -27,6 +27,8 @@ export interface StreamRouteSpec extends RouteSpec<z.infer<typeof rule>> {
   readonly closed: string | null;
 }
 
+export const defaultIdleMs = { tcp: 3_600_000, udp: 60_000 };
+
 const prefix = `${ownGroup}/`;
 const networks = z
   .string()
@@ -70,7 +72,8 @@ function readStreamRoute({ kind, spec, annotations }: RawObject): Reading<Stream
     return [invalidField(path, `there is no such annotation; use one of ${Object.keys(annotationSchemas).join(', ')}`)];
   });
   const { 'allow-ips': allowIPs = [], 'block-ips': blockIPs = [], 'proxy-protocol': proxyProtocol } = data;
-  const { 'max-connections': maxConnections, 'idle-timeout': idle = kind === 'UDPRoute' ? 60_000 : 3_600_000 } = data;
+  const { 'max-connections': maxConnections } = data;
+  const idle = data['idle-timeout'] ?? defaultIdleMs[kind === 'UDPRoute' ? 'udp' : 'tcp'];
   const settings: StreamSettings = { idleTimeout: Math.ceil(idle) };
   if (proxyProtocol !== undefined) settings.proxyProtocol = proxyProtocol;
   if (maxConnections !== undefined) settings.maxConnections = maxConnections;

@@ -22,7 +22,7 @@ export interface StreamService {
 }
 
 /** ingress-nginx's default for `proxy-stream-timeout`. A UDP flow holds a socket, and ends sooner. */
-const idleTimeouts = { tcp: 600_000, udp: 60_000 };
+export const idleTimeouts = { tcp: 600_000, udp: 60_000 };
 
 /** One entry, such as `5432: shop/postgres:5432:PROXY:PROXY`. Returns what is wrong if it is invalid. */
 export function readStreamService(protocol: StreamProtocol, key: string, value: string): StreamService | string {

@@ -18,7 +18,7 @@ export const snippets: Feature = {
     'configuration-snippet': snippet,
     [serverKey]: snippet,
     'auth-snippet': snippet,
-    'stream-snippet': unsupported('an Ingress cannot open TCP or UDP ports; use a Service of type LoadBalancer', {
+    'stream-snippet': unsupported('an Ingress cannot open TCP or UDP ports; use a TCPRoute or UDPRoute', {
       protects: true,
     }),
   },
