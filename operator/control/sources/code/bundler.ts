@@ -2,15 +2,16 @@
 // `load`, which keeps imports inside the folder. esbuild runs in a child process, which ends when it is not needed.
 
 import { realpath } from 'node:fs/promises';
-import { builtinModules } from 'node:module';
+import { builtinModules, isBuiltin } from 'node:module';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { build, type BuildFailure, type BuildOptions, type OnLoadResult, stop } from 'esbuild-wasm';
+import { build, type BuildFailure, type BuildOptions, type Metafile, type OnLoadResult, stop } from 'esbuild-wasm';
 import { maxBundleBytes, maxUnpackedBytes, sourceMapMark } from '#proxy/common/contract/bundled-code.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { isInside, readInside, signatureOf } from '../manifest-folder.ts';
+import { readTsconfigs, type Tsconfigs } from './tsconfigs.ts';
 
 /** A function has no files, but many packages compute a path while they load. */
 const ownPlace = {
@@ -75,6 +76,11 @@ class Build {
   private readonly inputs = new Map<string, string>();
   /** What decides where imports lead, and the folders (`/.`) where a missing one could appear. */
   private readonly searched = new Map<string, string>();
+  private readonly tsconfigs: Tsconfigs = new Map();
+  /** Where the `node_modules` of the searched folders lead. */
+  private readonly packages = new Set<string>();
+  /** Searches take turns, because each skips the folders that another has begun. */
+  private searching = Promise.resolve();
   private needsItsPlace = false;
   private usesBrowserFiles = false;
 
@@ -96,11 +102,12 @@ class Build {
     clearTimeout(timer);
     timer = setTimeout(() => void stop(), idleMs).unref();
     const searched = [...this.searched].filter(([file]) => typeof result === 'string' || !file.endsWith('/.'));
+    for (const [file, { signature }] of this.tsconfigs) searched.push([file, signature]);
     return { inputs: new Map([...searched, ...this.inputs]), result, needsItsPlace: this.needsItsPlace };
   }
 
   private async build(): Promise<Buffer | string> {
-    const packages = await realpath(path.join(this.root, 'node_modules')).catch(() => this.root);
+    await this.search(this.root);
     const { outputFiles, metafile } = await build({
       ...targets[this.target],
       absWorkingDir: this.folder,
@@ -116,10 +123,9 @@ class Build {
       metafile: true,
       write: false,
       logLevel: 'silent',
-      plugins: [
-        { name: 'folder', setup: (on) => on.onLoad({ filter: /^\// }, (file) => this.load(file.path, packages)) },
-      ],
+      plugins: [{ name: 'folder', setup: (on) => on.onLoad({ filter: /^\// }, (file) => this.load(file.path)) }],
     });
+    this.needsItsPlace ||= this.target === 'local filter' && this.importsOtherPackages(metafile);
     const needsHttp = Object.values(metafile.outputs)
       .flatMap(({ imports }) => imports)
       .some((one) => one.kind === 'import-statement' && /^(?:node:)?http[s2]?$/.test(one.path));
@@ -139,15 +145,15 @@ class Build {
     return `${name} has ${code.length} bytes with its imports, and ${packed.length} compressed; expected at most ${limits}; import less`;
   }
 
-  private async load(file: string, packages: string): Promise<OnLoadResult> {
+  private async load(file: string): Promise<OnLoadResult> {
     const name = path.relative(this.folder, file);
-    const within = [this.root, packages].find((folder) => isInside(folder, file));
+    const within = [this.root, ...this.packages].find((folder) => isInside(folder, file));
     this.needsItsPlace ||= within === undefined || file.endsWith('.node');
     if (within === undefined) {
       return { errors: [{ text: `${name} is not in the folder of manifests; move it there, or install it there` }] };
     }
     const isOwn = !name.split(path.sep).includes('node_modules');
-    if (isOwn) await this.search(path.dirname(file));
+    if (isOwn) await (this.searching = this.searching.then(() => this.search(path.dirname(file))));
     const { signature, contents } = await readInside(within, path.relative(within, file));
     this.inputs.set(file, signature);
     // esbuild also asks for a file that a `browser` field sets to `false`, by its unresolved path.
@@ -156,9 +162,7 @@ class Build {
     if (!/\.(?:[cm]?[jt]sx?|json|txt)$/.test(file)) return { contents, loader: 'default' };
     const text = fileText(contents);
     if (this.target === 'local filter' && path.dirname(file) !== this.folder) {
-      this.needsItsPlace ||=
-        /\bimport(?:\.meta|\()|\brequire\b|__dirname|__filename/.test(text) ||
-        this.projectOf(path.dirname(file)) !== this.projectOf(this.folder);
+      this.needsItsPlace ||= /\bimport(?:\.meta|\()|\brequire\b|__dirname|__filename/.test(text);
     }
     return { contents: isOwn || /\.(?:json|txt)$/.test(file) ? text : text + withoutMappings, loader: 'default' };
   }
@@ -166,9 +170,20 @@ class Build {
   /** The signature of a folder changes with its entries. npm writes its hidden lockfile last. */
   private async search(from: string): Promise<void> {
     for (let at = from; isInside(this.root, at) && !this.searched.has(`${at}/.`); at = path.dirname(at)) {
-      for (const name of ['.', 'package.json', 'tsconfig.json', 'node_modules', 'node_modules/.package-lock.json'])
+      for (const name of ['.', 'package.json', 'node_modules', 'node_modules/.package-lock.json'])
         this.searched.set(`${at}/${name}`, await signatureOf(`${at}/${name}`));
+      this.packages.add(await realpath(`${at}/node_modules`).catch(() => this.root));
     }
+    await readTsconfigs(this.root, from, this.tsconfigs);
+  }
+
+  /** Node looks for all packages of a bundle from its entry, where those of another project are not found. */
+  private importsOtherPackages({ inputs }: Metafile): boolean {
+    return Object.entries(inputs).some(
+      ([file, { imports }]) =>
+        this.projectOf(path.resolve(this.folder, file, '..')) !== this.projectOf(this.folder) &&
+        imports.some((one) => one.external && !isBuiltin(one.path) && !/^[.<]|^easegress\/filter$/.test(one.path)),
+    );
   }
 
   /** The nearest searched folder that has packages of its own. */
@@ -189,7 +204,12 @@ class Build {
     const problem = `${location.file}:${location.line}: ${text.slice(0, 300)}`;
     const missing = /^Could not resolve "(.*)"/.exec(text)?.[1];
     if (missing === undefined) return problem;
-    if (!missing.startsWith('.')) return `${problem}; install it in the folder with \`npm install\``;
+    if (!missing.startsWith('.')) {
+      // esbuild silently ignores a configuration in UTF-16, and with it the `paths`.
+      const ignored = [...this.tsconfigs].find(([, { bytes }]) => bytes.includes(0))?.[0];
+      if (ignored !== undefined) return `${problem}; save ${path.relative(this.folder, ignored)} as UTF-8`;
+      return `${problem}; install it in the folder with \`npm install\``;
+    }
     const wanted = path.resolve(this.folder, path.dirname(location.file), missing);
     await this.search(wanted);
     return `${problem}; create the file or correct the path`;

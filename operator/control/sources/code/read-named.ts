@@ -5,6 +5,7 @@ import type { FileValue } from '#operator/resources/named-file.ts';
 import type { FileReference } from '#operator/resources/references.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { isInside, readInside } from '../manifest-folder.ts';
+import { readTsconfigs } from './tsconfigs.ts';
 
 export interface NamedReading {
   /** Signatures by absolute path, of the file and of what it imports. */
@@ -26,8 +27,9 @@ export async function readNamed(
   if (!Buffer.isBuffer(contents)) return unread('cannot be read', contents.message);
   const asItIs = { inputs: own, value: { data: contents.toString('base64'), path: absolute } };
   const isLocalFilter = code === 'filter' && !portable;
+  if (code === undefined) return asItIs;
   // Starting the bundler takes seconds, and Node loads a single file by itself.
-  if (code === undefined || (isLocalFilter && !/['"]\.\.?\//.test(fileText(contents)))) return asItIs;
+  if (isLocalFilter && !(await mayImportFiles(root, absolute, fileText(contents)))) return asItIs;
   const { bundle } = await import('./bundler.ts');
   const { result, needsItsPlace, ...read } = await bundle(root, absolute, isLocalFilter ? 'local filter' : code);
   const inputs = new Map([...read.inputs, ...own]);
@@ -36,4 +38,12 @@ export async function readNamed(
   // Proxies reject this module, and so keep the previous version of the filter.
   const data = Buffer.from(`throw ${JSON.stringify(result)};`).toString('base64');
   return { inputs, value: { data, path: absolute, error: result } };
+}
+
+/** With `paths` or `baseUrl`, what looks like a package can be a file. */
+async function mayImportFiles(root: string, file: string, text: string): Promise<boolean> {
+  if (/['"]\.\.?\/|\bfrom\s*['"]#/.test(text)) return true;
+  if (!/\b(?:from|import)\s*['"](?!node:|easegress\/)/.test(text)) return false;
+  const tsconfigs = await readTsconfigs(root, path.dirname(file));
+  return [...tsconfigs.values()].some(({ bytes }) => /(?<!\/\/ *)"(?:paths|baseUrl)"/.test(bytes.toString()));
 }
