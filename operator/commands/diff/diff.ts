@@ -83,10 +83,19 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
     .toSorted((a, b) => rankOf(a) - rankOf(b) || b.requests - a.requests);
   const undecided = [...ports.flatMap((port) => [...port.undecided]), ...unseenEdits(before, after)];
   if (tellUnread(old, terminal) > 0) undecided.push('some of the old manifests cannot be read');
+  // Their routes would only count as newly served, even if they have lost a login.
+  const stillUnread = unreadFiles(input);
+  const unread = [...unreadFiles(old)].filter((name) => !stillUnread.has(name));
+  undecided.push(...unread.map((name) => `in the old state, a file is missing or cannot be bundled: ${name}`));
   const report = { changes, undecided, ...counts };
   terminal.out(output === 'markdown' ? asMarkdown(report) : printed(output, report, () => asText(report)));
   const found = [...changes.flatMap(({ kinds }) => kinds), ...undecided.map(() => 'undecided')];
   return found.some((kind) => failOn.length === 0 || failOn.includes(kind)) ? 1 : 0;
+}
+
+function unreadFiles({ objects }: Pick<Input, 'objects'>): Set<string> {
+  const unread = objects.filter(({ kind, spec }) => kind === fileKind && ('fault' in spec || 'error' in spec));
+  return new Set(unread.map(({ name }) => name));
 }
 
 /** File objects hold the compiled policies. */

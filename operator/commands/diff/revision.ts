@@ -1,7 +1,7 @@
 // Copies paths as a git revision has them. It uses an index of its own, so the repository is not changed.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, realpathSync, statSync, symlinkSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, statSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
@@ -38,7 +38,16 @@ export function checkOut(
   }
   const copy = path.join(into, path.relative(folder, real));
   if (!existsSync(copy)) return [];
-  if (!existsSync(path.join(into, 'node_modules')))
-    symlinkSync(path.join(folder, 'node_modules'), path.join(into, 'node_modules'));
+  linkPackages(folder, into);
   return [copy];
+}
+
+/** Each function or filter can be a project with packages of its own. */
+function linkPackages(folder: string, copy: string): void {
+  const entries = readdirSync(copy, { withFileTypes: true });
+  const packages = path.join(folder, 'node_modules');
+  if (existsSync(packages) && entries.every(({ name }) => name !== 'node_modules'))
+    symlinkSync(packages, path.join(copy, 'node_modules'));
+  for (const { name } of entries.filter((entry) => entry.isDirectory()))
+    linkPackages(path.join(folder, name), path.join(copy, name));
 }
