@@ -14,11 +14,18 @@ import type { DocumentFinding, DocumentReading } from './document-reading.ts';
 
 const customResourceFields = new Set(['apiVersion', 'kind', 'metadata', 'spec', 'status']);
 
+/** The locations of the gateway's own files in `--state-dir`, which may be inside the folder of manifests. */
+const stateFile = /(?:^|\/)(?:ai-budgets|shared-data|mesh-ca|hosts\/hosts-\d+|acme\/[^/]+)\.json:1$/;
+
 export function readDocument(value: unknown, location: string, kinds: Kinds): DocumentReading {
   // The format in which `egctl get all -o yaml` prints Easegress objects.
   if (Array.isArray(value) && value.length > 0 && value.every(hasKind)) return readAll(value, location, [], kinds);
+  const ifData = /\.json:\d+$/i.test(location) ? '; keep other data in a folder that begins with a dot' : '';
   if (!isMapping(value))
-    return refuse('NotAnObject', `the document is ${nameOfType(value)}; expected a mapping with \`kind\` and a name`);
+    return refuse(
+      'NotAnObject',
+      `the document is ${nameOfType(value)}; expected a mapping with \`kind\` and a name${ifData}`,
+    );
   const kind = typeof value['kind'] === 'string' ? value['kind'] : '';
   const items = itemsOf(kind, value);
   if (items !== null) return readAll(items, location, ['items'], kinds);
@@ -26,7 +33,9 @@ export function readDocument(value: unknown, location: string, kinds: Kinds): Do
     const reading = reader(value, location, kinds);
     if (reading !== null) return reading;
   }
-  if (kind === '') return refuse('NotAnObject', 'the document has no `kind`; add one, such as `kind: HTTPServer`');
+  if (kind === '' && stateFile.test(location) && !('spec' in value)) return { objects: [], findings: [] };
+  if (kind === '')
+    return refuse('NotAnObject', `the document has no \`kind\`; add one, such as \`kind: HTTPServer\`${ifData}`);
   const known = kindOfDocument(value, kinds);
   if (known !== undefined) return readCustomResource(known, value, value['metadata'], location);
   const listed = kind.endsWith('List') && (kind === 'List' || kinds.get(kind.slice(0, -'List'.length)) !== undefined);
