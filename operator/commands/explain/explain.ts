@@ -31,7 +31,7 @@ import { checkInput, type CheckResult } from '../input/check-input.ts';
 import type { PlacedFinding } from '../input/placed-finding.ts';
 import { findingLines, lines, printed, tellUnread } from '../print.ts';
 import { routeFindings } from '#operator/admin/explain/route-findings.ts';
-import { debugAddresses, readPage, readStates } from '../input/read-debug.ts';
+import { debugAddresses, readPage, readRejections, readStates } from '../input/read-debug.ts';
 import { type Input, readInput } from '../input/read-input.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
 import type { Terminal } from '../terminal.ts';
@@ -54,6 +54,8 @@ interface Answer extends ListenerAnswer {
   readonly findings: readonly PlacedFinding[];
   /** With `--debug`: the live states on the path of the request. */
   readonly live?: StatesPage;
+  /** With `--debug`: the units on that path that a proxy could not build, and why. */
+  readonly rejected?: readonly string[];
 }
 
 export async function explainCommand(argv: readonly string[], terminal: Terminal, explain: Explain): Promise<number> {
@@ -65,6 +67,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const input = await withAnnounced(await readInput(asked, terminal), asked.settings.debug);
   tellUnread(input, terminal);
   const live = await readLive(asked.settings.debug);
+  const rejections = await readRejections(asked.settings.debug);
   const checked = checkInput({ ...input, checked: new Set(input.keys) }, terminal.now);
   const { units, findings } = checked;
   const all = new Map([...units].map(([name, { unit }]) => [name, unit]));
@@ -85,7 +88,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
     ...answer,
     hosts: answer.owner === null ? hostsOfListener(all, answer.listener ?? '') : [],
     findings: routeFindings(answer, { ...sources, kinds }),
-    ...onPath(answer, live),
+    ...onPath(answer, live, rejections),
   }));
   const where = `${place.scheme === null ? '' : ` for ${place.scheme}`}${place.port === null ? '' : ` on port ${place.port}`}`;
   const none = `nothing listens${where}; no object defines a listener for it`;
@@ -109,10 +112,17 @@ async function readLive(addresses: readonly string[]): Promise<StatesPage | null
   );
 }
 
-function onPath(explanation: Explanation, live: StatesPage | null): Pick<Answer, 'live'> {
+function onPath(
+  explanation: Explanation,
+  live: StatesPage | null,
+  rejections: ReadonlyMap<string, string>,
+): Pick<Answer, 'live' | 'rejected'> {
   if (live === null) return {};
   const units = unitsOnPath(explanation);
-  return { live: { ...live, states: live.states.filter(({ unit }) => units.includes(unit)) } };
+  const rejected = [explanation.listener, explanation.owner, explanation.rule, ...units].flatMap((unit) =>
+    unit !== null && rejections.has(unit) ? [`a proxy rejects ${unit}: ${rejections.get(unit)}`] : [],
+  );
+  return { rejected, live: { ...live, states: live.states.filter(({ unit }) => units.includes(unit)) } };
 }
 
 /** One listener serves the request, and all others do too or answer 404, as a catch-all on another port may. */
@@ -129,9 +139,9 @@ export function readHeader(text: string): [name: string, value: string] {
 }
 
 function textOf(answer: Answer, method: string, now: number): string {
-  const { pipeline, before, after, functions = [] } = answer;
+  const { pipeline, before, after, functions = [], rejected = [] } = answer;
   const through = [before, pipeline?.name ?? null, after].filter((name) => name !== null);
-  const isTroubled = answer.live?.states.some(({ degraded }) => degraded) === true;
+  const isTroubled = rejected.length > 0 || answer.live?.states.some(({ degraded }) => degraded) === true;
   const rows: (readonly [what: string, said: string | null])[] = [
     ['answer', isTroubled ? `${answer.answer}, but proxies report the problems under "live"` : answer.answer],
     ['listener', answer.listener],
@@ -167,15 +177,15 @@ function targetText({ pipeline, target }: Answer): string | null {
   return filtered ? `${target}, unless its annotations rewrite, redirect or refuse the request` : target;
 }
 
-function liveLines({ live, pipeline }: Answer, now: number): string[] {
+function liveLines({ live, pipeline, rejected = [] }: Answer, now: number): string[] {
   if (pipeline === null) return [];
   if (live === undefined) {
     return pipeline.upstreams.length === 0
       ? []
       : ['unknown; add --debug with the debug port of the gateway to see whether the servers answer'];
   }
-  if (live.proxies === 0) return ['no proxy has reported'];
-  const states = stateLines(live, now);
+  if (live.proxies === 0 && rejected.length === 0) return ['no proxy has reported'];
+  const states = [...rejected, ...stateLines(live, now)];
   return states.length === 0 ? ['no proxy reports a problem on this path'] : states;
 }
 

@@ -114,6 +114,15 @@ export async function readStates(addresses: readonly string[]): Promise<StatesPa
   return known.toSorted((a, b) => b.proxies - a.proxies)[0] ?? null;
 }
 
+/** The reason for each unit that a proxy of these operators has rejected. */
+export async function readRejections(addresses: readonly string[]): Promise<Map<string, string>> {
+  const pages = await Promise.all(
+    addresses.map((address) => readPage(debugUrl(address), 'sessions', { absent: null })),
+  );
+  const rejected = pages.flat().flatMap((row) => Object.entries(sessionRow.safeParse(row).data?.rejected ?? {}));
+  return new Map(rejected.map(([unit, [reason = '']]) => [unit, reason]));
+}
+
 interface PageOptions {
   /** Returned instead of a page that the operator does not have. */
   readonly absent?: null;

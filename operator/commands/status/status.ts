@@ -82,7 +82,11 @@ function isBehind({ state, rejected }: ProxyRow): boolean {
 function proxyRows(operators: readonly OperatorPages[], checked: CheckResult | null): ProxyRow[] {
   const rows = new Map<string, ProxyRow>();
   const rejections = (rejected: Readonly<Record<string, readonly string[]>>): ProxyRow['rejected'] =>
-    Object.entries(rejected).map(([unit, reasons]) => ({ unit, objects: objectsOf(unit, checked), reasons }));
+    Object.entries(rejected).map(([unit, reasons]) => ({
+      unit,
+      objects: objectsOf(unit, checked),
+      reasons: [...new Set(reasons)],
+    }));
   for (const { others } of operators) {
     for (const { identity: operator, sessions } of others ?? []) {
       for (const { session, proxy: identity, quarantined, behind, rejected } of sessions) {

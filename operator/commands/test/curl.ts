@@ -88,6 +88,7 @@ function optionsOf(words: string[]): [name: string, value: string][] {
       if (value === undefined) throw new Error(`${flag} needs a value`);
       options.push([name, value]);
     } else if (withoutValue.test(word)) options.push([word, word]);
+    else if (/^-\w\w/.test(word) && withoutValue.test(flag)) words.unshift(flag, `-${word.slice(2)}`);
     else if (word.startsWith('-')) throw new Error(`tests do not support curl's option ${word}; remove it`);
     else options.push(['', word]);
   }

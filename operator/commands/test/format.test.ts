@@ -21,6 +21,7 @@ it.each([
   'curl -L a.localhost',
   "curl -H 'A: b a.localhost",
   'curl a.localhost b.localhost',
+  'curl -sL a.localhost',
   'curl -i',
   'echo a | curl a.localhost',
 ])('refuses the line `%s`', (line) => {
@@ -28,7 +29,7 @@ it.each([
 });
 
 it('reads a command as a shell and curl do', () => {
-  const { tests } = parse(String.raw`curl -sk -XPUT -H "host: \"b\"" -d @f -d 'c d' a.localhost/x/../y?z # it's`);
+  const { tests } = parse(String.raw`curl -sk -isXPUT -H "host: \"b\"" -d @f -d 'c d' a.localhost/x/../y?z # it's`);
   const [{ request } = expect.fail()] = tests;
   expect(request).toMatchObject({ method: 'PUT', target: '/x/../y?z', body: Buffer.from('ab&c d') });
   expect(request.headers.filter(([name]) => /host/i.test(name))).toEqual([['host', '"b"']]);

@@ -113,7 +113,7 @@ export class TestGateway implements AsyncDisposable {
     const rejections = this.rejected.flatMap(({ unit, diagnostics }) =>
       diagnostics.map(({ message }) => `${unit}: ${message}`),
     );
-    return { control, added, errors: [...errorsOf(control), ...rejections, ...this.awaited(control)] };
+    return { control, added, errors: [...errorsOf(control), ...new Set(rejections), ...this.awaited(control)] };
   }
 
   /** The free port that replaces that of the URL. As behind a load balancer, 80 and 443 lead to the ports of Ingresses. */

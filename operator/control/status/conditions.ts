@@ -230,9 +230,7 @@ function firstRejection(
 
 /** The first finding and the count of the rest, because a condition's message is shown on one line. */
 function told(diagnostics: readonly Diagnostic[]): string {
-  const [first, ...more] = diagnostics;
-  if (first === undefined) return 'The proxy gave no reason.';
-  const text = findingText(first);
+  const [text = 'The proxy gave no reason.', ...more] = new Set(diagnostics.map(findingText));
   return more.length === 0 ? text : `${text} (and ${more.length} more)`;
 }
 

@@ -1,5 +1,6 @@
 // Functions and filters that import other files and packages: served from their folder, and after `easegress bundle`.
 
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempDisposableSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,9 +8,12 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { bundleCommand } from '#operator/commands/bundle/bundle.ts';
+import { diffCommand } from '#operator/commands/diff/diff.ts';
+import { explainCommand } from '#operator/commands/explain/explain.ts';
 import { validate } from '#operator/commands/validate.ts';
 import { readYaml } from '#operator/resources/yaml/yaml.ts';
 import { maxUnpackedBytes, unpack } from '#proxy/common/contract/bundled-code.ts';
+import { explain } from '#proxy/runtime/explain/explain.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
@@ -55,6 +59,8 @@ const app = {
     export default ({ url }: Request) => (checked(url), new Response(Word.Greeting + ' ' + people.name));`,
   'app.yaml': 'kind: FunctionSpec\nmetadata: {name: app}\nspec: {runtime: inline, source: {file: app.ts}}',
 };
+const own = (from: string): string =>
+  `import body from '${from}'; export default { create: () => ({ handle: (ctx) => ctx.respond({ body }) }) };`;
 const filter = (port: number) => ({
   'own.ts': `import { defineFilter } from 'easegress/filter';
     import { Word, checked } from './lib/words';
@@ -88,6 +94,10 @@ it('a function and a filter follow every file that they import, and name file an
   save(world.manifests, { 'lib/words.ts': "\nexport * from './later/words';" });
   await expect.poll(findings).toMatch(/(lib\/words.ts:2: Could not resolve.*){2}/);
   expect(await both()).toEqual(['Hi Ada', 'Hi']);
+  const asked = [`localhost:${port}/`, '-f', world.manifests, `--debug=127.0.0.1:${world.debugPorts[0]}`];
+  await expect
+    .poll(async () => (await runCommand((...call) => explainCommand(...call, explain), asked)).out, slowly)
+    .toMatch(/a proxy rejects pipeline\/default\/own: .*Could not resolve/);
   save(world.manifests, { 'lib/later/words.ts': words('Hey') });
   await expect.poll(both).toEqual(['Hey Ada', 'Hey']);
 
@@ -122,6 +132,59 @@ it('a function follows the links of pnpm and the paths of tsconfig.json', async 
   await expect.poll(() => world.body(), slowly).toBe('b2');
 });
 
+it('a filter follows the paths of an extended tsconfig to files outside its project', async () => {
+  const port = await reservePort();
+  const paths = (file: string) => ({ 'base.json': `{"compilerOptions": {"paths": {"@/word": ["./shared/${file}"]}}}` });
+  await using world = await serve({
+    ...paths('a'),
+    'shared/a.ts': "import { sep } from 'path'; const word = () => 'a' + sep; export default word();",
+    'shared/b.ts': "export default 'b';",
+    'own/package.json': '{}',
+    'own/tsconfig.json': '{ /* shared */ "extends": ["../base"], }',
+    'own/web.yaml': filter(port)['web.yaml'],
+    'own/own.ts': own('@/word'),
+  });
+  const body = async () => (await world.get(port, '/')).body;
+  await expect.poll(body, slowly).toBe('a/');
+  save(world.manifests, paths('b'));
+  await expect.poll(body, slowly).toBe('b');
+  expect(world.fileFindings('base.json')).toEqual([]);
+});
+
+it('diff gives a git revision the packages of each project, and says if its code cannot be bundled', async () => {
+  using folder = folderOf({ '.gitignore': 'node_modules' });
+  const project = path.join(folder.path, 'my app');
+  save(project, app);
+  for (const command of ['init', 'add .', '-c user.name=a -c user.email=a@a.test commit -m first'])
+    execFileSync('git', command.split(' '), { cwd: folder.path, stdio: 'pipe' });
+  const diff = (...flags: string[]) => runCommand(diffCommand, ['--from=HEAD', folder.path, ...flags]);
+  expect(await diff()).toMatchObject({ code: 0 });
+  renameSync(`${project}/node_modules/checks`, `${project}/node_modules/other`);
+  save(project, { 'lib/words.ts': words('Hello').replace('checks', 'other') });
+  const out = expect.stringMatching(/cannot be bundled: .*app\.ts/) as string;
+  expect(await diff('--fail-on=undecided')).toMatchObject({ code: 1, out });
+});
+
+it.each([
+  ['state/ai-budgets.json', '{"version": 1}', '0 errors'],
+  ['state/acme/a.json', '{"version": 1}', '0 errors'],
+  ['acme/web.json', '{"spec": {}}', 'has no `kind`'],
+  ['order.json', '{"id": 1}', 'keep other data in a folder that begins with a dot'],
+])('validate tells a manifest from other JSON: %s', async (name, text, message) => {
+  using folder = folderOf({ ...app, [name]: text });
+  expect((await runCommand(validate, [folder.path])).out).toContain(message);
+});
+
+it('names a tsconfig that the bundler cannot read', async () => {
+  const tsconfig = Buffer.from('\ufeff{"compilerOptions": {"baseUrl": "lib"}}', 'utf16le');
+  using folder = folderOf({
+    ...app,
+    'tsconfig.json': tsconfig,
+    'app.ts': "export { checked as default } from 'words';",
+  });
+  expect((await runCommand(validate, [folder.path])).out).toContain('save tsconfig.json as UTF-8');
+});
+
 it.each([
   ['__dirname', "module.exports = require('path').join(__dirname, 'a');", '/a'],
   ['import.meta.url', "import url from 'node:url'; export default url.fileURLToPath(import.meta.url);", '/function.js'],
@@ -143,8 +206,6 @@ it.each([
 it('a filter that relies on where its files are is left to Node', async () => {
   const port = await reservePort();
   await using world = await serve();
-  const own = (from: string): string =>
-    `import body from '${from}'; export default { create: () => ({ handle: (ctx) => ctx.respond({ body }) }) };`;
   const body = async () => (await world.get(port, '/')).body;
   save(world.manifests, {
     '../outside.mjs': "export default 'outside';",
@@ -155,6 +216,12 @@ it('a filter that relies on where its files are is left to Node', async () => {
   await expect.poll(body, slowly).toBe('outside');
   save(world.manifests, { 'own.ts': own('./lib/place.mjs') });
   await expect.poll(body).toMatch(/manifests\/lib$/);
+  save(world.manifests, {
+    'other/node_modules/word/index.js': "module.exports = 'of the other project';",
+    'other/word.mjs': "export { default } from 'word';",
+    'own.ts': own('./other/word.mjs'),
+  });
+  await expect.poll(body, slowly).toBe('of the other project');
 });
 
 it.each([
