@@ -38,7 +38,7 @@ export const streamRows = [
     'send queue of a UDP socket',
     `${size(maxQueuedBytes)}, or ${maxEarly} datagrams while a flow opens`,
     'none',
-    'further datagrams are dropped, without a metric',
+    'further datagrams are dropped: `easegress_udp_dropped_total`',
   ],
   ['local addresses of a UDP port, also for HTTP/3', count(maxSockets), 'none', 'the port is not open on the others'],
 ] as const;
