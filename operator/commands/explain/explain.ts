@@ -156,7 +156,7 @@ function textOf(answer: Answer, method: string, now: number): string {
     ...(pipeline?.upstreams ?? []).map((one) => ['upstream', upstreamText(one, waitsFor(answer, one))] as const),
   ];
   return lines([
-    `${method} ${answer.url}`,
+    /^(?:tcp|udp):/.test(answer.url) ? answer.url : `${method} ${answer.url}`,
     ...rows.flatMap(([what, said]) => (said === null ? [] : [`  ${what.padEnd(10)}${said}`])),
     ...listed('live', liveLines(answer, now)),
     ...listed('considered', answer.considered),

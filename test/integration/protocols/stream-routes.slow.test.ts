@@ -142,6 +142,7 @@ describe('a TCPRoute', () => {
       [`tcp://localhost:${ports.tcp}`, '-f', world.manifests],
     );
     expect([code, out]).toEqual([0, expect.stringContaining('TCP to endpoints/default/a/1 (127.0.0.1:')]);
+    expect(out).toMatch(/^tcp:/);
   });
 
   it('shares connections by weight, and closes the share of an invalid backend', async () => {
