@@ -413,7 +413,6 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                     sqlite:
                       type: object
-                      properties: {}
                       description: 'A file in the state folder of the only proxy. Write `sqlite: {}`.'
                       x-kubernetes-preserve-unknown-fields: true
                   description: 'Where sessions and retained messages are kept. Default: in the memory of each proxy.'

@@ -1,9 +1,15 @@
+import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { checkBundle, digestOf } from './crd-bundle.ts';
 
 const crd = (properties: object): string[] => [JSON.stringify({ spec: { properties } })];
 const policy = { type: 'string', enum: ['random'], description: 'How to select a server.' };
 const bundle = { version: '0.2.0', digest: digestOf(crd({ policy })) };
+
+// The API server drops empty values, and a server-side apply then conflicts with what was installed.
+it.each(globSync('crds/*_*.yaml'))('%s has no empty list or mapping', (file) => {
+  expect(readFileSync(file, 'utf8').match(/\S+: (?:\{\}|\[\])$/gm)).toEqual(['status: {}']);
+});
 
 describe('the version of the CRDs', () => {
   it.each([

@@ -112,6 +112,7 @@ function convertObject(node: Structural, out: Structural, path: string): Structu
     return { ...out, properties: { ...filterFields(path), ...properties }, [keep]: true };
   const rest = node['additionalProperties'];
   if (entries.length > 0) return { ...out, properties, [keep]: true };
+  delete out['properties'];
   // A strict object without fields selects something by its presence, as in `sqlite: {}`.
   if (rest === false) return { ...out, [keep]: true };
   if (typeof rest !== 'object' || rest === null) throw new Error(`${path}: an object without fields`);
