@@ -416,3 +416,14 @@ describe('an ineffective protection', () => {
     });
   });
 });
+
+it('admits an HTTPServer with autoCert, and warns while it has no manager', () => {
+  const object = server({ port: 443, https: true, autoCert: true, rules: [{ host: 'shop.example.com' }] });
+  const manager = objectsFromYaml(
+    '{ kind: AutoCertManager, metadata: { name: ca, namespace: team }, email: a@example.com }',
+  );
+  const [without, beside] = [ask({ object }), ask({ object }, depsOf(manager))];
+  expect([...without.errors, ...beside.errors]).toEqual([]);
+  expect(without.warnings.join()).toContain('AutoCertUnavailable');
+  expect(beside.warnings.join()).not.toContain('AutoCertUnavailable');
+});

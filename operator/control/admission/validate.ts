@@ -138,12 +138,13 @@ function isReviewed({ kind, shared }: ResourceKind, object: Mapping, { find, com
   return shared?.isOurs(stated, find, compiler) ?? isOurs({ kind, ...stated }, compiler);
 }
 
-/** Findings about the gateway's settings, which an administrator can change in the chart later. */
+/** Findings about what an administrator can add later: settings of the chart, and objects that are used without a name. */
 const notYet: ReadonlySet<DiagnosticCode> = new Set([
   'PortNotExposed',
   'UnsupportedRuntime',
   'ModuleNotAllowed',
   'ControllerNotFound',
+  'AutoCertUnavailable',
   'HostNotGranted',
 ]);
 
