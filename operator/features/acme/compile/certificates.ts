@@ -13,7 +13,7 @@ import { isStrict, mayAnswerFor } from '#operator/compile/tenancy/hosts.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { type ManagerSpec, isCertifiable } from '../resources/manager.ts';
-import { managerFor } from './managers.ts';
+import { managerCell, managerFor, sharedManager } from './managers.ts';
 
 export type ChallengeType = ChallengeContent['type'] | 'dns-01';
 
@@ -64,7 +64,7 @@ const wantedCell: CellKind<Output> = {
 };
 
 export function certificatesFor(read: Reader, request: AutoCertRequest): Output {
-  const { source, path, prefix, gateway } = request;
+  const { source, path, prefix } = request;
   const manager = managerFor(read, request);
   if ('code' in manager) return { units: [], diagnostics: [manager] };
   const diagnostics: Diagnostic[] = [];
@@ -72,22 +72,24 @@ export function certificatesFor(read: Reader, request: AutoCertRequest): Output 
     diagnostics.push(diagnostic('AutoCertUnavailable', source.origin, path, message));
     return [];
   };
+  if (read.get(managerCell, keyOf(manager)).facts === undefined) {
+    const message = `${titleOf(manager)} has errors, so nothing is ordered or renewed; correct them`;
+    diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, message));
+  }
   const names = namesOf(read, request, manager, refuse);
   const units = [...names].slice(0, maxNamesPerObject).flatMap(([name, hosts]) => {
     const challenges = challengesOf(manager.spec, name);
-    const isByDns = challenges[0] === 'dns-01';
-    const obstacle = obstacleOf(read, request, { manager, name, challenges, hosts });
+    const candidate = { manager, name, challenges, hosts };
+    const obstacle = obstacleOf(read, request, candidate);
     if (obstacle !== null) return refuse(`${name} ${obstacle}`);
-    // A Gateway with its own address must prove that the name leads to it, and not to another tenant.
-    const { name: scope = '', audience = 'default' } = isByDns ? {} : (gateway ?? {});
-    const id = digest([keyOf(manager), name, scope]);
-    const wanted: Wanted = { id, manager: keyOf(manager), name, challenges, gateway: scope, audience };
+    const wanted = wantedOf(request, candidate);
+    const { id } = wanted;
     read.hold(wantedCell, wantedPrefix + JSON.stringify(wanted));
     const problem = read.get(progress, `${progressKind}//${id}`)?.problem;
     if (problem !== undefined)
       diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, `${name}: ${problem}`));
-    const stored = secretPair(read, `/acme-${id}`);
-    const content = 'pair' in stored ? { ...stored.pair, names: hosts } : noCertificate;
+    const pair = storedPair(read, wanted) ?? sharedPair(read, request, hosts);
+    const content = pair === null ? noCertificate : { ...pair, names: hosts };
     return [emit('certificate', `${prefix}/${autoCertLabel}/${name}`, content, [source])];
   });
   if (names.size > maxNamesPerObject)
@@ -133,6 +135,29 @@ function challengesOf(spec: ManagerSpec, name: string): ChallengeType[] {
 interface Candidate extends Pick<Wanted, 'name' | 'challenges'> {
   readonly manager: Manager;
   readonly hosts: readonly string[];
+}
+
+function wantedOf({ gateway }: AutoCertRequest, { manager, name, challenges }: Candidate): Wanted {
+  // A Gateway with its own address must prove that the name leads to it, and not to another tenant.
+  const { name: scope = '', audience = 'default' } = challenges[0] === 'dns-01' ? {} : (gateway ?? {});
+  const id = digest([keyOf(manager), name, scope]);
+  return { id, manager: keyOf(manager), name, challenges, gateway: scope, audience };
+}
+
+function storedPair(read: Reader, { id }: Wanted) {
+  const stored = secretPair(read, `/acme-${id}`);
+  return 'pair' in stored ? stored.pair : null;
+}
+
+/** The first manager of a namespace takes over from the shared one, whose certificate must last until it has a new one. */
+function sharedPair(read: Reader, request: AutoCertRequest, hosts: readonly string[]) {
+  const manager = sharedManager(read);
+  if (manager === null) return null;
+  const { takesDomains: _, ...rest } = request;
+  const [[name, served] = ['', []]] = namesOf(read, { ...rest, hosts }, manager, () => undefined);
+  const candidate = { manager, name, challenges: challengesOf(manager.spec, name), hosts };
+  if (served.length < hosts.length || obstacleOf(read, request, candidate) !== null) return null;
+  return storedPair(read, wantedOf(request, candidate));
 }
 
 /** Why the object does not get the certificate; null if it does. */

@@ -8,11 +8,11 @@ import { type CellKind, type InputKind, type Reader, levels } from '#operator/co
 import { Group } from '#operator/compile/engine/group.ts';
 import { type Parsed, find, objects } from '#operator/compile/engine/inputs.ts';
 import type { AutoCertRequest } from '#operator/compile/hooks.ts';
-import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { optionalText } from '#operator/compile/pipelines/values.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
+import { sharedObjectHint } from '#operator/compile/tenancy/shared-objects.ts';
 import { reachOf } from '#operator/compile/tenancy/servers.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { DnsProvider, ManagerSpec } from '../resources/manager.ts';
@@ -101,6 +101,12 @@ export function managerFor(read: Reader, request: AutoCertRequest): TypedObject<
     stated === 'true'
       ? `no valid AutoCertManager in namespace ${origin.namespace}`
       : `no valid AutoCertManager ${stated}`;
-  const chart = read.get(fleetInput, '') === null ? '' : ', and set `acme.enabled` in the values of the chart';
+  const chart = sharedObjectHint(read, 'acme.enabled');
   return diagnostic('AutoCertUnavailable', origin, path, `there is ${which}; create one with your \`email\`${chart}`);
+}
+
+/** The manager that serves namespaces without one. */
+export function sharedManager(read: Reader): TypedObject<'AutoCertManager'> | null {
+  const namespace = read.get(operatorNamespace, '');
+  return find(read, 'AutoCertManager', namespace, read.get(managers, namespace)?.first()?.value ?? '')?.object ?? null;
 }

@@ -5,10 +5,10 @@ import { type CellKind, type InputKind, levels, type Reader } from '#operator/co
 import type { Group } from '#operator/compile/engine/group.ts';
 import { find, objects, type Parsed, type Place } from '#operator/compile/engine/inputs.ts';
 import type { FilterExpansion } from '#operator/compile/hooks.ts';
-import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { type FilterValues, takeValues } from '#operator/compile/pipelines/values.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
+import { sharedObjectHint } from '#operator/compile/tenancy/shared-objects.ts';
 import { takePools } from '#operator/compile/upstreams/upstreams.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { TokenLimits } from '#proxy/common/contract/reports/token-use.ts';
@@ -133,7 +133,7 @@ function controllerFor(read: Reader, stated: string, place: Place): Parsed<typeo
     if (found !== null) return found;
   }
   const which = `${kind} ${stated || `in namespace ${object.namespace}`}`;
-  const chart = read.get(fleetInput, '') === null ? '' : ', and set `aiGateway.enabled` in the values of the chart';
+  const chart = sharedObjectHint(read, 'aiGateway.enabled');
   return diagnostic(
     'ControllerNotFound',
     object,

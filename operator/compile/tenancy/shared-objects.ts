@@ -1,0 +1,15 @@
+// Objects in the operator's namespace that serve all namespaces.
+
+import type { Reader } from '../engine/graph.ts';
+import { watchedNamespaces } from '../engine/inputs.ts';
+import { fleetInput } from '../listeners/fleet.ts';
+import { operatorNamespace } from './options.ts';
+
+/** Continues the remedy "create one". `value` enables the kind in the chart. */
+export function sharedObjectHint(read: Reader, value: string): string {
+  if (read.get(fleetInput, '') === null) return '';
+  const watched = read.get(watchedNamespaces, '');
+  const isRead = watched.length === 0 || watched.includes(read.get(operatorNamespace, ''));
+  const unread = isRead ? '' : " (one in the operator's namespace is not seen, because `--namespace` leaves that out)";
+  return `, and set \`${value}\` in the values of the chart${unread}`;
+}
