@@ -52,7 +52,9 @@ type Settings = z.infer<z.ZodObject<typeof diffFields>>;
 
 export async function diffCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
   try {
-    return await diff(readArguments(diffFields, argv, terminal), terminal);
+    const read = (...more: string[]) => readArguments(diffFields, [...more, ...argv], terminal);
+    const asked = read();
+    return await diff(asked.settings.from === '' ? read('--kubernetes') : asked, terminal);
   } catch (error) {
     // Other commands exit with 1, which here means that there are changes.
     throw error instanceof SettingsError ? error : new SettingsError(messageOf(error), { cause: error });
@@ -66,7 +68,7 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
   if (asked.settings.requests === '-' && asked.files.includes('-'))
     throw new SettingsError('only one of -f and --requests can read standard input');
   const logged = await loggedRequests(asked.settings, terminal);
-  const input = await readInput(from === '' ? { ...asked, cluster: true, clusterNamed: true } : asked, terminal);
+  const input = await readInput(asked, terminal);
   if (tellUnread(input, terminal) > 0) return 2;
   const old = from === '' ? storedIn(input) : await readOld(asked, terminal);
   const assumed =

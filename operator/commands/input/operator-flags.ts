@@ -29,7 +29,7 @@ export interface OperatorFlags {
 }
 
 /** The flags that determine which objects are compiled, and how. */
-const taken = [
+export const takenFlags = [
   '--acme',
   '--ai-gateway',
   '--class-name',
@@ -39,18 +39,23 @@ const taken = [
   '--easegress-gateway-classes',
   '--external-names',
   '--fleet-ports',
+  '--function-gateway',
   '--function-namespaces',
   '--function-runtimes',
   '--function-service-accounts',
   '--gateway-api',
   '--gateway-services',
+  '--http3',
   '--ingress-class',
   '--ingress-controller',
   '--ingress-ports',
   '--ingress-public-port',
   '--knative',
   '--knative-class',
+  '--knative-public-host',
   '--mesh',
+  '--mqtt',
+  '--mqtt-volume',
   '--namespace',
   '--nginx-class',
   '--nginx-classless',
@@ -62,6 +67,12 @@ const taken = [
   '--tenancy',
   '--udp-services-configmap',
 ];
+
+/** For a tenant, who cannot see the flags. With the defaults, its objects would be skipped or reported as missing. */
+export function assumedFlags(namespaces: readonly string[]): string[] {
+  const features = ['acme', 'ai-gateway', 'config-maps', 'gateway-api', 'http3'].map((name) => `--${name}=true`);
+  return [...features, `--function-namespaces=${namespaces.join()}`, '--function-runtimes=inline,container,knative'];
+}
 
 const deployments = z.object({
   items: z.array(
@@ -111,7 +122,9 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
     return { flags: [], note: `the cluster has no operator, so ${defaults}` };
   }
   const { args } = one.spec.template.spec.containers.find((container) => container.name === 'operator') ?? { args: [] };
-  const flags = args.filter((arg) => taken.includes(arg.split('=')[0] ?? '')).map((arg) => arg.replaceAll('$$(', '$('));
+  const flags = args
+    .filter((arg) => takenFlags.includes(arg.split('=')[0] ?? ''))
+    .map((arg) => arg.replaceAll('$$(', '$('));
   const prefix = args.find((arg) => arg.startsWith('--release='))?.slice('--release='.length) ?? 'easegress';
   const { metadata } = one;
   const instance = metadata.labels['app.kubernetes.io/instance'] ?? prefix;

@@ -15,7 +15,7 @@ import { compilePolicies } from '#operator/control/sources/rego/compiled-policie
 import { createStore, type ObjectChange, type Store } from '#operator/control/store.ts';
 import { readShards } from '#operator/control/tenancy/config-maps.ts';
 import type { CommandArguments } from './arguments.ts';
-import { readOperatorFlags } from './operator-flags.ts';
+import { assumedFlags, readOperatorFlags } from './operator-flags.ts';
 import type { PlacedFinding } from './placed-finding.ts';
 import { lines } from '../print.ts';
 import { type ClusterReading, openClient, readCluster } from './read-cluster.ts';
@@ -86,11 +86,14 @@ async function readClusterOrSay(
   events: readonly ObjectEvent[],
 ): Promise<Known> {
   using client = await openClientOrSay(asked, terminal);
-  const { flags, note, place } = await readOperatorFlags(client, asked.settings.release);
+  const { flags, note, place, unreadable } = await readOperatorFlags(client, asked.settings.release);
   const tell = (text: string): void => terminal.err(lines([`note: ${text}`]));
   if (note !== '') tell(note);
-  const adopted = asked.adopt(flags, place);
   const { namespace: named } = asked.settings;
+  const isTenant = unreadable !== undefined && named.length > 0;
+  if (isTenant)
+    tell('assuming that ACME, the AI gateway, ConfigMaps, functions, HTTP/3 and the Gateway API are enabled');
+  const adopted = asked.adopt(isTenant ? assumedFlags(named) : flags, place);
   const applied = events.flatMap((event) => (event.type === 'upsert' ? [event.object] : []));
   const reading = await readCluster(client, adopted.compiler, { named, applied });
   const watched = namespacesIn(flags);

@@ -71,7 +71,7 @@ export function rowsOfCluster(input: Input, { statuses }: CheckResult): ObjectRo
   const why = reasons(input);
   const { ingress = ingressOfFiles, gateways } = input.compiler;
   const controllers = [ingress.controller, adoptedController(gateways)];
-  return input.objects.flatMap((object): ObjectRow[] => {
+  const rows = input.objects.flatMap((object): ObjectRow[] => {
     const key = keyOf(object);
     const observed = input.observed.get(key);
     const checked = statuses.get(key);
@@ -102,6 +102,19 @@ export function rowsOfCluster(input: Input, { statuses }: CheckResult): ObjectRo
       notOurs === null && !conditions.some(({ observedGeneration }) => observedGeneration === generation);
     return [{ kind, namespace, name, conditions, addresses: urlIn(observed.status), findings, outdated, notOurs }];
   });
+  return (input.compiler.namespaces ?? []).length === 0 ? rows : rows.map(withoutRefutedErrors);
+}
+
+/** The operator also sees the other namespaces, so its verdict counts. */
+function withoutRefutedErrors(row: ObjectRow): ObjectRow {
+  const { conditions, findings, outdated } = row;
+  const isProgrammed = !outdated && conditions.some(({ type }) => type === 'Programmed');
+  const isFine = isProgrammed && conditions.every(({ status }) => status === 'True');
+  if (!isFine) return row;
+  return {
+    ...row,
+    findings: findings.filter(({ severity, code }) => severity !== 'error' && code !== 'ParentNotServed'),
+  };
 }
 
 function urlIn(status: Readonly<Record<string, unknown>> | null | undefined): string[] {

@@ -149,8 +149,8 @@ const proxyTitles = ['PROXY', 'IDENTITY', 'BUILD', 'OPERATOR', 'VERSION', 'REQUE
 
 function objectCells({ kind, namespace, name, conditions, addresses, outdated }: ObjectRow): string[] {
   const told = ['Accepted', 'ResolvedRefs', 'Programmed'].map((type) => {
-    // No proxy runs a registry, so the last column says whether it can be read.
-    const shown = kind === 'ServiceRegistry' && type === 'Programmed' ? 'Ready' : type;
+    // No proxy runs these kinds.
+    const shown = ['ServiceRegistry', 'AutoCertManager'].includes(kind) && type === 'Programmed' ? 'Ready' : type;
     const condition = conditions.find((each) => each.type === shown);
     if (condition === undefined) return '-';
     const said = condition.status === 'True' ? 'True' : `${condition.status} ${condition.reason}`;

@@ -61,6 +61,19 @@ it('diff compares the cluster with what applying a file would make of it', async
   });
 });
 
+it('validate and diff work with the rights of a tenant', async () => {
+  using namespace = await TestNamespace.create();
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-commands-'));
+  const kubeconfig = await namespace.limitedKubeconfig(folder.path);
+  await namespace.grant([{ apiGroups: ['*'], resources: ['*'], verbs: ['get', 'list'] }]);
+  await namespace.put('AIGatewayController', 'models', { providers: [{ name: 'a', providerType: 'openai' }] });
+  const filters = [{ name: 'ai', kind: 'AIGatewayProxy', providerName: 'a' }];
+  const stdin = JSON.stringify({ kind: 'Pipeline', name: 'ai', namespace: namespace.name, filters });
+  const run = (...argv: string[]) => easegress([...argv, '-f', '-', '-n', namespace.name], { kubeconfig, stdin });
+  expect(await run('validate', '--kubernetes')).toMatchObject({ code: 0 });
+  expect(await run('diff')).toMatchObject({ code: 0, out: 'No changes for requests\n' });
+});
+
 describe('explain', () => {
   it('answers as the operator of the cluster would, and shows what a file would change', async () => {
     await using gateway = await Gateway.create();
@@ -173,6 +186,8 @@ describe('status', () => {
       ],
       proxies: [{ proxy: 'proxy-1', state: 'current', rejected: [] }],
     });
+    // Without the operator's ports, the command itself takes the port for an error.
+    expect(out).not.toContain('PortNotExposed');
     const alone = await easegress(['status', '--debug', `127.0.0.1:${operator.debugPort}`]);
     expect(alone.out).toMatch(/HTTPServer +\S+\/web +True +True +True/);
     expect(alone.code).toBe(0);
