@@ -37,6 +37,26 @@ spec:
       metricRelabelings:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+{{- if include "easegress.functionRuntime" (list $ "inline") }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+{{ include "easegress.metadata" (merge (dict "name" (printf "%s-runners" (include "easegress.fullname" $)) "namespace" (.serviceMonitor.namespace | default (include "easegress.namespace" $)) "labels" .serviceMonitor.labels) $of) }}
+spec:
+  namespaceSelector: { matchNames: {{ toJson $.Values.functions.namespaces }} }
+  selector:
+    matchLabels:
+      {{- include "easegress.selector" (dict "root" $ "component" "runner") | nindent 6 }}
+  endpoints:
+    # A port of the Pods that their Service does not list.
+    - targetPort: admin
+      path: /metrics
+      interval: {{ .serviceMonitor.interval }}
+      scrapeTimeout: {{ .serviceMonitor.scrapeTimeout }}
+      # Dashboards would show the other metrics as those of proxies.
+      metricRelabelings:
+        - { action: keep, sourceLabels: [__name__], regex: 'easegress_runner_.*' }
+{{- end }}
 {{- if .serviceMonitor.sidecars }}
 ---
 apiVersion: monitoring.coreos.com/v1

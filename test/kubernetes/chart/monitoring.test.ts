@@ -37,6 +37,15 @@ describe('monitoring in the chart', () => {
     expect(names.map((name) => kept.test(`easegress_${name}`))).toEqual([true, true, false]);
   });
 
+  it('scrapes the runners in the namespaces of functions', async () => {
+    const metrics = { enabled: true, serviceMonitor: { enabled: true } };
+    const chart = await render({ metrics, functions: { namespaces: ['shop'] } });
+    const monitor = chart.all('ServiceMonitor').find(({ metadata }) => metadata.name === 'easegress-runners');
+    const service = chart.all('Service').find(({ metadata }) => metadata.namespace === 'shop');
+    expect(at(monitor, 'spec.namespaceSelector.matchNames')).toEqual(['shop']);
+    expect(service?.metadata.labels).toMatchObject(at(monitor, 'spec.selector.matchLabels') as object);
+  });
+
   it('has the dashboards of config/monitoring in a ConfigMap that Grafana finds', async () => {
     const maps = (await render({ metrics: { dashboards: { enabled: true } } })).all('ConfigMap');
     const map = maps.find(({ metadata }) => metadata.labels['grafana_dashboard'] === '1');
