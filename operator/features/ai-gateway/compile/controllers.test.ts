@@ -61,6 +61,7 @@ it('warns of a key that two consumers have, without showing it', async () => {
   ];
   const { err } = await compiled(controller({ consumers }), secret, user());
   expect(err.match(/consumers\[\d\].keys\[\d\]/g)).toEqual(['consumers[1].keys[1]']);
+  expect(err).toContain('ConsumerKeyShared');
   expect(err).not.toContain('canary');
 });
 
