@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildPipeline, pipelineText, scriptedFilter, TestDeps } from '#test/support/harness/pipeline-deps.ts';
-import type { Background } from './background.ts';
+import { type Background, BackgroundFetch } from './background.ts';
 import type { FilterDefinition } from './filter.ts';
 import { type PipelineInstance } from './pipeline.ts';
 
@@ -46,6 +46,16 @@ class Fetching {
 }
 
 describe('a value that a filter fetches in the background', () => {
+  it.each(['keys', new Error('refused')])('counts as pending until it ends with %s', async (outcome) => {
+    const before = BackgroundFetch.pending;
+    const fetching = new Fetching();
+    fetching.build(1);
+    await settled();
+    expect(BackgroundFetch.pending).toBe(before + 1);
+    await fetching.answer(outcome);
+    expect(BackgroundFetch.pending).toBe(before);
+  });
+
   it('is retried with back-off until it arrives, with one warning a minute', async () => {
     const fetching = new Fetching();
     fetching.build(1);

@@ -38,6 +38,8 @@ const maxBackOffMs = 60_000;
 const shortestPauseMs = 10_000;
 
 export class BackgroundFetch<T> implements Background<T>, Disposable {
+  /** How many fetches run in this thread. `easegress test` waits for them. */
+  static pending = 0;
   value: T | null;
   private readonly deps: BackgroundDeps;
   private readonly options: BackgroundOptions<T>;
@@ -79,7 +81,8 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
 
   private start(): void {
     this.startedAt = this.deps.now();
-    this.run = this.fetch();
+    BackgroundFetch.pending++;
+    this.run = this.fetch().finally(() => BackgroundFetch.pending--);
   }
 
   private async fetch(): Promise<void> {

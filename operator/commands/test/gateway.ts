@@ -22,6 +22,7 @@ import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { type Address, serverOf, splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { startProxy } from '#proxy/main.ts';
+import { BackgroundFetch } from '#proxy/pipeline/background.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import type { UnitSink } from '#proxy/runtime/sources/source.ts';
 import { readProxySettings } from '#proxy/settings.ts';
@@ -46,7 +47,6 @@ interface Start {
 }
 
 const maxStartMs = 30_000;
-const maxFetchMs = 5000;
 
 export class TestGateway implements AsyncDisposable {
   readonly network: Network;
@@ -105,9 +105,8 @@ export class TestGateway implements AsyncDisposable {
     this.runtime = this.run.use(proxy).runtime;
     this.runtime.memory.tokens.countAlone();
     await until(() => this.awaited(control).length === 0, maxStartMs);
-    const { standIns } = this;
-    const isFetched = (script: Script): boolean => standIns.calls.some((call) => standIns.selects(script, call));
-    await until(() => this.documents.every(isFetched), maxFetchMs);
+    // A filter answers 503 until it has read its keys or its discovery document.
+    await until(() => BackgroundFetch.pending === 0, maxStartMs);
     this.listeners = unitsOf(control).filter((unit) => unit.kind === 'listener');
     this.ingress = control.compiling.ingress ?? ingressOfFiles;
     const rejections = this.rejected.flatMap(({ unit, diagnostics }) =>
