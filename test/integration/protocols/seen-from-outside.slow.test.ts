@@ -52,7 +52,8 @@ describe('metrics and the access log', () => {
       'easegress_http_errors_total{code="RouteUnavailable",layer="router"} 20',
       'easegress_http_errors_total{code="ConnectFailed",layer="upstream"} 20',
     ]);
-    expect(metrics).toContain('easegress_access_log_lines_total 120');
+    // A line is counted after it has been written.
+    await expect.poll(() => world.metrics()).toContain('easegress_access_log_lines_total 120');
     expect(metrics).toContain('easegress_access_log_lines_dropped_total 0');
   });
 });
