@@ -27,6 +27,21 @@ export async function device(clientId: string, ports: readonly number[], options
   return { client, got, resumed };
 }
 
+/**
+ * While MQTT.js resends after a reconnect, it holds new messages back, and drops them if the connection closes again.
+ * No broker has seen those, so publishing them again repeats nothing.
+ */
+async function publish(client: MqttClient, qos: 1 | 2, text: string): Promise<void> {
+  let dropped = false;
+  const cbStorePut = (error?: Error): void => void (dropped = error !== undefined);
+  try {
+    await client.publishAsync(`load/${qos}`, text, { qos, cbStorePut });
+  } catch (error) {
+    if (!dropped) throw error;
+    await publish(client, qos, text);
+  }
+}
+
 export async function publishAll(
   client: MqttClient,
   qos: 1 | 2,
@@ -37,7 +52,7 @@ export async function publishAll(
   const lane = async (): Promise<void> => {
     while (next < messages) {
       const text = `${qos} ${client.options.clientId} ${next++}`;
-      await client.publishAsync(`load/${qos}`, text, { qos });
+      await publish(client, qos, text);
       acknowledged.push(text);
     }
   };
