@@ -105,7 +105,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
     options.fatal ?? endProcess(log),
     options.features.flatMap(({ thread }) => thread ?? []),
   );
-  const runtime = run.use(serving.runtime);
+  const { runtime } = run.use(serving);
   const added: MainPart[] = [];
   for (const { start } of options.features)
     if (start !== undefined) added.push(await start({ settings, serving, metrics, log, run }));

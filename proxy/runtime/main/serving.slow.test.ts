@@ -34,7 +34,7 @@ async function start(changed: Partial<ServingSettings>): Promise<Serving> {
 }
 
 afterEach(async () => {
-  await serving?.runtime[Symbol.asyncDispose]();
+  await serving?.[Symbol.asyncDispose]();
   serving = null;
 });
 

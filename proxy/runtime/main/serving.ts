@@ -54,7 +54,7 @@ export interface ServingSettings extends ThreadSettings {
   readonly tellsRejections?: boolean;
 }
 
-export interface Serving {
+export interface Serving extends AsyncDisposable {
   readonly runtime: Runtime;
   readonly series: SeriesTable;
   readonly cache: CacheManager;
@@ -87,8 +87,6 @@ export async function startServing(
   });
   const selfMade = selfMadeCertificate(Date.now());
   const tickets = new TicketSecrets(newTicketSecret());
-  // Rotate here too, or the main thread would keep the first secret for restarted threads.
-  setInterval(() => tickets.at(Date.now()), hourMs).unref();
   const { memoryBudget: stated } = settings;
   const budget = stated === undefined ? {} : { memoryBudget: memoryFor(stated, memoryLimit(), count, log) };
   const maxClients = clientsFor(descriptorLimit(), count, log);
@@ -165,6 +163,8 @@ export async function startServing(
   runtime.states.add(() => failing.states(now()));
   shareStats(runtime, series, now);
   shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
+  // Rotate here too, or the main thread would keep the first secret for restarted threads.
+  const rotation = setInterval(() => tickets.at(Date.now()), hourMs).unref();
   return {
     runtime,
     series,
@@ -173,6 +173,10 @@ export async function startServing(
     mesh,
     sharedData,
     clients: new ClientSlots(maxClients, runtime.memory.clients),
+    [Symbol.asyncDispose]() {
+      clearInterval(rotation);
+      return runtime[Symbol.asyncDispose]();
+    },
   };
 }
 
