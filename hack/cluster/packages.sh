@@ -2,6 +2,7 @@
 # Installs what a node needs from Debian: containerd with runc, the CNI plugins, iptables for kube-proxy, and a static
 # busybox, which is all that the image of a Pod's sandbox holds. Safe to run again; nothing is started.
 set -euo pipefail
+. "$(dirname "$0")/../install/apt.sh"
 PATH="$PATH:/usr/sbin:/sbin"
 
 missing=()
@@ -15,6 +16,5 @@ need ip iproute2
 [ ${#missing[@]} -eq 0 ] && exit 0
 
 # A service that its package would start has no business on this machine: nodes have their own.
-export DEBIAN_FRONTEND=noninteractive RUNLEVEL=1
-apt-get update -qq
-apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+export RUNLEVEL=1
+apt_install --no-install-recommends "${missing[@]}"

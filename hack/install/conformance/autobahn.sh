@@ -3,6 +3,7 @@
 # Python 2.7, which Debian last shipped in bullseye. It is fetched from apt's mirror, verified by apt, and unpacked
 # without being installed. The versions are those in the suite's requirements.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/autobahn-$(sha256sum "$0" | cut -c1-12)"
 root="$cache/root"
@@ -15,7 +16,7 @@ if ! [ -x "$cache/wstest" ]; then
   # Known only once apt has fetched its lists.
   site=$(mirror)
   if [ -z "$site" ]; then
-    apt-get update -qq >&2
+    apt_update
     site=$(mirror)
   fi
   [ -n "$site" ] || { echo "apt has no Debian mirror configured" >&2 && exit 1; }

@@ -2,12 +2,12 @@
 # Installs the origins of the suite `http2-client`: nghttpd from Debian, and a small server of Go's net/http, built
 # outside the tree. Prints their commands, nghttpd first. Safe to run again.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 cd "$(dirname "$0")/../../../test/conformance/http2-client"
 
 PATH="$PATH:/usr/sbin"
 if ! command -v nghttpd >/dev/null; then
-  apt-get update -qq >&2
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nghttp2-server >&2
+  apt_install --no-install-recommends nghttp2-server
 fi
 command -v nghttpd
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Installs slowhttptest, four slow attacks, from Debian; prints its command. Safe to run again.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 if ! command -v slowhttptest >/dev/null; then
-  apt-get update -qq >&2
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends slowhttptest >&2
+  apt_install --no-install-recommends slowhttptest
 fi
 command -v slowhttptest

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Installs testssl.sh, which judges a TLS port, from Debian; prints its command. Safe to run again.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 if ! command -v testssl >/dev/null; then
-  apt-get update -qq >&2
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends testssl.sh openssl procps >&2
+  apt_install --no-install-recommends testssl.sh openssl procps
 fi
 command -v testssl

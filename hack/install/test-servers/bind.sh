@@ -2,6 +2,7 @@
 # Installs BIND's `named` and `dig` outside the tree, and prints their folder. Safe to run again. Debian's packages are unpacked
 # and not installed: that would start a server.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/bind"
 libraries=(libedit2 libfstrm0 libicu72 libjemalloc2 libjson-c5 liblmdb0 libmaxminddb0 libnghttp2-14 libprotobuf-c1 libuv1 libxml2)
@@ -9,7 +10,7 @@ if ! [ -x "$cache/dig" ]; then
   command -v apt-get >/dev/null || { echo 'BIND is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
   mkdir -p "$cache/unpacked"
   cd "$cache"
-  apt-get update -qq >&2
+  apt_update
   apt-get -qq -o APT::Sandbox::User=root download bind9 bind9-dnsutils bind9-libs "${libraries[@]}" >&2
   for package in *.deb; do dpkg-deb -x "$package" unpacked; done
   rm -f ./*.deb

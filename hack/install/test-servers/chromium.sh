@@ -2,6 +2,7 @@
 # Prints the path of Chromium, and installs Debian's package if there is none. Safe to run again. Chromium needs over a
 # hundred libraries and fonts, so it is installed on the system, unlike the other programs here. CHROMIUM names another.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 for name in "${CHROMIUM:-}" chromium chromium-browser google-chrome; do
   if [ -n "$name" ] && command -v "$name"; then exit 0; fi
@@ -10,6 +11,5 @@ if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then
   echo 'Chromium is missing. Install it, or set CHROMIUM to its path.' >&2
   exit 1
 fi
-apt-get update -qq >&2
-DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends chromium fonts-inter fonts-dejavu-core >&2
+apt_install --no-install-recommends chromium fonts-inter fonts-dejavu-core
 command -v chromium

@@ -2,6 +2,7 @@
 # Installs etcd outside the tree and prints the path of the program. Safe to run again. Debian's package is unpacked and
 # not installed: that would start a server. ETCD names another program.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 if [ -n "${ETCD:-}" ]; then echo "$ETCD"; exit 0; fi
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/etcd"
@@ -10,7 +11,7 @@ if ! [ -x "$cache/usr/bin/etcd" ]; then
   mkdir -p "$cache"
   cd "$cache"
   download() { apt-get -qq -o APT::Sandbox::User=root download etcd-server >&2; }
-  download || { apt-get update -qq >&2 && download; }
+  download || { apt_update && download; }
   dpkg-deb -x etcd-server_*.deb .
   rm -f ./*.deb
 fi

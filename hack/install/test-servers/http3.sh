@@ -2,6 +2,7 @@
 # Installs curl, nginx and ngtcp2's gtlsclient with HTTP/3 from Debian 13, and Caddy from conda-forge, outside the tree.
 # Prints the folder with their commands. Safe to run again.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 PATH="$PATH:/usr/sbin"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/http3-1"
@@ -10,8 +11,7 @@ exec 9>"$cache/lock"
 flock 9
 if ! [ -e "$cache/complete" ]; then
   if ! hash debootstrap 2>/dev/null; then
-    apt-get update -qq >&2
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq debootstrap >&2
+    apt_install debootstrap
   fi
   system="$cache/trixie"
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sort -u | head -n 1)

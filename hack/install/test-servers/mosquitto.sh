@@ -2,13 +2,14 @@
 # Installs mosquitto, mosquitto_pub and mosquitto_sub outside the tree; prints the folder that has them. Safe to run
 # again. Debian's packages are unpacked and not installed, because installing them would start a broker.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/mosquitto"
 if ! [ -e "$cache/complete" ]; then
   command -v apt-get >/dev/null || { echo 'mosquitto is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
   mkdir -p "$cache/unpacked"
   cd "$cache"
-  apt-get update -qq >&2
+  apt_update
   packages=$(apt-get install -s --no-install-recommends mosquitto mosquitto-clients | awk '$1 == "Inst" { print $2 }')
   # shellcheck disable=SC2086 -- a list
   apt-get -qq -o APT::Sandbox::User=root download mosquitto mosquitto-clients $packages >&2

@@ -2,6 +2,7 @@
 # Installs OpenLDAP's server slapd outside the tree; prints the folder that has it. Safe to run again. It comes in Debian's
 # packages, which are unpacked and not installed: that would start a server.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/slapd"
 libraries="libargon2-1 libldap-2.5-0 libltdl7 libodbc2 libperl5.36 libsasl2-2 libwrap0"
@@ -9,7 +10,7 @@ if ! [ -x "$cache/slapd" ]; then
   command -v apt-get >/dev/null || { echo 'slapd is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
   mkdir -p "$cache/unpacked"
   cd "$cache"
-  apt-get update -qq >&2
+  apt_update
   # shellcheck disable=SC2086 -- a list
   apt-get -qq -o APT::Sandbox::User=root download slapd $libraries >&2
   for package in *.deb; do dpkg-deb -x "$package" unpacked; done

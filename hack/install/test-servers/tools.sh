@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs what `npm run test:tools` needs, and prints the folders to add to the PATH. Safe to run again.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/tools-1"
 # Test files call this at the same time.
@@ -14,7 +15,6 @@ if ! [ -e "$cache/complete" ]; then
   touch "$cache/complete"
 fi
 if ! hash zsh fish buildah 2>/dev/null; then
-  apt-get update -qq >&2
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq zsh fish buildah >&2
+  apt_install zsh fish buildah
 fi
 echo "$cache/bin:$cache/node_modules/.bin"

@@ -2,6 +2,7 @@
 # Installs Apache ZooKeeper outside the tree and prints its class path. Safe to run again. It comes in Debian's packages,
 # which are unpacked and not installed.
 set -euo pipefail
+. "$(dirname "$0")/../apt.sh"
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/zookeeper"
 packages="libzookeeper-java libcommons-cli-java libcommons-io-java libdropwizard-metrics-java libnetty-java
@@ -13,7 +14,7 @@ if ! [ -e "$cache/complete" ]; then
   cd "$cache"
   # shellcheck disable=SC2086 -- a list
   download() { apt-get -qq -o APT::Sandbox::User=root download $packages >&2; }
-  download || { apt-get update -qq >&2 && download; }
+  download || { apt_update && download; }
   for package in *.deb; do dpkg-deb -x "$package" unpacked; done
   rm -f ./*.deb
   touch complete
