@@ -46,9 +46,17 @@ export function createCacheMemory(bytes: number): CacheMemory {
     segmentBytes,
     segments: Array.from({ length: segmentCount }, () => ({
       generation: 0,
-      buffer: new SharedArrayBuffer(segmentBytes),
+      buffer: segmentBuffer(segmentBytes),
     })),
   };
+}
+
+/**
+ * V8 maps a growable buffer directly from the kernel. An ordinary one comes from malloc, which keeps freed blocks of this
+ * size, and touches all their pages when it reuses them.
+ */
+export function segmentBuffer(bytes: number): SharedArrayBuffer {
+  return new SharedArrayBuffer(bytes, { maxByteLength: bytes });
 }
 
 function words(count: number): Int32Array {

@@ -7,7 +7,15 @@
 // Only writers take the lock. A reader copies a record and then checks that its slot is unchanged. A writer sets the serial
 // number last, so the ring is consistent at every step, and the lock of a thread that has died can simply be released.
 
-import { type CacheMemory, controlWord, segmentCount, slotsPerBucket, slotWord, slotWords } from './memory.ts';
+import {
+  type CacheMemory,
+  controlWord,
+  segmentBuffer,
+  segmentCount,
+  slotsPerBucket,
+  slotWord,
+  slotWords,
+} from './memory.ts';
 
 /** Identifies one record for as long as it is stored. */
 export interface Handle {
@@ -151,7 +159,7 @@ export class Ring {
     try {
       for (let segment = active; segment < this.active; segment++) {
         this.empty(segment);
-        const buffer = new SharedArrayBuffer(this.memory.segmentBytes);
+        const buffer = segmentBuffer(this.memory.segmentBytes);
         const generation = Atomics.add(this.control, controlWord.generations + segment, 1) + 1;
         this.memory.segments[segment] = { generation, buffer };
       }
