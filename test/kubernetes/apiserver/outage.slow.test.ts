@@ -102,7 +102,7 @@ describe('an operator', () => {
     await until('it is known to be back', async () => (await running.reached()) === 1);
     // On a busy machine the outage lasts longer than a term as leader.
     const told = (await running.lines()).slice(before.length).filter((line) => !line.includes('no longer leads'));
-    expect(told).toEqual([away, back]);
+    expect(told, told.filter((line) => line !== away && line !== back).join('; ')).toEqual([away, back]);
   }, 120_000);
 
   it('does not wait for connections that have gone silent', async () => {
