@@ -146,3 +146,9 @@ describe('an address lock', () => {
     await second?.release();
   });
 });
+
+it('never picks the same number twice for port 0', async () => {
+  const ports = new Set<number>();
+  for (let i = 0; i < 400; i++) ports.add(((await createAddresses().claim(listenerUnit(0))) as BindAddress).port);
+  expect(ports.size).toBe(400);
+});

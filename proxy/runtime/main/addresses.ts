@@ -2,7 +2,7 @@
 // address, checks that no other process shares it, and picks a number for port 0. A failure, here or when a thread
 // binds, only rejects that listener, and the runtime retries it.
 
-import { createServer, type AddressInfo } from 'node:net';
+import net, { createServer, isIP, type AddressInfo } from 'node:net';
 import type { Rejection } from '#proxy/common/contract/messages.ts';
 import type { ListenerContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
@@ -15,6 +15,7 @@ interface Claim {
   readonly stated: string;
   readonly address: BindAddress;
   readonly lock: AddressLock | null;
+  readonly reservation?: Disposable | null;
 }
 
 export class Addresses implements AsyncDisposable {
@@ -51,8 +52,13 @@ export class Addresses implements AsyncDisposable {
         await lock?.release();
         return inUse(unit, { host, port });
       }
-      const address = { host, port: port === 0 ? await freePort(host) : port };
-      this.claims.set(unit.name, { stated, address, lock: lock ?? (await takeLock(lockName(host, address.port))) });
+      const address = { host, port };
+      // The system may choose a number that another listener has claimed and not yet bound.
+      while (lock === null) {
+        address.port = await freePort(host);
+        lock = await takeLock(lockName(host, address.port));
+      }
+      this.claims.set(unit.name, { stated, address, lock, reservation: port === 0 ? reserve(address) : null });
       return address;
     } catch (error) {
       await lock?.release();
@@ -64,6 +70,7 @@ export class Addresses implements AsyncDisposable {
   async release(name: string): Promise<void> {
     const claim = this.claims.get(name);
     this.claims.delete(name);
+    claim?.reservation?.[Symbol.dispose]();
     await claim?.lock?.release();
   }
 
@@ -98,6 +105,12 @@ function freePort(host: string): Promise<number> {
       server.close(() => resolve(port));
     });
   });
+}
+
+/** Keeps the system from giving the port to another program before the threads bind it. Needs Linux and Node 26.4. */
+function reserve(address: BindAddress): Disposable | null {
+  if (process.platform !== 'linux' || !Object.hasOwn(net, 'BoundSocket') || isIP(address.host) === 0) return null;
+  return new net.BoundSocket(address);
 }
 
 /** `::` also accepts IPv4. Node falls back to 0.0.0.0 only when no host is given. */
