@@ -202,20 +202,23 @@ describe('a proxy that is asked to shut down', () => {
 
   it('reopens its access log on SIGUSR1 and SIGHUP, in every thread', async () => {
     const access = path.join(dir, 'access.log');
-    const { child, port, log } = await spawnProxy(['--access-log', access, '--threads', '2']);
+    const { child, port } = await spawnProxy(['--access-log', access, '--threads', '2']);
+    let round = 0;
+    const linesInRenamed = async (renamed: string): Promise<number> => {
+      const target = `/after-${round++}/`;
+      const count = async (file: string) => (await readFile(file, 'utf8').catch(() => '')).split(target).length - 1;
+      // With this many connections, both threads get some.
+      await Promise.all(Array.from({ length: 20 }, () => page(port, target)));
+      await expect.poll(async () => (await count(access)) + (await count(renamed))).toBe(20);
+      return count(renamed);
+    };
     for (const signal of ['SIGUSR1', 'SIGHUP'] as const) {
       await page(port, `/before-${signal}`);
       for (let lines = ''; !lines.includes(`/before-${signal}`);) lines = await readFile(access, 'utf8');
       await rename(access, `${access}.${signal}`);
-      const opened = log.length + 1;
       child.kill(signal);
-      while (log.length < opened) await once(child.stderr as NodeJS.ReadableStream, 'data');
-      // With this many connections, both threads get some.
-      await Promise.all(Array.from({ length: 20 }, () => page(port, `/after-${signal}`)));
-      for (let lines = ''; lines.split(`/after-${signal}`).length !== 21;) {
-        lines = await readFile(access, 'utf8').catch(() => '');
-      }
-      expect(await readFile(`${access}.${signal}`, 'utf8')).not.toContain(`/after-${signal}`);
+      // A thread writes to the renamed file until it has opened the new one.
+      await expect.poll(() => linesInRenamed(`${access}.${signal}`)).toBe(0);
     }
     expect(child.exitCode).toBe(null);
   });

@@ -56,7 +56,7 @@ function test(cwd: string, ...argv: string[]): Promise<{ code: unknown; out: str
 
 it('passes the tests of all samples, which reach every route', async () => {
   const { code, out } = await test(root, 'config/samples', '--fail-on', 'unreached');
-  expect(code, out.replaceAll(/^ok.*\n/gm, '')).toBe(0);
+  expect(code, out.replaceAll(/^ok.*\n/gm, '').replaceAll(/\s+/g, ' ')).toBe(0);
   expect(out).not.toContain('note:');
   for (const file of globSync('config/samples/**/*.yaml', { cwd: root })) expect(out).toContain(`ok   ${file}:`);
 });
