@@ -55,7 +55,7 @@ it('names an import that the gateway lacks', () => {
 describe.each(['rust', 'go'])('a module in %s', (language) => {
   let world: World;
   let port = 0;
-  const site = (more = {}) => {
+  const site = (more = {}, listenPort = port) => {
     const servers = [{ url: `http://127.0.0.1:${(origin.address() as AddressInfo).port}` }];
     const plugin = {
       name: 'plugin',
@@ -72,7 +72,7 @@ describe.each(['rust', 'go'])('a module in %s', (language) => {
       pools: [{ servers, memoryCache: { expiration: '1m', maxEntryBytes: 999, codes: [200], methods: ['GET'] } }],
     };
     return manifest(
-      server('web', port, [route('/shop', 'cached', { rewriteTarget: '/' }), route('/', 'line')], {
+      server('web', listenPort, [route('/shop', 'cached', { rewriteTarget: '/' }), route('/', 'line')], {
         clientMaxBodySize: -1,
       }),
       pipeline('line', [plugin, proxy]),
@@ -139,6 +139,22 @@ describe.each(['rust', 'go'])('a module in %s', (language) => {
     const body = 'x'.repeat(20_000_000);
     expect((await (await send('', '/echo', { method: 'POST', body })).text()).length).toBe(body.length);
     expect((await send('upper', '/', { method: 'POST', body: body.slice(0, 4_200_000) })).status).toBe(413);
+  });
+
+  it("answers 503 if a buffered body exceeds the client's share of memory", async () => {
+    const tightPort = await reservePort();
+    await using tight = await startWorld({
+      manifests: { 'web.yaml': site({}, tightPort), 'a.wasm': moduleOf(`${language}-everything`) },
+      threads: 1,
+      flags: { 'memory-budget': '100', 'memory-share': '1' },
+    });
+    const post = async (task: string, size: number) => {
+      const init = { method: 'POST', headers: { 'x-do': task }, body: 'x'.repeat(size) };
+      return (await fetch(`http://127.0.0.1:${tightPort}/echo`, init)).status;
+    };
+    expect(await post('upper', 3_000_000)).toBe(503);
+    await expect.poll(() => post('upper', 100)).toBe(200);
+    expect((await tight.metrics()).filter((line) => /event="errors"} [^0]/.test(line))).toEqual([]);
   });
 
   it('changes the size of a streamed body after it has set another length', async () => {

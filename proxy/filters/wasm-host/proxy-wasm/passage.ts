@@ -29,6 +29,7 @@ interface Owner {
   call(callbacks: () => void): void;
   respond(response: PipelineResponse, details: string): void;
   fail(error: Error, status?: number): void;
+  shed(): void;
 }
 
 export class Passage<M extends PipelineRequest | PipelineResponse> implements Body, BodySink {
@@ -133,10 +134,11 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
       (this.held ??= holdBytes(this, this.account)).add(data.length);
     }
     this.keptBytes += data.length;
-    if (this.keptBytes > maxWholeBody || (this.held !== null && this.account?.over === true)) {
-      const error = new Error(`it buffers more of a body than ${sizeText(maxWholeBody)}, or than the client's share`);
+    if (this.keptBytes > maxWholeBody) {
+      const error = new Error(`it buffers more of a body than ${sizeText(maxWholeBody)}`);
       return this.stream.fail(error, this.isRequest ? 413 : 500);
     }
+    if (this.held !== null && this.account?.over === true) return this.stream.shed();
     // The last bytes are shown together with the end, which follows.
     if (this.receivedBytes !== this.source?.length && this.bodyPasses(false)) this.proceed();
   }

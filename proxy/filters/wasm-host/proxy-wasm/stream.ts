@@ -66,6 +66,11 @@ export class Stream implements StreamHost {
     this.stop(response, rejection(scope, status, `the module failed: ${error.message.slice(0, 1000)}`), 'wasmError');
   }
 
+  shed(): void {
+    const error = new ProxyError('Overloaded', 'client address exceeds its memory share');
+    this.stop({ status: error.status, reason: '', headers: new HeaderList(), body: null }, error, 'wasmError');
+  }
+
   private stop(response: PipelineResponse, error: ProxyError | null, result: string): void {
     if (!this.isLive) return;
     this.local = { response, error };
