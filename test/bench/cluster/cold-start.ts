@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { accepts } from '#test/bench/processes.ts';
 import { until } from '#test/support/gateway/fleet.ts';
-import { installed } from '../peers/peer.ts';
+import { lastRelease } from '../release.ts';
 import { Gateway, memoryOf, type Bench } from './gateway.ts';
 import { atMost, median, noted, ratioOf, shown, type Figure } from '../figures.ts';
 import type { App } from './world.ts';
@@ -22,12 +22,12 @@ export async function coldStart(bench: Bench, size: number): Promise<Figure[]> {
     atMost(`${title}: peak of the proxy`, 350, first.proxy.peak, ' MiB'),
   ];
   if (size <= 1000) return [noted(`${title}: all hosts have answered after`, first.seconds, ' s'), ...memory];
-  const released = { ...bench, command: installed('release-14c99a5e/easegress.js') };
+  const released = { ...bench, command: lastRelease.command };
   const former = [(await start(released, 0)).seconds];
   const own = [first.seconds, (await start(bench, 0)).seconds];
   former.push((await start(released, 0)).seconds);
   const detail = `${shown(median(own), ' s')} ÷ ${shown(median(former), ' s')}; ready after ${shown(first.ready, ' s')}`;
-  return [{ ...ratioOf(`${title}: until all hosts have answered ÷ release 0.1`, 0.6, own, former), detail }, ...memory];
+  return [{ ...ratioOf(`${title}: time ÷ ${lastRelease.name}`, 0.6, own, former), detail }, ...memory];
 }
 
 async function start(bench: Bench, waitMs: number) {
