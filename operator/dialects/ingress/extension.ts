@@ -23,7 +23,7 @@ import { ingressKinds } from './kinds.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
-    /** Default: those for a folder of manifests. */
+    /** Defaults to the options for a folder of manifests. */
     readonly ingress?: IngressOptions;
   }
 }
@@ -46,7 +46,7 @@ export const ingress: Extension = {
   }),
   compile: ingressCompile,
   async start({ cluster, settings, compiling, log }) {
-    // A ConfigMap has no status to show its findings in.
+    // Findings about `tcp-services` and `udp-services` are logged, because a ConfigMap has no status.
     const compiled = ({ diagnostics }: CompileDelta): void => {
       for (const object of new Set(Object.values(streamServicesOf(settings)))) {
         for (const found of diagnostics.get(object) ?? [])

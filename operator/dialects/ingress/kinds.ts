@@ -77,7 +77,7 @@ export const ingressKinds: readonly ResourceKind[] = [
       isOfOtherRoute,
     },
   },
-  // It states no hosts, but decides whether an Ingress gets them.
+  // An IngressClass has no hosts, but `explain` needs it to decide whether an Ingress is served.
   { ...ingressClassKind, usedAnnotations: (all) => all, explain: { hosts: () => [] } },
 ];
 

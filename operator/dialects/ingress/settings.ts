@@ -59,7 +59,7 @@ export const ingressFields = {
     .prefault(ingressController)
     .describe('`spec.controller` of the IngressClasses to serve'),
   externalNames: offFlag.describe('allow Services of type ExternalName as backends of Ingresses'),
-  // A path, or the address that `explain` takes, has a dot or a slash.
+  // The value is optional. A next argument with a dot or slash is a file or URL, not a class name.
   nginxClass: optionalValue(/^(\w[\w,-]*)?$/, z.string().max(253))
     .transform((name) => (name === 'true' ? 'nginx' : name))
     .default('')

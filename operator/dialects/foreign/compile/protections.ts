@@ -5,7 +5,7 @@ import { type CellKind, type InputKind, levels, provide, type Reader } from '#op
 import type { Group } from '#operator/compile/engine/group.ts';
 import { find, objects } from '#operator/compile/engine/inputs.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
-import { foreignProtections, type RequestWay } from '#operator/dialects/ingress/compile/hooks.ts';
+import { foreignProtections, type RequestChain } from '#operator/dialects/ingress/compile/hooks.ts';
 import { ignoredAnnotations, ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
 import { filtersAnnotation, resemblesFilters } from '#operator/dialects/ingress/resources/filters-annotation.ts';
 import {
@@ -49,7 +49,7 @@ export const foreignCompile: CompileHooks = {
         add(protections, { key, member, value });
     }
   },
-  provides: [provide(foreignProtections, (read, way) => (read.get(anyCell, '') ? findingsOf(read, way()) : []))],
+  provides: [provide(foreignProtections, (read, chain) => (read.get(anyCell, '') ? findingsOf(read, chain()) : []))],
 };
 
 /** Whether an annotation may protect, but has no effect: that of another controller, or our `filters` outside an Ingress. */
@@ -68,17 +68,17 @@ function protectionsOf({ kind, name, annotations, spec }: TypedObject): Protecti
     .map((id) => ({ id, purposes: [purposeOf(id)], kind, name, section: '', isAnnotation: true }));
 }
 
-function findingsOf(read: Reader, way: RequestWay): Diagnostic[] {
-  return way.passes.flatMap(([key, section]) =>
+function findingsOf(read: Reader, chain: RequestChain): Diagnostic[] {
+  return chain.passes.flatMap(([key, section]) =>
     [key, key.replace(/[^/]*$/, '')]
       .flatMap((group) => Array.from(read.get(protections, group)?.entries() ?? [], ([, one]) => one))
       .filter((one) => one.section === '' || one.section === section || one.kind === 'Service')
       .filter(
         ({ selector }) => selector === undefined || selects(selector, read.get(objects, key)?.object?.labels ?? {}),
       )
-      .filter((one) => way.skipsForeign !== true || isMisplacedFilters(one))
-      .filter(({ id }) => !ignores(read, key, id) && !ignores(read, keyOf(way.route), id))
-      .map((one) => findingOf(read, way, key, one)),
+      .filter((one) => chain.skipsForeign !== true || isMisplacedFilters(one))
+      .filter(({ id }) => !ignores(read, key, id) && !ignores(read, keyOf(chain.route), id))
+      .map((one) => findingOf(read, chain, key, one)),
   );
 }
 
@@ -94,12 +94,12 @@ function ignores(read: Reader, key: string, id: string): boolean {
 
 const logins: ReadonlySet<Purpose> = new Set(['login', 'oidc', 'external']);
 
-function findingOf(read: Reader, way: RequestWay, target: string, protection: Protection): Diagnostic {
+function findingOf(read: Reader, chain: RequestChain, target: string, protection: Protection): Diagnostic {
   const { id, purposes, isAnnotation } = protection;
-  const isOwn = target === keyOf(way.route);
-  const hasLogin = way.hasLogin || way.attached.some((key) => read.get(authenticatesCell, key));
+  const isOwn = target === keyOf(chain.route);
+  const hasLogin = chain.hasLogin || chain.attached.some((key) => read.get(authenticatesCell, key));
   const isCertain =
-    way.staysOpen !== true && purposes.some((one) => one !== 'unknown' && !(hasLogin && logins.has(one)));
+    chain.staysOpen !== true && purposes.some((one) => one !== 'unknown' && !(hasLogin && logins.has(one)));
   const code = read.get(onlyWarns, '')
     ? 'ForeignAnnotation'
     : isCertain
@@ -114,11 +114,11 @@ function findingOf(read: Reader, way: RequestWay, target: string, protection: Pr
   if (isMisplacedFilters(protection)) {
     const message = `${what} attaches no filters; set \`${filtersAnnotation}\` on an Ingress, or use an \`ExtensionRef\` filter or a GlobalFilter with \`targetRefs\``;
     // A similar name may have another meaning, so it does not close the route.
-    return diagnostic(id === filtersAnnotation ? 'ForeignProtection' : code, way.route, path, message);
+    return diagnostic(id === filtersAnnotation ? 'ForeignProtection' : code, chain.route, path, message);
   }
   return diagnostic(
     code,
-    way.route,
+    chain.route,
     path,
     `${what} ${does} access under another controller, but not here, ${effect}; ${remedy}`,
   );

@@ -77,7 +77,10 @@ export function isOwnBackend(backend: IngressBackend | null): backend is OwnBack
   return backend?.kind === 'Pipeline' || backend?.kind === 'FunctionSpec';
 }
 
-/** The arguments are those of ingressBackend(). The object has its own timeouts and balancing, which no annotation changes. */
+/**
+ * Resolves a backend that is one of our own objects instead of a Service. That object has its own timeouts and
+ * balancing, which no annotation changes. The arguments are those of ingressBackend().
+ */
 export function ownBackend(
   read: Reader,
   source: Source,

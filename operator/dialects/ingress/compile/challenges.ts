@@ -11,7 +11,10 @@ import { ingressOptions } from './options.ts';
 import type { Holder } from './order.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 
-/** The namespace, or null for all. `oldest` finds the oldest Ingress with more than challenges on the host. */
+/**
+ * The namespace that may answer ACME challenges for the host, or null if any may. `oldest` finds the oldest Ingress
+ * that serves more than challenges on a host.
+ */
 export function challengedNamespace(
   read: Reader,
   host: string,

@@ -41,7 +41,7 @@ export interface IngressHostClaim {
   readonly closed: boolean;
   /** Redirect even if the host has no TLS, because a load balancer terminates it. */
   readonly forcesRedirect?: boolean;
-  /** It has the annotation `filters`, which may restrict access. */
+  /** The Ingress has the annotation `filters`, which may restrict access. */
   readonly hasFilters?: true;
   readonly nginx?: NginxClaim;
 }

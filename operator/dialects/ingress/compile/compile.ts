@@ -90,7 +90,7 @@ function hostsOfRules({ spec }: TypedObject<'Ingress'>): { match: HostMatch | nu
 function ingressAreaClaims(object: TypedObject<'Ingress'>): MemberClaim[] {
   const { kind, namespace, name, createdAt } = object;
   const origin = { kind, namespace, name };
-  // An alias counts as younger than every host.
+  // The year 9999 sorts aliases last, so that they lose to every host that a rule names.
   const aliases = hostAreaClaims(origin, `9999${createdAt}`, aliasesOfIngress(object));
   return [...hostAreaClaims(origin, createdAt, matchesOfIngress(object)), ...aliases];
 }

@@ -40,7 +40,7 @@ export function withForeignProtections(
     ...rule,
     paths: rule.paths.map((path) => (path.challenge ? path : { ...path, backend: checked(path.backend) })),
   }));
-  // Results are cached by the identity of the spec.
+  // Return the same spec if nothing was found, because later steps cache their results by its identity.
   return {
     spec: findings.size === 0 ? spec : { ...spec, closed, defaultBackend, rules },
     findings: [...findings.values()],

@@ -11,22 +11,22 @@ export const competingRoutes: Hook<{
   bypassFindings(read: Reader, ingress: Origin, host: string): Diagnostic[];
 }> = { name: 'competing-routes' };
 
-/** A way that requests take through an Ingress or route. */
-export interface RequestWay {
+/** The objects and filters that requests pass through on one Ingress or route. */
+export interface RequestChain {
   readonly route: Origin;
-  /** The objects that they pass, each with the name of the listener or rule. */
+  /** The keys of the objects that requests pass through, each with the name of its listener or rule. */
   readonly passes: readonly (readonly [key: string, section?: string | undefined])[];
-  /** Keys of the GlobalFilters, Pipelines and Filters that run for them. */
+  /** Keys of the GlobalFilters, Pipelines and Filters that run for these requests. */
   readonly attached: readonly string[];
   /** The route asks for a login by a field or annotation of its own. */
   readonly hasLogin: boolean;
   /** The route cannot be closed, because another object serves its requests. */
   readonly staysOpen?: boolean;
-  /** Only our own annotation `filters` on the wrong object is reported. */
+  /** Ignore the protections of other controllers. Our annotation `filters` on the wrong object is still reported. */
   readonly skipsForeign?: boolean;
 }
 
-/** Findings about the protections that other controllers would apply. An error closes the way. */
-export const foreignProtections: Hook<(read: Reader, way: () => RequestWay) => Diagnostic[]> = {
+/** Findings about the protections that other controllers would apply. After an error, the requests are refused. */
+export const foreignProtections: Hook<(read: Reader, chain: () => RequestChain) => Diagnostic[]> = {
   name: 'foreign-protections',
 };

@@ -200,7 +200,7 @@ describe('Ingresses', () => {
       fc.property(world, asked, (ingresses, [host, target]) => {
         const ours = ingresses.filter((one) => one.spec['ingressClassName'] !== 'other');
         expect(routed(compiled([...ingresses, ...around]).units(), 'listener/default/*:8080', { host, target })).toBe(
-          plainly(ours, host, target),
+          referenceMatch(ours, host, target),
         );
       }),
       { numRuns: 1000 },
@@ -220,7 +220,7 @@ interface Backend {
  * Matches by host, then the longest path, then Exact, then age and name. Falls back to the host's oldest default
  * backend.
  */
-function plainly(ingresses: readonly RawObject[], host: string, target: string): string {
+function referenceMatch(ingresses: readonly RawObject[], host: string, target: string): string {
   const byAge = ingresses.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
   const rulesOf = (one: RawObject): readonly Stated[] => one.spec['rules'] as Stated[];
   const wildcard = `*${host.slice(host.indexOf('.'))}`;

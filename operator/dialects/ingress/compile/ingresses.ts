@@ -228,7 +228,9 @@ interface Backends {
   readonly units: CompiledUnit[];
   readonly diagnostics: Diagnostic[];
   pipelineOf(backend: IngressBackend, path: string): string | null;
-  /** Also resolves Pipelines, functions and services of the mesh, none of which can be a challenge solver. */
+  /**
+   * Like pipelineOf(), but also resolves Pipelines, functions and mesh services. Not for the paths of ACME challenges.
+   */
   routed(backend: IngressBackend, path: string): string | null;
 }
 
@@ -265,8 +267,8 @@ function createBackends(read: Reader, parsed: Parsed<'Ingress'>, keys: Set<strin
       units.push(...made.units);
       for (const each of made.diagnostics) {
         // Reports warnings about a Service once, not for each of its ports.
-        const told = each.severity === 'warning' && diagnostics.some(({ message }) => message === each.message);
-        if (!told) diagnostics.push(each);
+        const isDuplicate = each.severity === 'warning' && diagnostics.some(({ message }) => message === each.message);
+        if (!isDuplicate) diagnostics.push(each);
       }
       return made.pipeline;
     },

@@ -19,7 +19,7 @@ export type StreamPort =
   | { readonly unavailable: string };
 
 /** The settings of a port that nothing configures. */
-export const usualPort = {
+export const defaultPortSettings = {
   address: '',
   https: false,
   http3: false,
@@ -43,7 +43,7 @@ export function streamPort(read: Reader, protocol: StreamProtocol, port: number)
     const unavailable = `proxies have no ${protocol.toUpperCase()} port ${port}; add \`${line}\` to \`proxy.ports\` in the values of the chart`;
     return { unavailable };
   }
-  const settings = portSettingsOf({ ...usualPort, ...stated });
+  const settings = portSettingsOf({ ...defaultPortSettings, ...stated });
   const unit = listenerOf(port, settings.address, `default/${protocol}`);
   return { unit, content: streamListener(stated?.bindPort ?? port, settings, protocol) };
 }

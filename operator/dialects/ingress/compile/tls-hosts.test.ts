@@ -40,7 +40,7 @@ function compiledWith(
   compiler.update(objects.map((object) => ({ type: 'upsert', object }) as const));
   const content = (name: string) => compiler.units().get(name)?.unit.content;
   return {
-    told: (namespace: string, name = `${namespace}-web`) =>
+    messages: (namespace: string, name = `${namespace}-web`) =>
       (compiler.diagnostics().get(`Ingress/${namespace}/${name}`) ?? [])
         .filter(({ code }) => code === 'HostConflict')
         .map(({ path, message }) => `${path}: ${message}`),
@@ -96,9 +96,9 @@ describe('the certificate of a host', () => {
     const tls = [{ hosts: ['a.io'], secretName: 'evil-tls' }];
     const own = ingress('a', 2, ['a.io'], []);
     for (const squatter of [ingress('evil', 1, ['evil.io'], tls), ingress('evil', 3, ['a.io', 'evil.io'], tls)]) {
-      const { names, told } = compiled(squatter, own, secret('evil', 'a.io'));
+      const { names, messages } = compiled(squatter, own, secret('evil', 'a.io'));
       expect(names('evil')).toEqual([]);
-      expect(told('evil')).toEqual([
+      expect(messages('evil')).toEqual([
         'spec.tls[0].secretName: a.io belongs to another namespace, so clients do not get this certificate there',
       ]);
     }
@@ -122,22 +122,22 @@ describe('an Ingress whose host gets its certificate from another Ingress', () =
   const first = ingress('a', 1, ['a.io', 'x.a.io'], [{ secretName: 'a-tls' }]);
 
   it('gets a finding that names the other Ingress and the hosts, but not the other Secret', () => {
-    const { told } = compiled(first, second({ secretName: 'b-tls' }), secret('a', 'a.io'), secret('b', 'b.io'));
-    expect(told('b')).toEqual([
+    const { messages } = compiled(first, second({ secretName: 'b-tls' }), secret('a', 'a.io'), secret('b', 'b.io'));
+    expect(messages('b')).toEqual([
       'spec.tls[0].secretName: Ingress a/a-web also has a certificate for a.io and takes precedence, so clients get that one',
     ]);
-    expect(told('a')).toEqual([]);
+    expect(messages('a')).toEqual([]);
   });
 
   it('gets no finding for its own entries, for the same Secret, or for hosts that it lists without a certificate', () => {
     const twice = second({ secretName: 'b-tls', hosts: ['b.io'] }, { secretName: 'other', hosts: ['b.io'] });
-    expect(compiled(first, twice).told('b')).toEqual([]);
-    expect(compiled(first, second({ hosts: ['a.io'] })).told('b')).toEqual([]);
+    expect(compiled(first, twice).messages('b')).toEqual([]);
+    expect(compiled(first, second({ hosts: ['a.io'] })).messages('b')).toEqual([]);
     const same = rawObject('Ingress', 'b-web', ingress('b', 2, ['a.io'], [{ secretName: 'a-tls' }]).spec, {
       namespace: 'a',
       createdAt: '2026-01-02T00:00:00Z',
     });
-    expect(compiled(first, same, secret('a', 'a.io')).told('a', 'b-web')).toEqual([]);
+    expect(compiled(first, same, secret('a', 'a.io')).messages('a', 'b-web')).toEqual([]);
   });
 
   it('names no more than eight hosts', () => {
@@ -146,7 +146,7 @@ describe('an Ingress whose host gets its certificate from another Ingress', () =
       ingress('a', 1, hosts, [{ secretName: 'a-tls' }]),
       ingress('b', 2, hosts, [{ secretName: 'b-tls' }]),
     ];
-    expect(compiled(all, late).told('b')[0]).toContain('7.io and 12 more and takes precedence');
+    expect(compiled(all, late).messages('b')[0]).toContain('7.io and 12 more and takes precedence');
   });
 });
 

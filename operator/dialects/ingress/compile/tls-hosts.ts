@@ -33,7 +33,7 @@ export function coveredByTls(spec: IngressSpec, host: string): boolean {
   return stated.has(host) || stated.has(wildcardOf(host));
 }
 
-/** Bounded because every host tries every candidate. */
+/** The most Secrets to try for a host without a TLS entry. It is bounded because every such host tries each one. */
 const maxCandidates = 16;
 
 /** For unlisted hosts and aliases, ingress-nginx takes the first valid one of the Secrets named in `secrets`. */

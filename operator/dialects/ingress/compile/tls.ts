@@ -36,7 +36,10 @@ const tlsHostCell: CellKind<string> = {
   },
 };
 
-/** Objects of other kinds hold hosts too. A wildcard certificate also covers the tenant's own names below it. */
+/**
+ * Whether another tenant holds the host, with an object of any kind. Wildcards are exempt, because a wildcard
+ * certificate also covers the tenant's own names.
+ */
 function isForeign(read: Reader, host: string, { id, member }: { id: string; member: string }): boolean {
   const claimant = { object: memberOrigin(id), createdAt: member.slice(0, member.indexOf(' ')) };
   return !host.startsWith('*') && !isUnopposed(read, claimant, { kind: 'exact', value: host });

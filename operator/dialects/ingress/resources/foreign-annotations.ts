@@ -65,7 +65,10 @@ const controllers: readonly Controller[] = [
   { title: 'Citrix', prefixes: ['ingress.citrix.com/'], protects: /^(.*auth.*|.*acl.*|.*policies.*|.*rate.*|waf.*)$/ },
 ];
 
-/** On an Ingress, these are judged like those of a route: they leave it open if it has a login, or if they may be harmless. */
+/**
+ * Controllers whose annotations do not always close an Ingress. Like a route of the Gateway API, the Ingress keeps
+ * serving if it has one of our logins, or if the annotation may be harmless.
+ */
 const accessProxies: readonly Controller[] = [
   {
     title: 'Pomerium',
@@ -82,7 +85,7 @@ const accessProxies: readonly Controller[] = [
   },
 ];
 
-/** What a protection does, and what does the same here. `unknown` may or may not protect, like a plug-in or snippet. */
+/** The purposes of foreign protections, each with our equivalent. A plug-in or snippet has the purpose `unknown`. */
 export const replacements = {
   login: 'a `Validator`',
   oidc: 'an `OIDCAdaptor`',
@@ -97,7 +100,7 @@ export const replacements = {
 
 export type Purpose = keyof typeof replacements;
 
-/** For the name of an annotation that protects. The first match decides. */
+/** Derives the purpose of a protecting annotation from its name. The first match decides. */
 const purposes: readonly (readonly [RegExp, Purpose])[] = [
   [/snippet|\/(actions|conditions)\./, 'unknown'],
   [/auth-tls|client.(ca|crt)|mutual-auth/, 'certificate'],

@@ -90,7 +90,7 @@ export function readIngress(
   };
 }
 
-/** Hosts that have a Secret keep it. */
+/** Adds ACME certificates for the hosts that have no Secret. */
 function withAutoCert(spec: IngressSpec, manager: string | null): IngressSpec {
   if (manager === null) return spec;
   const named = spec.tls.filter(({ secretName }) => secretName !== '');

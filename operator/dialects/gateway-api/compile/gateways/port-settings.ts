@@ -7,7 +7,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { find, type Parsed, type PortSettings } from '#operator/compile/engine/inputs.ts';
 import { portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
-import { usualPort } from '#operator/dialects/ingress/compile/stream-ports.ts';
+import { defaultPortSettings } from '#operator/dialects/ingress/compile/stream-ports.ts';
 import { gatewayPorts } from '../claims.ts';
 import { classOf } from './classes.ts';
 import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
@@ -23,7 +23,7 @@ export function findGateway(read: Reader, key: string): Parsed<'Gateway'> | null
 /** Limits, trusted peers and the TLS policy come from the fleet's Ingress port with the same protocol. */
 export function ownPortSettings(read: Reader, https: boolean, { clientAuth, ca }: ClientValidation): PortSettings {
   const ingress = read.get(ingressOptions, '');
-  const model = fleetPort(read, String(ingress[https ? 'https' : 'http'])) ?? usualPort;
+  const model = fleetPort(read, String(ingress[https ? 'https' : 'http'])) ?? defaultPortSettings;
   const fixed = { address: '', https, http3: ingress.http3, refused: false, clientCa: '', clientCrl: '' };
   const settings = portSettingsOf({ ...model, ...fixed });
   if (clientAuth === 'none') return settings;

@@ -133,7 +133,9 @@ export function addressSteps(rules: Route['addressRules'], allowed: boolean, act
   });
 }
 
-/** A direct step repeats the networks of earlier rules, so their size grows with the square of their number. */
+/**
+ * Up to this many address rules get a step each. Such a step repeats all earlier networks, so size grows quadratically.
+ */
 const maxDirectRules = 8;
 
 /** The first rule that matches decides, so it is the last to set the variable. */

@@ -74,7 +74,7 @@ function addHostPhase(flow: Flow, route: Readonly<Route>, place: Place): void {
     set: { name, value: literal(value) },
   }));
   const onHost: Step[] = [{ do: constants }, ...wwwSteps(route, place), ...route.clientSteps];
-  // Traces show the name. Without other phases, these steps share the filter of the rules.
+  // Traces show the names of filters. If nothing else runs first, these steps join the filter named `rules`.
   const isPlain = snippets === null && [...onHost, ...route.serverSteps].every((step) => step.do.length === 0);
   const entrance = [...route.observers, ...route.entrance];
   flow.steps(isPlain && entrance.length === 0 ? 'rules' : 'host', [...responseSteps(route, place), ...onHost]);
@@ -88,7 +88,10 @@ function addLimitsAndAccess(flow: Flow, route: Readonly<Route>, place: Place): A
   return addAccess(flow, route, place, 'headers');
 }
 
-/** Its refusals get no error pages, because the Service that renders them is behind the attached filters too. */
+/**
+ * The first half of a split pipeline. Requests that it refuses get no error pages, because the Service that renders
+ * those is behind the attached filters too.
+ */
 function checks(flow: Flow, route: Readonly<Route>, place: Place): Fields {
   if (hasRules(route, place)) flow.steps('path', pathSteps(route, place));
   const removals = place.matched && !accessNeedsSnippets(route) ? addLimitsAndAccess(flow, route, place) : [];
@@ -124,7 +127,7 @@ function unmatched(flow: Flow, route: Readonly<Route>, place: Place): Fields {
 
 function addRules(flow: Flow, route: Readonly<Route>, place: Place): void {
   const last = redirectOrRewrite(route, place);
-  // Attached filters may have replaced the groups of the path.
+  // Attached filters may have overwritten the path's capture groups, so the second half matches the path again.
   const first = place.part === 'rest' ? groupSteps(route, place) : pathSteps(route, place);
   if (route.snippets === null) return flow.steps('rules', [...first, ...last]);
   flow.steps('rules', first);
@@ -207,7 +210,7 @@ function pathSteps(route: Readonly<Route>, place: Place): Step[] {
   return [...all, ...groupSteps(route, place), ...route.steps];
 }
 
-/** The match provides `$1` to `$9`. */
+/** Matches the path against its pattern, which sets `$1` to `$9`. */
 function groupSteps(route: Readonly<Route>, { pattern }: Place): Step[] {
   if (pattern === undefined || !needsOf(route).groups) return [];
   const when = [{ value: '$uri', matches: `(?i)^${fromPcre(pattern)}` }];

@@ -38,7 +38,7 @@ export interface Route {
   clientSteps: Step[];
   /** Filters before all other steps. */
   entrance: FilterFields[];
-  /** Filters next to those, which never refuse a request. */
+  /** Filters that run just before `entrance`, and never refuse a request. */
   observers: FilterFields[];
   /** These also see requests for the host that no path matches. */
   serverSteps: Step[];

@@ -21,7 +21,7 @@ export interface NginxClaim {
   readonly restricts: boolean;
   /** A snippet may rewrite a path into that of another Ingress. */
   readonly reroutes: boolean;
-  /** Whether it has `proxy-ssl-secret`, or uses TLS to its backends without that annotation. */
+  /** `secret`: the Ingress has `proxy-ssl-secret`. `bare`: it uses TLS to its backends without that annotation. */
   readonly backendTls: 'secret' | 'bare' | 'none';
   readonly aliases: readonly string[];
   readonly settings: readonly ClaimedSetting[];

@@ -38,38 +38,38 @@ describe('verdicts on annotations of ingress-nginx', () => {
 
   it.each(['ingress.kubernetes.io', 'example.com'])('warn about a protection with the prefix %s', (prefix) => {
     const annotations = { [`${prefix}/whitelist-source-range`]: '10.0.0.0/8', [`${prefix}/ssl-redirect`]: 'true' };
-    const told = (keys: Record<string, string>): string =>
+    const messages = (keys: Record<string, string>): string =>
       findings(nginxIngress('b', keys, { annotations })).join('\n');
-    expect(told({})).toContain(`ForeignAnnotation: ${prefix}/whitelist-source-range has no effect here`);
-    expect(told({ 'whitelist-source-range': '10.0.0.0/8' })).not.toContain('ForeignAnnotation');
+    expect(messages({})).toContain(`ForeignAnnotation: ${prefix}/whitelist-source-range has no effect here`);
+    expect(messages({ 'whitelist-source-range': '10.0.0.0/8' })).not.toContain('ForeignAnnotation');
   });
 
   it('do not mention the retry policy if the Service is missing', () => {
-    const told = findings(
+    const messages = findings(
       nginxIngress(
         'b',
         { 'proxy-next-upstream': 'error timeout http_500 http_502 http_503 http_504' },
         { paths: { '/': 'absent' } },
       ),
     );
-    expect(told.join('\n')).toContain('ServiceNotFound');
-    expect(told.join('\n')).not.toContain('no pool uses');
+    expect(messages.join('\n')).toContain('ServiceNotFound');
+    expect(messages.join('\n')).not.toContain('no pool uses');
   });
 
   it('say that the verification of backends does not pass to other Ingresses of the host', () => {
     const https = { 'backend-protocol': 'HTTPS' };
     const verified = { ...https, 'proxy-ssl-secret': 'ca', 'proxy-ssl-verify': 'on' };
-    const told = (keys: Record<string, string>): string =>
+    const messages = (keys: Record<string, string>): string =>
       findings(nginxIngress('a', verified, { host: 'b', paths: { '/a': 'app' } }), nginxIngress('b', keys)).join('\n');
-    expect(told(https)).toMatch(/AnnotationDiffers: .*Ingress default\/a .* not verified/);
-    expect(told(verified) + told({})).not.toContain('AnnotationDiffers');
+    expect(messages(https)).toMatch(/AnnotationDiffers: .*Ingress default\/a .* not verified/);
+    expect(messages(verified) + messages({})).not.toContain('AnnotationDiffers');
   });
 
   it('only warn about missing custom headers in our own class', () => {
     const own = nginxIngress('b', { 'custom-headers': 'absent' }, { spec: { ingressClassName: 'easegress' } });
-    const told = findings(own).join('\n');
-    expect(told).toMatch(/AnnotationNotApplied: .*default\/absent does not exist/);
-    expect(told).not.toMatch(/ValueNotFound|503/);
+    const messages = findings(own).join('\n');
+    expect(messages).toMatch(/AnnotationNotApplied: .*default\/absent does not exist/);
+    expect(messages).not.toMatch(/ValueNotFound|503/);
   });
 
   it('say which Ingress decides for a host', () => {
@@ -80,7 +80,7 @@ describe('verdicts on annotations of ingress-nginx', () => {
   });
 
   it('name the unsupported feature that an expression needs', () => {
-    const told = findings(nginxIngress('b', { 'use-regex': 'true' }, { paths: { '~/a/(?!b)': 'app' } }));
-    expect(told.join('\n')).toContain('ExpressionNotSupported: `path` is "/a/(?!b)" and needs look-ahead');
+    const messages = findings(nginxIngress('b', { 'use-regex': 'true' }, { paths: { '~/a/(?!b)': 'app' } }));
+    expect(messages.join('\n')).toContain('ExpressionNotSupported: `path` is "/a/(?!b)" and needs look-ahead');
   });
 });

@@ -16,7 +16,7 @@ function compiled(documents: Documents, enabled = '') {
   const { upserts, diagnostics } = compile(objects, { portMode: 'files', ingress: { ...ingressOfFiles, nginx } });
   return {
     passes: upserts.some(({ unit }) => unit.kind === 'owner' && unit.content.tls?.passthrough !== undefined),
-    told: JSON.stringify([...diagnostics.values()]),
+    messages: JSON.stringify([...diagnostics.values()]),
   };
 }
 
@@ -37,8 +37,8 @@ describe('ssl-passthrough', () => {
     ['do not apply to HTTPS', 'true', [passing(internal)]],
     ['do not apply to HTTPS', '', [passing(), nginxIngress('b', internal, { ...below, namespace: 'other' })]],
   ])('is applied and says "%s" with the option "%s"', (text, enabled, documents) => {
-    const { passes, told } = compiled(documents, enabled);
-    expect(told).toContain(text);
+    const { passes, messages } = compiled(documents, enabled);
+    expect(messages).toContain(text);
     expect(passes).toBe(true);
   });
 
@@ -54,8 +54,8 @@ describe('ssl-passthrough', () => {
     ['namespace default has a', 'true', [nginxIngress('b', {}, below), passing({}, { namespace: 'other' })]],
     ['the HTTPS port verifies', 'true', [passing(), verifyingPort]],
   ])('is not applied and says "%s" with the option "%s"', (text, enabled, documents) => {
-    const { passes, told } = compiled(documents, enabled);
-    expect(told).toContain(text);
+    const { passes, messages } = compiled(documents, enabled);
+    expect(messages).toContain(text);
     expect(passes).toBe(false);
   });
 });

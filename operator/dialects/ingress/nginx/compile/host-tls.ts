@@ -28,7 +28,7 @@ interface Member {
   readonly paths: readonly IngressPath[];
   readonly closed: boolean;
   readonly isNginxClass: boolean;
-  /** Names the first of its attached filters. */
+  /** The first filter that is attached to the Ingress, for messages. */
   readonly attached?: string | undefined;
 }
 
@@ -158,7 +158,7 @@ function restricts({ origin, route, paths }: Member, root: IngressPath): boolean
   );
 }
 
-/** 204 is the response to a CORS preflight. */
+/** Whether the action rewrites the path or responds. A 204, which answers a CORS preflight, does not count. */
 function diverts({ respond, path }: Action): boolean {
   return path !== undefined || (respond !== undefined && respond.status !== 204);
 }

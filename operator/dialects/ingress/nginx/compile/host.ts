@@ -61,7 +61,7 @@ export function nginxShares(read: Reader, host: string, claims: readonly Ingress
     (nginx?.settings ?? []).map((setting) => ({ ...setting, of: id, age })),
   );
   const withSecret = claims.find(({ nginx }) => nginx?.backendTls === 'secret')?.id ?? '';
-  // The server snippet of a newer Ingress needs those requests for its own locations.
+  // Requests that match no path must reach the locations of a newer Ingress's server snippet, if there is one.
   const isRootFree = host !== anyHost && !settings.some(({ key, age }) => key === 'server-snippet' && age > 0);
   return claims.map((claim, age): NginxShare => {
     const own = canaries.filter(({ id }) => isNeighbour(id, claim.id));
@@ -112,7 +112,7 @@ function aliasesOf(read: Reader, host: string, claims: readonly IngressHostClaim
   return [...new Set(names)].slice(0, maxAliases);
 }
 
-/** An alias yields to every other claim, unless it was recorded first. */
+/** The creation time given to aliases, so that they lose to every other claim unless they already hold the host. */
 const youngest = '9999-12-31T23:59:59Z';
 
 function settingsFor(

@@ -158,14 +158,17 @@ export class NginxPipelines {
     this.units.push(
       ...(wanted.mayBePlain ? units.map((unit) => withPlainBackend(unit, this.portHasTls(wanted))) : units),
     );
-    // Without the backend, nothing uses the retry policy, which the Ingress's author did not write.
+    // A pipeline without a backend leaves our generated retry policy unused. Users cannot act on that warning.
     const hasBackend = targets.some(([filter]) => filter === 'proxy');
-    const told = diagnostics.filter(
+    const relevant = diagnostics.filter(
       ({ code }) =>
         code !== 'TlsNotVerified' && code !== 'RuleSkipped' && (hasBackend || code !== 'PolicyWithoutEffect'),
     );
     this.report(
-      told.map((one) => ({ ...one, path: one.path.includes('.service') ? `${at}.service` : 'metadata.annotations' })),
+      relevant.map((one) => ({
+        ...one,
+        path: one.path.includes('.service') ? `${at}.service` : 'metadata.annotations',
+      })),
     );
     return sound ? `pipeline/${key}` : null;
   }
@@ -239,7 +242,9 @@ function hasSeveralPaths({ rules, defaultBackend }: IngressSpec): boolean {
 /** With the names of their Proxy filters. */
 type Targets = [keyof Place['pools'], Target][];
 
-/** Ingresses with the same annotations have the same route, and mostly the same pipelines apart from their Services. */
+/**
+ * Cache of parsed pipelines. Ingresses with equal annotations share a route, and mostly differ only in their Services.
+ */
 const specs = new WeakMap<object, Map<string, Reading<PipelineSpec>>>();
 const maxSpecs = 64;
 

@@ -36,7 +36,7 @@ interface HostShare {
 
 export interface RulePaths {
   readonly contents: PathContent[];
-  /** For older proxies (substitutes.ts). */
+  /** The paths for proxies that are too old to run the annotations (substitutes.ts). */
   readonly plain: PathContent[];
 }
 
@@ -144,9 +144,9 @@ export class NginxRoutes {
       made = translate(stated, { ...context, lookup: lookupFor(this.read, this.ingress.source.origin) });
     this.translations.set(id, made);
     // Verdicts that do not depend on other objects were already reported when the Ingress was parsed.
-    const told = new Set(own?.verdicts.map(({ message }) => message));
-    const news = made.verdicts.filter((one) => !told.has(one.message) && (one.closes || isNotable(one)));
-    this.report(news.map(findingOf));
+    const reported = new Set(own?.verdicts.map(({ message }) => message));
+    const unreported = made.verdicts.filter((one) => !reported.has(one.message) && (one.closes || isNotable(one)));
+    this.report(unreported.map(findingOf));
     return made;
   }
 

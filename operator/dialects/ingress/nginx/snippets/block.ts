@@ -1,6 +1,6 @@
 // A block of directives that have been checked against the table, with nginx's rules of inheritance.
 
-import { blockDirectives, harmless, type Level, scriptDirectives, syntaxes, withoutMeaning } from './directives.ts';
+import { blockDirectives, harmless, type Level, scriptDirectives, syntaxes, noOpDirectives } from './directives.ts';
 import type { Directive } from './parser.ts';
 import type { Reader } from './reader.ts';
 
@@ -64,7 +64,7 @@ export class Block {
     const { name, args, block } = directive;
     const syntax = syntaxes.get(name);
     const remedy = harmless.get(name);
-    if (syntax === undefined && remedy === undefined && !withoutMeaning.has(name)) {
+    if (syntax === undefined && remedy === undefined && !noOpDirectives.has(name)) {
       reader.unsupported(directive, 'is not a supported directive; use an annotation or a Pipeline for it');
     } else if (blockDirectives.has(name) !== (block !== null)) {
       reader.invalid(directive, block === null ? 'needs a block in braces' : 'takes no block; end it with `;`');

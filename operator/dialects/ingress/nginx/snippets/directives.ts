@@ -49,7 +49,7 @@ export const blockDirectives = names('if location limit_except');
 export const scriptDirectives = names('if set return rewrite break');
 
 /** These directives tune nginx itself, or request what the gateway always does. */
-export const withoutMeaning = names(`
+export const noOpDirectives = names(`
   server_tokens log_not_found log_subrequest rewrite_log error_log uninitialized_variable_warn
   proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering grpc_buffer_size
   proxy_max_temp_file_size proxy_temp_file_write_size client_body_buffer_size client_header_buffer_size

@@ -14,7 +14,7 @@ const maxVerdicts = 16;
 export class Reader {
   readonly keys: Keys;
   private readonly variables = new Set<string>();
-  private readonly told = new Map<string, Set<string>>();
+  private readonly reported = new Map<string, Set<string>>();
 
   constructor(keys: Keys) {
     this.keys = keys;
@@ -69,9 +69,9 @@ export class Reader {
 
   setVerdict(source: string, verdict: Verdict['verdict'], message: string, closes: boolean): void {
     const kind = `${source} ${verdict} ${closes}`;
-    const told = this.told.get(kind) ?? new Set();
-    if (told.has(message) || told.size >= maxVerdicts) return;
-    this.told.set(kind, told.add(message));
+    const reported = this.reported.get(kind) ?? new Set();
+    if (reported.has(message) || reported.size >= maxVerdicts) return;
+    this.reported.set(kind, reported.add(message));
     const key = source.replace(globalSource, '');
     const isInherited = this.keys.context.inherited?.includes(source) === true;
     const other = isInherited ? 'in the snippet of another Ingress of the host, ' : '';

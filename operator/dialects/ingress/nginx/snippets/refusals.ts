@@ -2,7 +2,7 @@
 // neither answer nor divert their requests.
 
 import { isBuiltIn, variablesIn } from '#proxy/filters/schemas.ts';
-import { blockDirectives, harmless, syntaxes, withoutMeaning } from './directives.ts';
+import { blockDirectives, harmless, syntaxes, noOpDirectives } from './directives.ts';
 import { allDirectives, type Directive } from './parser.ts';
 
 /** Empty if the snippet refuses nothing. */
@@ -47,5 +47,5 @@ function mayRefuse({ name, args: [first = ''] }: Directive): boolean {
   if (name === 'return') return !/^([23]\d\d$|https?:|\$scheme)/.test(first);
   if (name === 'auth_request' || name === 'auth_basic') return first !== 'off';
   if (name === 'deny' || name === 'internal' || name === 'more_clear_input_headers') return true;
-  return !syntaxes.has(name) && !harmless.has(name) && !withoutMeaning.has(name);
+  return !syntaxes.has(name) && !harmless.has(name) && !noOpDirectives.has(name);
 }

@@ -49,7 +49,7 @@ const keepChallenge: Step['do'] = [
   responseHeader('WWW-Authenticate', '${auth-challenge}'),
 ];
 
-/** Yields `result0` for responses that stay. Without a default backend, these steps replace the others. */
+/** Yields `result0` for responses that need no error page. Without a default backend, the steps write the page. */
 export function errorChoice({ errorCodes }: Readonly<Route>, hasBackend: boolean): Step[] {
   if (hasBackend) return [{ when: [{ ...isListed(errorCodes), not: true }], do: [{ result: 'result0' }] }];
   return errorCodes.map((status) => ({

@@ -4,7 +4,7 @@ import { type Feature, unsupported, works } from '../feature.ts';
 import type { Route } from '../route.ts';
 import { externalAuth } from '#operator/dialects/ingress/nginx/snippets/authentication.ts';
 import { compileSnippets } from '#operator/dialects/ingress/nginx/snippets/compile.ts';
-import { withoutMeaning } from '#operator/dialects/ingress/nginx/snippets/directives.ts';
+import { noOpDirectives } from '#operator/dialects/ingress/nginx/snippets/directives.ts';
 import { allDirectives, type Directive, parseSnippet } from '#operator/dialects/ingress/nginx/snippets/parser.ts';
 import { globalSource, Reader } from '#operator/dialects/ingress/nginx/snippets/reader.ts';
 import { isInheritable, refusalsOf } from '#operator/dialects/ingress/nginx/snippets/refusals.ts';
@@ -47,7 +47,7 @@ function serverSnippet(reader: Reader, route: Route): { own: Directive[]; inheri
     return { own: annotated(reader, serverKey), inherited: [] };
   }
   const all = annotated(reader, serverKey);
-  const left = allDirectives(all).find((one) => !isInheritable(one) && !withoutMeaning.has(one.name));
+  const left = allDirectives(all).find((one) => !isInheritable(one) && !noOpDirectives.has(one.name));
   if (left !== undefined) {
     reader.differs(
       left,

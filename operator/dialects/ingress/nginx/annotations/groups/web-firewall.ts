@@ -32,7 +32,7 @@ export const webFirewall: Feature = {
     if (enabled === false) return keys.unused([enable, coreRules, snippet], 'ModSecurity is off');
     const ownCoreRules = keys.flag(coreRules);
     if (ownCoreRules === false) keys.unused([coreRules], 'the rules are off');
-    // Rules count without `enable-modsecurity`, which a ConfigMap that is not visible here may have.
+    // Rules apply even without `enable-modsecurity`, which may be set in a ConfigMap that we cannot see.
     const used = [
       ...(enabled === true ? [enable] : []),
       ...(ownCoreRules === true && keys.has(coreRules) ? [coreRules] : []),
@@ -79,7 +79,7 @@ function addFirewall(keys: Keys, route: Route, { hasCoreRules, key }: { hasCoreR
     kind: wafSchema.kind,
     mode: blocks ? 'block' : 'detect',
     loadOwaspCrs: hasCoreRules,
-    // All files, even if the snippet includes only some.
+    // Load all files of the Core Rule Set, even if the snippet includes only some.
     ...(hasCoreRules && { owaspRules: ['*'] }),
     customRules,
     ...(!rules.settings.has('secrequestbodylimit') && { maxBodySize }),
