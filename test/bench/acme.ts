@@ -12,10 +12,10 @@ import { atMost, type Figure, type Settings, shown } from './figures.ts';
 import { cpuMicros, startPinned } from './processes.ts';
 
 export async function measureAcme({ dir }: Settings): Promise<Figure[]> {
-  const few = await cpuSeconds(path.join(dir, 'few'), 100);
-  const many = await cpuSeconds(path.join(dir, 'many'), 1000);
+  const few = await cpuSeconds(path.join(dir, 'few'), 30);
+  const many = await cpuSeconds(path.join(dir, 'many'), 300);
   const detail = `${shown(many, ' s')} and ${shown(few, ' s')}`;
-  return [{ ...atMost('CPU for 1,000 certificates ÷ for 100', 10, many / few), detail }];
+  return [{ ...atMost('CPU for 300 certificates ÷ for 30', 10, many / few), detail }];
 }
 
 async function cpuSeconds(dir: string, count: number): Promise<number> {

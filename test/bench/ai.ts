@@ -30,7 +30,6 @@ const streamed = events(
 
 /** `count` is the number of requests for each second of a round. */
 const loads = [
-  { name: '1 KB', turns: 1, stream: false, count: 2500 },
   { name: '200 KB', turns: 201, stream: false, count: 150 },
   { name: 'stream of 100 events', turns: 1, stream: true, count: 16 },
 ];

@@ -2,12 +2,13 @@
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { type Figure, type Settings, tableLine } from './figures.ts';
+import { type Result, writePage } from './page.ts';
 
 const { values: flags } = parseArgs({
   options: {
@@ -39,7 +40,7 @@ process.env['EASEGRESS_TEST_COMMAND'] = path.join(bundle, 'easegress.js');
 const { short } = flags;
 const settings: Omit<Settings, 'dir'> = {
   short,
-  rounds: Number(flags.rounds ?? (short ? 3 : 5)),
+  rounds: Number(flags.rounds ?? 3),
   seconds: Number(flags.seconds ?? (short ? 1 : 2)),
 };
 const { comparedRows, plainCost } = await import('./compare/compare.ts');
@@ -47,6 +48,7 @@ const { versions } = await import('./compare/versions.ts');
 
 const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Figure[]>>> = {
   ...comparedRows(flags.peers?.split(',')),
+  'first-seconds': async (own) => (await import('./compare/first-seconds.ts')).measureFirstSeconds(own),
   memory: async (own) => (await import('./compare/memory.ts')).measureMemory(own),
   connections: async (own) => (await import('./idle-memory.ts')).measureConnections(own),
   sidecars: async (own) => (await import('./sidecars.ts')).measureSidecars(own),
@@ -61,18 +63,14 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   observer: async (own) => (await import('./in-process/observer.ts')).measureObserver(own.dir, await plainCost(own)),
   tracing: async (own) => (await import('./in-process/tracing.ts')).measureTracing(await plainCost(own)),
   lookup: async (own) => (await import('./in-process/lookup.ts')).lookupFigures(await plainCost(own)),
-  aggregation: async () => (await import('./aggregation.ts')).measureAggregation(),
   api: async (own) => (await import('./in-process/api.ts')).measureApiFilters(await plainCost(own)),
   consumers: async () => (await import('./consumers.ts')).measureConsumers(),
-  kafka: async (own) => (await import('./kafka.ts')).measureKafka(own),
   functions: async (own) => (await import('./functions.ts')).measureFunctions(own),
   scrape: async (own) => (await import('./scrape.ts')).measureScrape(own),
-  console: async () => (await import('./console.ts')).measureConsole(),
   'dying-server': () => program('dying-server.ts'),
   'shared-limits': () => program('shared-limits.ts'),
   propagation: async (own) => (await import('./propagation/propagation.ts')).measurePropagation(own),
   acme: async (own) => (await import('./acme.ts')).measureAcme(own),
-  diff: async (own) => (await import('./diff.ts')).measureDiff(own),
   registries: async (own) => (await import('./registries.ts')).measureRegistries(own.dir),
   'many-sidecars': async (own) => (await import('./many-sidecars.ts')).measureManySidecars(own.dir),
   interception: () =>
@@ -86,8 +84,9 @@ const unknown = wanted.filter((name) => !Object.hasOwn(rows, name));
 if (unknown.length > 0)
   throw new Error(`no such row: ${unknown.join(', ')}; there are ${Object.keys(rows).join(', ')}`);
 
-const table = ['| Row | Figure | Result | Target | | Detail |', '|---|---|---|---|---|---|'];
+const results: Result[] = [];
 for (const [name, measure] of Object.entries(rows).filter(([row]) => wanted.includes(row))) {
+  const began = performance.now();
   using folder = mkdtempDisposableSync(path.join(scratch.path, 'row-'));
   // A row that fails does not end the run, and cannot pass for a result.
   const figures = await measure({ ...settings, dir: folder.path }).catch((error: unknown): Figure[] => {
@@ -96,15 +95,17 @@ for (const [name, measure] of Object.entries(rows).filter(([row]) => wanted.incl
     return [{ what: 'could not be measured', value: '', passed: false }];
   });
   if (flags.check && figures.some(({ passed }) => passed === false)) process.exitCode = 1;
-  for (const figure of figures) console.log(table[table.push(tableLine(name, figure)) - 1]);
+  for (const figure of figures) {
+    results.push({ ...figure, row: name });
+    console.log(tableLine(name, figure));
+  }
+  console.error(`${name} took ${Math.round((performance.now() - began) / 1000)} s`);
 }
 
 if (flags.write) {
-  const page = path.join(import.meta.dirname, 'README.md');
   const machine = `${cpus().length} cores of ${cpus()[0]?.model.trim()}, Node ${process.versions.node}`;
   const run = `${new Date().toISOString().slice(0, 10)}, commit ${commit}, ${machine}; ${versions().join(', ')}.`;
-  const [method] = readFileSync(page, 'utf8').split('## Results');
-  writeFileSync(page, `${method}## Results\n\n${run}\n\n${table.join('\n')}\n`);
+  writePage(run, results);
 }
 
 /** These rows pin their own process or need their own network. */

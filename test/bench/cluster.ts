@@ -3,15 +3,12 @@
 
 import { parseArgs } from 'node:util';
 import { clientFor, installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
-import { annotations } from './cluster/annotations.ts';
 import { change } from './cluster/change.ts';
 import { coldStart } from './cluster/cold-start.ts';
 import { endpoints } from './cluster/endpoints.ts';
-import { fanOut } from './cluster/fan-out.ts';
 import type { Bench } from './cluster/gateway.ts';
 import { Pod } from './cluster/pods.ts';
 import { routes } from './cluster/routes.ts';
-import { writes } from './cluster/writes.ts';
 import { type Figure, report } from './figures.ts';
 import { setup } from '#test/support/command.ts';
 import { webhook } from './cluster/webhook.ts';
@@ -20,14 +17,10 @@ import { World } from './cluster/world.ts';
 /** The order matters, because the world only grows. */
 const rows: Readonly<Record<string, (bench: Bench) => Promise<Figure[]>>> = {
   routes,
-  small: (bench) => coldStart(bench, 1000),
   endpoints,
-  fan: fanOut,
-  annotations,
   change,
   cold: (bench) => coldStart(bench, bench.short ? 2000 : 10_000),
   webhook,
-  writes,
 };
 
 const { values } = parseArgs({ options: { short: { type: 'boolean', default: false }, only: { type: 'string' } } });
@@ -41,12 +34,11 @@ process.env['MALLOC_ARENA_MAX'] = '2';
 await using run = new AsyncDisposableStack();
 run.defer(setup() ?? (() => {}));
 const server = run.use(await startApiServer());
-const { kubeconfig, auditLog } = server.access;
+const { kubeconfig } = server.access;
 await installCrds(kubeconfig);
 const world = new World(run.use(await clientFor(kubeconfig)));
 run.use(await Pod.start('0.0.0.0'));
 const command = process.env['EASEGRESS_TEST_COMMAND'] ?? '';
 for (const [name, row] of Object.entries(rows)) {
-  if (wanted.includes(name))
-    report(...(await row({ world, server, kubeconfig, auditLog, command, short: values.short })));
+  if (wanted.includes(name)) report(...(await row({ world, server, kubeconfig, command, short: values.short })));
 }

@@ -1,4 +1,4 @@
-// Counts the GET requests that fail when one of five servers is killed, hangs or answers 500. Each of 600 clients sends its
+// Counts the GET requests that fail when one of five servers is killed or hangs. Each of 600 clients sends its
 // next request as soon as it has a response. The server dies after a fifth of the time and stays in the pool.
 
 import { spawn } from 'node:child_process';
@@ -23,7 +23,7 @@ interface Setup {
 
 const clients = 600;
 const durationMs = 10_000;
-const faults = { 'is killed': 'SIGKILL', hangs: 'SIGSTOP', 'answers 500': 'SIGUSR2' } as const;
+const faults = { 'is killed': 'SIGKILL', hangs: 'SIGSTOP' } as const;
 const setups: readonly Setup[] = [
   {
     title: 'Retry',

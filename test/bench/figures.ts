@@ -8,6 +8,15 @@ export interface Figure {
   readonly passed?: boolean;
   /** What the value was made from, or is best read beside. */
   readonly detail?: string;
+  readonly headline?: Headline;
+}
+
+/** A line of the page's first table, which shows the same measurement for several gateways. */
+export interface Headline {
+  readonly title: string;
+  readonly unit: string;
+  /** By the name of the gateway. Less is better. */
+  readonly values: Readonly<Record<string, number>>;
 }
 
 export interface Settings {

@@ -9,7 +9,7 @@ import { instanceTopic, serviceClaimHeader, type InstanceReport } from '#proxy/c
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { PushClient, type PushClientOptions } from '#test/support/clients/push-client.ts';
 import { cpuMicros, peakMb } from './processes.ts';
-import { atMost, exactly, type Figure, shown } from './figures.ts';
+import { atMost, type Figure, shown } from './figures.ts';
 import { writeMesh } from './sidecars.ts';
 
 const serviceCount = 200;
@@ -75,7 +75,7 @@ export async function measureManySidecars(dir: string): Promise<Figure[]> {
   const idleShare = (cpuMicros(pid) - before) / heartbeatMs / 10;
 
   const callers = all.filter(({ service }) => calledBy(service).includes(0));
-  const change = async (title: string, make: () => void): Promise<Figure[]> => {
+  const change = async (title: string, make: () => void): Promise<Figure> => {
     for (const sidecar of all) sidecar.changedAt = 0;
     const from = performance.now();
     make();
@@ -83,10 +83,8 @@ export async function measureManySidecars(dir: string): Promise<Figure[]> {
     await sleep(1000);
     const ms = Math.max(...callers.map(({ changedAt }) => changedAt)) - from;
     const others = all.filter((one) => one.changedAt > 0 && one.service !== 0 && !callers.includes(one)).length;
-    return [
-      atMost(`${title}: until its ${callers.length} callers have it`, 1000, ms, ' ms'),
-      exactly(`${title}: other sidecars that get anything`, 0, others),
-    ];
+    if (others > 0) throw new Error(`${title}: ${others} sidecars that do not call the service got a change`);
+    return atMost(`${title}: until its ${callers.length} callers have it`, 1000, ms, ' ms');
   };
   const edited = await change('a new policy of a service', () =>
     writeMesh(fleet, servicesWith({ retry: { maxAttempts: 2 } })),
@@ -100,8 +98,8 @@ export async function measureManySidecars(dir: string): Promise<Figure[]> {
   const detail = `${shown(joinSeconds, ' s')} of CPU to connect all; ${shown(idleShare, ' %')} of a core at rest`;
   return [
     { ...atMost('1,000 simulated sidecars: peak of the operator', 1024, peakMb(pid), ' MB'), detail },
-    ...edited,
-    ...left,
+    edited,
+    left,
   ];
 }
 

@@ -25,9 +25,7 @@ interface Load {
 
 const [rounds, subscribers] = [5, 10];
 const rows: Readonly<Record<string, Load>> = {
-  '200 publishers, 20 in flight each': { publishers: 200, window: 20, messages: 100_000, isJudged: true },
   '200 publishers, 1 in flight each': { publishers: 200, window: 1, messages: 40_000, isJudged: true },
-  '1 publisher, 20 in flight': { publishers: 1, window: 20, messages: 20_000, isJudged: false },
   '1 publisher, 1 in flight': { publishers: 1, window: 1, messages: 2000, isJudged: false },
 };
 

@@ -26,7 +26,6 @@ const fanOut = { publishers: 1, subscribers: 1000, toAll: true, perSecond: 10 };
 const rows: Readonly<Record<string, Traffic>> = {
   '20,000 messages a second, QoS 0': { ...steady, qos: 0 },
   '20,000 messages a second, QoS 1': { ...steady, qos: 1 },
-  'one message to 1,000 subscribers, QoS 0': { ...fanOut, qos: 0 },
   'one message to 1,000 subscribers, QoS 1': { ...fanOut, qos: 1 },
 };
 

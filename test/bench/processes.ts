@@ -61,11 +61,6 @@ export function cpuMicros(pid: number): number {
   return familyOf(pid).reduce((sum, member) => sum + ticks(member), 0) * (1e6 / ticksPerSecond);
 }
 
-/** Proportional set size of a process and its descendants, in MB. */
-export function memoryMb(pid: number): number {
-  return familyOf(pid).reduce((sum, member) => sum + pssKb(member), 0) / 1024;
-}
-
 /** Resident memory of one process, in MB. */
 export function residentMb(pid: number): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1] ?? Number.NaN) / 1024;
@@ -104,10 +99,6 @@ function ticks(pid: number): number {
   const stat = read(`/proc/${pid}/stat`);
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return Number(fields[11] ?? 0) + Number(fields[12] ?? 0);
-}
-
-function pssKb(pid: number): number {
-  return Number(/^Pss:\s+(\d+)/m.exec(read(`/proc/${pid}/smaps_rollup`))?.[1] ?? 0);
 }
 
 function read(file: string): string {

@@ -13,19 +13,21 @@ import { startContestant } from './compare/contestant.ts';
 import { load } from './compare/load.ts';
 import { startOrigin } from './compare/origin.ts';
 import { easegress } from './peers/easegress.ts';
-import { hostNames, plainTask, type Peer } from './peers/peer.ts';
+import { plainTask, type Peer } from './peers/peer.ts';
 import { baseRow } from './compare/rows.ts';
 import { atMost, type Figure, median, ratioOf, type Settings, shown } from './figures.ts';
 
 const routes = 10_000;
 const roundSeconds = 5;
 
+const hostNames = Array.from({ length: routes }, (_, index) => `h${index}.test`);
+
 /** The hosts are rules of 20 HTTPServers, so that all of them have metrics within the default `--max-series`. */
 const manyRoutes: Peer = {
   name: 'scrape',
   prepare(args) {
     const command = easegress.prepare(args);
-    const servers = [...Map.groupBy(hostNames(routes), (_, index) => index % 20)].map(([index, hosts]) => {
+    const servers = [...Map.groupBy(hostNames, (_, index) => index % 20)].map(([index, hosts]) => {
       const rules = hosts.map((host) => ({ host, paths: [route('/', 'origin')] }));
       return object('HTTPServer', `s${index}`, {
         address: '127.0.0.1',
@@ -49,7 +51,7 @@ export async function measureScrape({ dir, short }: Settings): Promise<Figure[]>
     cores: '0,1',
   });
   const { port, adminPort } = gateway;
-  const target = { row: { ...baseRow, hosts: routes }, port, dir };
+  const target = { row: baseRow, hosts: hostNames, port, dir };
   await askEveryRoute(port);
   const page = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
   const listed = page.match(/^easegress_route_request_duration_seconds_count/gm)?.length ?? 0;
@@ -80,7 +82,7 @@ export async function measureScrape({ dir, short }: Settings): Promise<Figure[]>
 
 async function askEveryRoute(port: number): Promise<void> {
   const agent = new Agent({ keepAlive: true });
-  const hosts = hostNames(routes);
+  const hosts = [...hostNames];
   const work = async (): Promise<void> => {
     for (let host = hosts.pop(); host !== undefined; host = hosts.pop()) {
       const options = { agent, port, host: '127.0.0.1', headers: { host } };

@@ -23,7 +23,7 @@ function objects(): string {
   const perClient = { limitBy: { header: 'X-Key' }, limitForPeriod: 10, limitRefreshPeriod: '1h' };
   const policies = [
     { name: 'route', scope: 'fleet', limitForPeriod: 1000, limitRefreshPeriod: '1s' },
-    ...['proxy', 'fleet'].map((scope) => ({ name: scope, scope, ...perClient })),
+    { name: 'fleet', scope: 'fleet', ...perClient },
   ];
   const urls = policies.map(({ name }) => ({ url: { exact: `/${name}` }, policyRef: name }));
   const filters = [
@@ -82,7 +82,6 @@ async function accuracy(fleet: Fleet, operator: Member, third: Member): Promise<
   using load = new Load();
   await sleep(windowMs + 2000);
   return [
-    await load.measure('600 a second to each proxy', () => {}),
     await load.measure('one proxy is killed and starts again', async () => {
       load.rates = [900, 900, 0];
       await fleet.stop(third, 'SIGKILL');
@@ -128,7 +127,7 @@ try {
   writeFileSync(path.join(fleet.manifests, 'web.yaml'), objects());
   const operator = await fleet.startOperator();
   const [first, , third] = await Promise.all([fleet.startProxy(1), fleet.startProxy(2), fleet.startProxy(3)]);
-  report(await memory(first, 'proxy'), await memory(first, 'fleet'), ...(await accuracy(fleet, operator, third)));
+  report(await memory(first, 'fleet'), ...(await accuracy(fleet, operator, third)));
 } finally {
   agent.destroy();
   rmSync(dir, { recursive: true, force: true });

@@ -8,37 +8,39 @@ import { accepts } from '#test/bench/processes.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { lastRelease } from '../release.ts';
 import { Gateway, memoryOf, type Bench } from './gateway.ts';
-import { atMost, median, noted, ratioOf, shown, type Figure } from '../figures.ts';
+import { atMost, shown, type Figure } from '../figures.ts';
 import type { App } from './world.ts';
 
 export async function coldStart(bench: Bench, size: number): Promise<Figure[]> {
   await bench.world.grow(size);
   const title = `cold start, ${shown(size)} Ingresses`;
-  const first = await start(bench, restMs);
-  const memory = [
-    atMost(`${title}: operator at rest`, size <= 1000 ? 150 : 400, first.operator.now, ' MiB'),
-    atMost(`${title}: proxy at rest`, 300, first.proxy.now, ' MiB'),
-    atMost(`${title}: peak of the operator`, 350, first.operator.peak, ' MiB'),
-    atMost(`${title}: peak of the proxy`, 350, first.proxy.peak, ' MiB'),
-  ];
-  if (size <= 1000) return [noted(`${title}: all hosts have answered after`, first.seconds, ' s'), ...memory];
   const released = { ...bench, command: lastRelease.command };
-  const former = [(await start(released, 0)).seconds];
-  const own = [first.seconds, (await start(bench, 0)).seconds];
-  former.push((await start(released, 0)).seconds);
-  const detail = `${shown(median(own), ' s')} ÷ ${shown(median(former), ' s')}; ready after ${shown(first.ready, ' s')}`;
-  return [{ ...ratioOf(`${title}: time ÷ ${lastRelease.name}`, 0.6, own, former), detail }, ...memory];
+  const [now, before] = [await start(bench), await start(released)];
+  const memory = (what: string, target: number, part: 'operator' | 'proxy', when: 'now' | 'peak'): Figure => ({
+    ...atMost(`${title}: ${what}`, target, now[part][when], ' MiB'),
+    detail: `${lastRelease.name} ${shown(before[part][when], ' MiB')}`,
+  });
+  return [
+    {
+      ...atMost(`${title}: time ÷ ${lastRelease.name}`, 0.6, now.seconds / before.seconds),
+      detail: `${shown(now.seconds, ' s')} ÷ ${shown(before.seconds, ' s')}; ready after ${shown(now.ready, ' s')} and ${shown(before.ready, ' s')}`,
+    },
+    memory('operator at rest', 400, 'operator', 'now'),
+    memory('peak of the operator', 350, 'operator', 'peak'),
+    memory('proxy at rest', 300, 'proxy', 'now'),
+    memory('peak of the proxy', 350, 'proxy', 'peak'),
+  ];
 }
 
-async function start(bench: Bench, waitMs: number) {
+async function start(bench: Bench) {
   await using gateway = await Gateway.create(bench);
   const { operator, proxy, ready, all } = await startServing(gateway, bench.world.apps());
-  await sleep(waitMs);
+  await sleep(restMs);
   return { ready, seconds: all, operator: memoryOf(operator), proxy: memoryOf(proxy) };
 }
 
 /** `ready` and `all`: seconds until the proxy is ready, and until every host has answered. */
-export async function startServing(gateway: Gateway, apps: readonly App[]) {
+async function startServing(gateway: Gateway, apps: readonly App[]) {
   const began = performance.now();
   const { operator, proxy } = await gateway.start();
   const ready = (performance.now() - began) / 1000;

@@ -1,7 +1,7 @@
 // An operator and a proxy of the bundle on the bench's API server, as users run them, and what /proc reports about
 // them.
 
-import { cpuNanos, peakMb, residentMb } from '#test/bench/processes.ts';
+import { peakMb, residentMb } from '#test/bench/processes.ts';
 import type { OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { KeptConnection, get } from '#test/support/clients/answers.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
@@ -12,7 +12,6 @@ export interface Bench {
   readonly world: World;
   readonly server: OwnApiServer;
   readonly kubeconfig: string;
-  readonly auditLog: string;
   /** The bundle. */
   readonly command: string;
   readonly short: boolean;
@@ -70,20 +69,6 @@ export async function untilBody(connection: KeptConnection, host: string, wanted
     throw new Error(`last answer: ${last}`, { cause: error });
   });
   return performance.now() - began;
-}
-
-export interface Used {
-  readonly cpuMs: number;
-  readonly wallMs: number;
-}
-
-/** The CPU time that the processes use during `work`. */
-export async function used(members: readonly Member[], work: () => Promise<unknown>): Promise<Used> {
-  const begin = performance.now();
-  const total = (): number => members.reduce((sum, { pid }) => sum + cpuNanos(pid), 0);
-  const before = total();
-  await work();
-  return { cpuMs: (total() - before) / 1e6, wallMs: performance.now() - begin };
 }
 
 export function memoryOf({ pid }: Member): { readonly now: number; readonly peak: number } {

@@ -16,7 +16,7 @@ import { until } from '#test/support/gateway/fleet.ts';
 import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
 import { queueOf } from '#test/support/kubernetes/written-status.ts';
 import { type Bench, Gateway, memoryOf, untilBody } from './gateway.ts';
-import { atMost, noted, quantile, type Figure } from '../figures.ts';
+import { atMost, quantile, type Figure } from '../figures.ts';
 import { otherAddress, type World } from './world.ts';
 
 const size = 1000;
@@ -48,7 +48,7 @@ export async function routes(bench: Bench): Promise<Figure[]> {
 }
 
 async function measure({ world, short }: Bench, gateway: Gateway, namespace: string): Promise<Figure[]> {
-  const { operator, proxy } = await gateway.start();
+  const { operator } = await gateway.start();
   await until('the listener is open', () => accepts(gateway.port));
   await using connection = new KeptConnection(gateway.port);
   for (let i = 0; i < size; i++) await untilBody(connection, world.app(i).host, '200');
@@ -71,7 +71,6 @@ async function measure({ world, short }: Bench, gateway: Gateway, namespace: str
   const title = `${size} HTTPRoutes`;
   return [
     atMost(`${title}: operator`, 200, memoryOf(operator).now, ' MiB'),
-    noted(`${title}: proxy`, memoryOf(proxy).now, ' MiB'),
     atMost(`${title}: one changed, p50`, 30, quantile(delays, 0.5), ' ms'),
   ];
 }

@@ -19,10 +19,7 @@ export function answerOf(row: Row, port: number): Promise<Answer> {
 }
 
 async function overHttp1(row: Row, port: number): Promise<Answer> {
-  const headers = {
-    ...(row.hosts === 0 ? {} : { host: 'h7.test' }),
-    ...(row.gzip === undefined ? {} : { 'accept-encoding': 'gzip' }),
-  };
+  const headers = row.gzip === undefined ? {} : { 'accept-encoding': 'gzip' };
   const options: RequestOptions = { port, host: '127.0.0.1', path: row.path, headers, agent: false, timeout: 10_000 };
   const { promise, resolve, reject } = Promise.withResolvers<Answer>();
   const request = row.tls === 'none' ? httpRequest(options) : httpsRequest({ ...options, rejectUnauthorized: false });

@@ -12,7 +12,14 @@ import { cipherSuite, exactly, keyGroup } from './load.ts';
 import { bodies } from './origin.ts';
 import type { Row } from './rows.ts';
 
-const exactCounts = { requests: 5000, streams: 5000, calls: 5000, downloads: 40, handshakes: 200 } as const;
+const exactCounts = {
+  requests: 2000,
+  steady: 2000,
+  streams: 2000,
+  calls: 2000,
+  downloads: 40,
+  handshakes: 200,
+} as const;
 
 /** Describes the conditions that did not hold. */
 export async function brokenPromises(
@@ -86,19 +93,19 @@ async function checkTls({ peer, port }: Contestant, row: Row): Promise<string[]>
   });
   const faults = await new Promise<string[]>((resolve, reject) => {
     socket.once('error', reject);
-    socket.once('secureConnect', () => resolve(tlsFaults(socket, row)));
+    socket.once('secureConnect', () => resolve(tlsFaults(socket)));
   });
   socket.destroy();
   return faults.map((fault) => `${peer.name} ${fault}`);
 }
 
-function tlsFaults(socket: TLSSocket, row: Row): string[] {
+function tlsFaults(socket: TLSSocket): string[] {
   const faults: string[] = [];
   const suite = socket.getCipher().standardName;
   if (suite !== cipherSuite) faults.push(`took ${suite} in place of ${cipherSuite}`);
   if (socket.alpnProtocol !== 'h2') faults.push('did not agree on HTTP/2');
   const key = socket.getPeerX509Certificate()?.publicKey.asymmetricKeyType;
-  if (key !== (row.tls === 'rsa' ? 'rsa' : 'ec')) faults.push(`showed a certificate with a key of kind ${key}`);
+  if (key !== 'ec') faults.push(`showed a certificate with a key of kind ${key}`);
   return faults;
 }
 

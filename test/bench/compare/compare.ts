@@ -1,7 +1,8 @@
 // Turns the rounds of the rows in rows.ts into figures.
 
 import { type Figure, median, type PlainCost, ratioOf, type Settings, shown } from '../figures.ts';
-import { easegress } from '../peers/easegress.ts';
+import { easegress, released } from '../peers/easegress.ts';
+import type { Peer } from '../peers/peer.ts';
 import { runRow, type Round } from './contest.ts';
 import { baseRow, type Row, rows } from './rows.ts';
 
@@ -9,30 +10,44 @@ let plain: PlainCost | undefined;
 
 /** `names`: the gateways to measure beside the two that a row compares. Default: all. */
 export function comparedRows(names?: readonly string[]): Record<string, (settings: Settings) => Promise<Figure[]>> {
-  const measure = async (row: Row, settings: Settings): Promise<Figure[]> => {
+  const measure = (row: Row, settings: Settings): Promise<Figure[]> => {
     const others = row.others.filter(({ name }) => names?.includes(name) ?? !settings.short);
-    const [own = [], peer = [], ...rest] = await runRow(row, [row.own, row.peer, ...others], settings);
-    if (row === baseRow) plain = median(cpuOf(own));
-    const beside = others.map(({ name }, index) => {
-      const ratios = cpuOf(rest[index] ?? []).map(
-        (micros, round) => micros / (peer[round]?.cpuPerRequest ?? Number.NaN),
-      );
-      return { name, ratio: median(ratios) };
-    });
-    const detail = [
-      `${shown(median(cpuOf(own)), ' µs')} ÷ ${shown(median(cpuOf(peer)), ' µs')}`,
-      ...beside.toSorted((a, b) => a.ratio - b.ratio).map(({ name, ratio }) => `${name} ${shown(ratio)}`),
-    ].join('; ');
-    const cpu = { ...ratioOf(`${row.title}: CPU ÷ ${row.peer.name}`, row.target, cpuOf(own), cpuOf(peer)), detail };
-    return row.p99Target === undefined
-      ? [cpu]
-      : [cpu, ratioOf(`the same: p99 ÷ ${row.peer.name}`, row.p99Target, p99Of(own), p99Of(peer))];
+    const extraRounds = row.isHeadline === true && !settings.short ? 2 : 0;
+    return measureRow(row, others, { ...settings, rounds: settings.rounds + extraRounds });
   };
   return Object.fromEntries(rows.map((row) => [row.name, (settings: Settings) => measure(row, settings)]));
 }
 
 export async function plainCost(settings: Settings): Promise<PlainCost> {
-  return (plain ??= median(cpuOf((await runRow(baseRow, [easegress], settings))[0] ?? [])));
+  return (plain ??= median(cpuOf((await runRow(baseRow, [[easegress]], settings))[0] ?? [])));
+}
+
+async function measureRow(row: Row, others: readonly Peer[], settings: Settings): Promise<Figure[]> {
+  const peers = [row.own, row.peer, ...others];
+  const together = row.own === easegress ? [easegress, released] : [];
+  const results = await runRow(row, [...peers.map((peer) => [peer]), together], settings);
+  if (row === baseRow) plain = median(cpuOf(results[0] ?? []));
+
+  const compare = (what: string, unit: string, valuesOf: typeof cpuOf, target?: number): Figure => {
+    const series = results.map(valuesOf);
+    const medians = peers.map(({ name }, index) => [name, median(series[index] ?? [])] as const);
+    const title = `${row.title}: ${what}`;
+    return {
+      ...ratioOf(`${title} ÷ ${row.peer.name}`, target, series[0] ?? [], series[1] ?? []),
+      detail: medians.map(([name, value]) => `${name} ${shown(value, unit)}`).join('; '),
+      ...(row.isHeadline === true && { headline: { title, unit, values: Object.fromEntries(medians) } }),
+    };
+  };
+  const cpu = compare('CPU', ' µs', cpuOf, row.target);
+  const hasLatency = row.traffic === 'steady' || row.p99Target !== undefined;
+  const latency = hasLatency ? [compare('p99', ' ms', p99Of, row.p99Target)] : [];
+
+  const [now, before] = results.slice(peers.length).map(cpuOf);
+  if (now === undefined || before === undefined) return [cpu, ...latency];
+  const change = ratioOf(`the same ÷ ${released.name}`, row.releaseTarget, now, before);
+  return row.releaseTarget === undefined
+    ? [{ ...cpu, detail: `${cpu.detail}; ÷ ${released.name}: ${change.value}` }, ...latency]
+    : [cpu, change, ...latency];
 }
 
 const cpuOf = (rounds: readonly Round[]): number[] => rounds.map(({ cpuPerRequest }) => cpuPerRequest);

@@ -24,15 +24,18 @@ export interface Round {
 /** Not measured: gateways open their pools, and JIT-compiled gateways reach full speed. */
 const warmUpSeconds = 5;
 
-/** The rounds of each peer. Throws if a condition does not hold. */
-export async function runRow(row: Row, peers: readonly Peer[], settings: Settings): Promise<Round[][]> {
+/**
+ * Each round gives every turn the load once; gateways that share a turn get it at the same time. Returns the rounds of each
+ * entry of `turns.flat()`. Throws if a condition does not hold.
+ */
+export async function runRow(row: Row, turns: readonly (readonly Peer[])[], settings: Settings): Promise<Round[][]> {
   await using stack = new AsyncDisposableStack();
   const { dir } = settings;
   const origin = stack.use(await startOrigin(dir));
   const task = { ...taskOf(row, makeCertificates(dir)), ...(row.name === 'file' ? { root: siteFor(row, dir) } : {}) };
   const start = { task, dir, cores: row.cores, upstreamPort: task.grpc ? origin.grpcPort : origin.port };
   const contestants: Contestant[] = [];
-  for (const peer of peers) contestants.push(stack.use(await startContestant(peer, start)));
+  for (const peer of new Set(turns.flat())) contestants.push(stack.use(await startContestant(peer, start)));
   for (const { port } of contestants) {
     await until('it responds', () =>
       answerOf(row, port).then(
@@ -41,28 +44,36 @@ export async function runRow(row: Row, peers: readonly Peer[], settings: Setting
       ),
     );
   }
+  const saturated: Row = row.traffic === 'steady' ? { ...row, traffic: 'requests' } : row;
   for (const contestant of contestants)
-    await ask(contestant, row, { dir, seconds: contestant.peer.isCompiled === true ? 1 : warmUpSeconds });
+    await ask(contestant, saturated, { dir, seconds: contestant.peer.isCompiled === true ? 1 : warmUpSeconds });
   const faults: string[] = [];
-  const rounds = peers.map((): Round[] => []);
+  const series = turns.map((peers) =>
+    peers
+      .flatMap((peer) => contestants.filter((one) => one.peer === peer))
+      .map((contestant) => ({ contestant, rounds: [] as Round[] })),
+  );
   for (let round = 0; round < settings.rounds; round++) {
-    for (const [index, contestant] of contestants.entries()) {
-      const result = await ask(contestant, row, settings);
-      const failed = result.load.unexpected + result.load.socketErrors;
-      if (failed > 0) faults.push(`${contestant.peer.name} failed ${failed} requests`);
-      rounds[index]?.push(result);
+    for (const turn of series) {
+      await Promise.all(
+        turn.map(async ({ contestant, rounds }) => {
+          const result = await ask(contestant, row, settings);
+          const failed = result.load.unexpected + result.load.socketErrors;
+          if (failed > 0) faults.push(`${contestant.peer.name} failed ${failed} requests`);
+          rounds.push(result);
+        }),
+      );
     }
   }
   const gateways = contestants.filter(({ peer }) => peer !== nodeFloor);
   faults.push(...(await brokenPromises(gateways, row, dir)));
   if (faults.length > 0) throw new Error(faults.join('\n'));
-  return rounds;
+  return series.flat().map(({ rounds }) => rounds);
 }
 
 function taskOf(row: Row, certificates: BenchCertificates): Task {
   return {
     path: row.path,
-    hosts: row.hosts,
     gzip: row.gzip,
     cached: row.cached === true,
     certificate: row.tls === 'none' ? null : certificates[row.tls],

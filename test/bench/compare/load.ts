@@ -1,11 +1,12 @@
-// The load generators: wrk for HTTP/1.1 rounds (closed loop, fixed time), h2load for HTTP/2, handshakes and exact
-// counts. wrk resumes TLS sessions, h2load never does. Both offer one cipher suite and one group only, so that all
+// The load generators: wrk for HTTP/1.1 rounds (closed loop, fixed time), h2load for HTTP/2, steady rates, handshakes
+// and exact counts. wrk resumes TLS sessions, h2load never does. Both offer one cipher suite and one group only, so that all
 // gateways do the same work. All run on core 0 beside the origin.
 
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { annotatedPath, hostNames } from '../peers/peer.ts';
+import { median, quantile } from '../figures.ts';
+import { annotatedPath, browserPath } from '../peers/peer.ts';
 import type { Row } from './rows.ts';
 
 export interface LoadResult {
@@ -24,6 +25,8 @@ export interface Target {
   readonly port: number;
   /** Folder for scripts and bodies. */
   readonly dir: string;
+  /** Each request of wrk names one of these hosts. */
+  readonly hosts?: readonly string[];
 }
 
 /** The cipher suite that clients offer to every gateway. */
@@ -35,6 +38,8 @@ export async function load(target: Target, seconds: number): Promise<LoadResult>
   switch (target.row.traffic) {
     case 'requests':
       return wrk(target, seconds);
+    case 'steady':
+      return steadily(target, seconds);
     case 'streams':
     case 'calls':
       return h2load(target, ['-D', String(seconds), ...concurrency(target.row)]);
@@ -52,18 +57,17 @@ const downloadsPerSecond = 60;
 export async function exactly(count: number, target: Target): Promise<number> {
   const { row } = target;
   const connections = row.traffic === 'handshakes' ? count : Math.min(row.connections, 32, count);
-  const host = row.hosts === 0 ? [] : ['-H', ':authority: h7.test'];
-  const args = ['-n', String(count), '-c', String(connections), '-m', String(row.streams), ...host];
+  const args = ['-n', String(count), '-c', String(connections), '-m', String(row.streams)];
   const result = await h2load(target, args);
   return result.requests - result.unexpected - result.socketErrors;
 }
 
-async function wrk({ row, port, dir }: Target, seconds: number): Promise<LoadResult> {
-  const script = row.hosts === 0 ? [] : ['-s', hostScript(dir, row.hosts, row.path)];
+async function wrk({ row, port, dir, hosts }: Target, seconds: number): Promise<LoadResult> {
   const args = ['-t', '1', '-c', String(row.connections), '-d', `${seconds}s`, '--timeout', '20s', '--latency'];
+  if (hosts !== undefined) args.push('-s', hostScript(dir, hosts, row.path));
   if (row.path === annotatedPath) args.push('-H', 'Origin: https://shop.example');
   if (row.gzip !== undefined) args.push('-H', 'Accept-Encoding: gzip');
-  return parseWrk(await run(['wrk', ...args, ...script, url(row, port)], dir));
+  return parseWrk(await run(['wrk', ...args, ...browserFlags(row), url(row, port)], dir));
 }
 
 export function parseWrk(text: string): LoadResult {
@@ -87,7 +91,10 @@ function toMs(text: string | undefined): number {
 
 async function h2load({ row, port, dir }: Target, args: readonly string[]): Promise<LoadResult> {
   const version = row.traffic === 'streams' || row.traffic === 'calls' ? [] : ['--h1'];
-  const text = await run(['h2load', '-t', '1', ...version, ...call(row, dir), ...args, url(row, port)], dir);
+  const text = await run(
+    ['h2load', '-t', '1', ...version, ...call(row, dir), ...browserFlags(row), ...args, url(row, port)],
+    dir,
+  );
   const result = parseH2load(text);
   if (row.traffic === 'streams' && !/^Application protocol: h2$/m.test(text))
     throw new Error(`no HTTP/2 was agreed on:\n${text}`);
@@ -106,6 +113,23 @@ export function parseH2load(text: string): LoadResult {
     unexpected: succeeded - good,
     socketErrors: done - succeeded,
   };
+}
+
+/** Each connection sends 50 requests a second. They start 3 ms apart, so that their requests do not arrive in bursts. */
+async function steadily(target: Target, seconds: number): Promise<LoadResult> {
+  const { connections } = target.row;
+  const perConnection = 50;
+  const log = path.join(target.dir, `latencies-${target.port}`);
+  const pace = [`--clients=${connections}`, '--rate=1', '--rate-period=3ms', `--rps=${perConnection}`];
+  const result = await h2load(target, [
+    ...pace,
+    `--requests=${connections * perConnection * seconds}`,
+    `--log-file=${log}`,
+  ]);
+  const lines = readFileSync(log, 'utf8').trim().split('\n');
+  rmSync(log);
+  const latencies = lines.map((line) => Number(line.split('\t')[2]) / 1000);
+  return { ...result, p50Ms: median(latencies), p99Ms: quantile(latencies, 0.99) };
 }
 
 /** Bursts of new connections with one request each, one burst after the other. */
@@ -131,7 +155,7 @@ function concurrency({ connections, streams }: Row): string[] {
 function call(row: Row, dir: string): string[] {
   if (row.traffic !== 'calls') return [];
   const file = path.join(dir, 'call');
-  writeFileSync(file, grpcMessage('ask'));
+  writeOnce(file, grpcMessage('ask'));
   return ['-d', file, '-H', 'content-type: application/grpc', '-H', 'te: trailers'];
 }
 
@@ -145,9 +169,30 @@ function url(row: Row, port: number): string {
   return `${row.tls === 'none' ? 'http' : 'https'}://127.0.0.1:${port}${row.path}`;
 }
 
-function hostScript(dir: string, hosts: number, target: string): string {
+const browserHeaders = [
+  'User-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/150.0.0.0 Safari/537.36',
+  'Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8',
+  'Accept-Language: en-GB,en;q=0.9',
+  'Accept-Encoding: gzip, deflate, br, zstd',
+  'Referer: https://shop.example/products',
+  'Sec-Fetch-Site: same-origin',
+  'Sec-Fetch-Mode: cors',
+  'Sec-Fetch-Dest: empty',
+  `Cookie: session=${'c'.repeat(400)}`,
+];
+
+function browserFlags(row: Row): string[] {
+  return row.path === browserPath ? browserHeaders.flatMap((header) => ['-H', header]) : [];
+}
+
+/** Writing the file again would empty it for a moment, while another generator may be reading it. */
+function writeOnce(file: string, content: string | Buffer): void {
+  if (!existsSync(file)) writeFileSync(file, content);
+}
+
+function hostScript(dir: string, hosts: readonly string[], target: string): string {
   const file = path.join(dir, 'hosts.lua');
-  const names = hostNames(hosts).map((name) => `"${name}"`);
+  const names = hosts.map((name) => `"${name}"`);
   writeFileSync(
     file,
     `local hosts = { ${names.join(', ')} }
@@ -178,7 +223,7 @@ function run(command: readonly string[], dir: string): Promise<string> {
 function tlsOffer(dir: string): string {
   const file = path.join(dir, 'openssl.cnf');
   const lines = ['MinProtocol = TLSv1.3', `Ciphersuites = ${cipherSuite}`, `Groups = ${keyGroup}`];
-  writeFileSync(
+  writeOnce(
     file,
     `openssl_conf = start\n[start]\nssl_conf = kinds\n[kinds]\nsystem_default = offer\n[offer]\n${lines.join('\n')}\n`,
   );

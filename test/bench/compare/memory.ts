@@ -1,4 +1,4 @@
-// Memory with one route: of each gateway after one request, and of ours after load.
+// Resident memory of each gateway with one route: after one request, and under load.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -8,56 +8,57 @@ import { manifest, proxying, route, server } from '#test/support/fixtures/manife
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { atMost, type Figure, noted, type Settings, shown } from '../figures.ts';
-import { easegress } from '../peers/easegress.ts';
-import { nodeFloor } from '../peers/node-floor.ts';
-import { type Peer, plainTask } from '../peers/peer.ts';
-import { memoryMb, residentMb, startPinned } from '../processes.ts';
+import { easegress, released } from '../peers/easegress.ts';
+import { plainTask } from '../peers/peer.ts';
+import { familyOf, residentMb, startPinned } from '../processes.ts';
 import { answerOf } from './answer.ts';
-import { startContestant } from './contestant.ts';
+import { type Contestant, startContestant } from './contestant.ts';
 import { load } from './load.ts';
 import { startOrigin } from './origin.ts';
-import { baseRow } from './rows.ts';
+import { baseRow, browserRow, headlinePeers } from './rows.ts';
 
 const restMs = 12_000;
 
 export async function measureMemory({ dir, short }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
-  const start = async (peer: Peer) => {
-    const contestant = await startContestant(peer, { task: plainTask, dir, upstreamPort: origin.port, cores: '0,1' });
-    await answers(contestant.port);
-    return contestant;
-  };
-  const others: string[] = [];
-  let floorMb = 0;
-  // One at a time, because processes of the same program share pages.
-  for (const peer of short ? [nodeFloor] : [baseRow.peer, ...baseRow.others]) {
-    await using other = await start(peer);
-    await sleep(1000);
-    others.push(`${peer.name} ${shown(Math.round(memoryMb(other.pid)))}`);
-    if (peer === nodeFloor) floorMb = residentMb(other.pid);
+  await using stack = new AsyncDisposableStack();
+  const gateways: Contestant[] = [];
+  for (const peer of short ? [easegress] : [easegress, released, ...headlinePeers]) {
+    const gateway = stack.use(
+      await startContestant(peer, { task: plainTask, dir, upstreamPort: origin.port, cores: '0,1' }),
+    );
+    await answers(gateway.port);
+    gateways.push(gateway);
   }
-  const figures: Figure[] = [];
-  {
-    await using ours = await start(easegress);
-    await sleep(restMs);
-    figures.push({
-      ...atMost('idle `easegress run` with one route: PSS', 100, memoryMb(ours.pid), ' MB'),
-      detail: [`RSS ${shown(residentMb(ours.pid))}`, ...others].join('; '),
-    });
-    await load({ row: baseRow, port: ours.port, dir }, 10);
-    figures.push(noted('the same under load', memoryMb(ours.pid), ' MB'));
-    await sleep(2 * restMs);
-    figures.push(noted(`the same ${(2 * restMs) / 1000} s later`, memoryMb(ours.pid), ' MB'));
+  // The other gateways rest meanwhile.
+  const proxyMb = await idleProxyMb(dir, origin.port);
+  const idle = Object.fromEntries(gateways.map(({ peer, pid }) => [peer.name, familyMb(pid)]));
+  const loaded: Record<string, number> = {};
+  for (const { peer, pid, port } of gateways) {
+    await load({ row: browserRow, port, dir }, peer.isCompiled === true ? 3 : 10);
+    loaded[peer.name] = familyMb(pid);
   }
-  const proxy = atMost('idle `easegress proxy` with one route: RSS', 90, await idleProxyMb(dir, origin.port), ' MB');
-  const inMain = await idleProxyMb(path.join(dir, 'main'), origin.port, '--threads=0');
   return [
-    ...figures,
-    { ...proxy, detail: `with \`--threads 0\` ${shown(inMain)}; ${nodeFloor.name} ${shown(floorMb)}` },
+    compared('idle with one route: RSS', idle),
+    compared('saturated: RSS', loaded),
+    atMost('idle `easegress proxy` with one route: RSS', 90, proxyMb, ' MB'),
   ];
 }
 
-async function idleProxyMb(dir: string, originPort: number, ...flags: string[]): Promise<number> {
+function compared(title: string, values: Readonly<Record<string, number>>): Figure {
+  const before = values[released.name];
+  return {
+    ...noted(title, values[easegress.name] ?? Number.NaN, ' MB'),
+    detail: before === undefined ? '' : `${released.name} ${shown(before, ' MB')}`,
+    headline: { title, unit: ' MB', values },
+  };
+}
+
+function familyMb(pid: number): number {
+  return familyOf(pid).reduce((sum, member) => sum + residentMb(member), 0);
+}
+
+async function idleProxyMb(dir: string, originPort: number): Promise<number> {
   await using fleet = new Fleet({ dir, threads: 0, core: null, debug: false });
   const [port, state] = [await reservePort(), path.join(dir, 'proxy')];
   writeFileSync(
@@ -80,7 +81,7 @@ async function idleProxyMb(dir: string, originPort: number, ...flags: string[]):
     '--admin=127.0.0.1:0',
     '--grace=0s',
   ];
-  await using proxy = await startPinned([...command, ...flags], '0,1', port, path.join(dir, 'proxy.log'));
+  await using proxy = await startPinned(command, '0,1', port, path.join(dir, 'proxy.log'));
   await answers(port);
   await sleep(restMs);
   return residentMb(proxy.pid);

@@ -6,13 +6,13 @@ import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
 import { grpcMessage } from './load.ts';
 import { startPinned } from '../processes.ts';
-import { annotatedPath, functionPath } from '../peers/peer.ts';
+import { annotatedPath, browserPath, functionPath } from '../peers/peer.ts';
 
 const files = {
   '/': Buffer.from('x'.repeat(109) + '\n'),
   '/10k': Buffer.alloc(10_000, 'f'),
   '/1k': Buffer.from('k'.repeat(1023) + '\n'),
-  '/64k': Buffer.from('y'.repeat(65535) + '\n'),
+  [browserPath]: Buffer.alloc(2000, 'b'),
   '/text': Buffer.from(JSON.stringify(Array.from({ length: 1000 }, (_, id) => order(id))).slice(0, 65_536)),
   '/10m': Buffer.from('z'.repeat(10_000_000 - 1) + '\n'),
   '/bench.Echo/Unary.call': grpcMessage('answer '.repeat(14)),

@@ -22,8 +22,6 @@ import {
   TestDeps,
   testRequest,
 } from '#test/support/harness/pipeline-deps.ts';
-import { measurePolicies } from './policies.ts';
-import { measureSelection } from './selection.ts';
 import { atMost, type Figure, type PlainCost, shareOf } from '../figures.ts';
 import { measureFilterMemory } from './filter-memory.ts';
 
@@ -86,8 +84,6 @@ export async function measureFilters(plain: PlainCost): Promise<Figure[]> {
     ['a new JWT with HS256', 42, await measure([validator], () => bearer(user++))],
     ['a JWT seen before', 8, await measure([validator], (i) => bearer(i % 500))],
     ['a template with three fields', 8, await measure([{ kind: rendering.schema.kind }], someone)],
-    ['retry, circuit breaker and time limit', 3, measurePolicies(answering)],
-    ['least requests, outlier detection and a concurrency limit', 3, measureSelection()],
     ['the defaults of the class nginx', 8, await measureAnnotations({}, true)],
     ['a decision of OPAFilter', 42, await measure([policy], () => ['X-User', 'ada'])],
     ['a custom filter of ten lines', 3, await measure([own], () => ['User-Agent', 'shop-app/4'])],

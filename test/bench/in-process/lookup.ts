@@ -10,24 +10,16 @@ import { compileRule } from '#proxy/router/rule.ts';
 import { hosts, ownerContent, path, readySlot, rule } from '#test/support/fixtures/routes.ts';
 import { type Figure, type PlainCost, shareOf } from '../figures.ts';
 
-interface LookupStats {
-  readonly what: string;
-  readonly micros: number;
-}
-
 const routes = 10_000;
 const batch = 20_000;
 
 export function lookupFigures(plain: PlainCost): Figure[] {
-  return measureLookups().map(({ what, micros }) => shareOf(`a look-up, ${what}`, micros, plain, 6));
-}
-
-function measureLookups(): LookupStats[] {
-  return [
-    { what: '10,000 servers with a host each', micros: measure(manyOwners(), (i) => [`h${i}.test`, '/']) },
-    { what: 'one host with 10,000 exact paths', micros: measure(manyPaths('path'), (i) => ['a.test', `/p${i}`]) },
-    { what: 'one host with 10,000 prefixes', micros: measure(manyPaths('pathPrefix'), (i) => ['a.test', `/p${i}/x`]) },
-  ];
+  const slowest = Math.max(
+    measure(manyOwners(), (i) => [`h${i}.test`, '/']),
+    measure(manyPaths('path'), (i) => ['a.test', `/p${i}`]),
+    measure(manyPaths('pathPrefix'), (i) => ['a.test', `/p${i}/x`]),
+  );
+  return [shareOf('a look-up among 10,000 hosts, paths or prefixes, at worst', slowest, plain, 6)];
 }
 
 function measure(table: HostTable<string>, place: (i: number) => [authority: string, target: string]): number {

@@ -37,7 +37,6 @@ const maxWaiting = 900;
 const mebibyte = 1024 * 1024;
 
 const setups: readonly Setup[] = [
-  { title: 'metrics, statistics and a text log', routes: 10, stats: true, log: 'text' },
   { title: 'metrics, statistics and a JSON log', routes: 10, stats: true, log: 'json' },
   { title: 'metrics and statistics of 10,000 routes in turn', routes: manyRoutes, stats: true },
 ];

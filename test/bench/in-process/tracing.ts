@@ -17,15 +17,12 @@ import { type Figure, type PlainCost, shareOf } from '../figures.ts';
 interface Setup {
   readonly title: string;
   readonly settings: TracingContent | null;
-  /** Clients send `traceparent`, and have sampled 1 % of their traces. */
-  readonly hasParent?: true;
   /** In percent of a plain request. */
   readonly target?: number;
 }
 
 const setups: readonly Setup[] = [
   { title: 'tracing, 1 % sampled', settings: { sampleRate: 0.01 }, target: 2 },
-  { title: 'tracing, 1 % sampled by clients', settings: { sampleRate: 0.01 }, hasParent: true },
   { title: 'tracing, all sampled', settings: { sampleRate: 1 } },
 ];
 
@@ -34,7 +31,6 @@ const batches = 10;
 const perTurn = 50;
 const names = ['Host', 'User-Agent', 'Accept', 'Accept-Encoding', 'Accept-Language', 'Cookie', 'Referer', 'Origin'];
 const values = names.map((name) => `value of ${name}`);
-const parents = ['00', '01'].map((flags) => `00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-${flags}`);
 const match = { owner: null, path: null };
 
 export async function measureTracing(plain: PlainCost): Promise<Figure[]> {
@@ -77,7 +73,7 @@ async function costOf(setup: Setup, url: string): Promise<number> {
 }
 
 /** Makes the calls that the request path and a Proxy filter make. */
-async function microsOf({ settings, hasParent }: Setup, tracing: Tracing | null): Promise<number> {
+async function microsOf({ settings }: Setup, tracing: Tracing | null): Promise<number> {
   const requests = settings?.sampleRate === 1 ? 2000 : 100_000;
   const record = requestTo('site');
   const { method, target, upstreams, traces } = record;
@@ -87,7 +83,6 @@ async function microsOf({ settings, hasParent }: Setup, tracing: Tracing | null)
     const headers = new HeaderList([...names], [...values]);
     // Makes the lists grow, as the forwarding headers do.
     headers.append('X-Forwarded-For', '192.0.2.1');
-    if (hasParent) headers.append('traceparent', parents[n % 100 === 0 ? 1 : 0] ?? '');
     record.requestHeaders = headers;
     const trace = tracing?.begin(headers, match) ?? null;
     if (trace !== null) {

@@ -1,16 +1,15 @@
-// Caddy with one processor. With 1,000 hosts, each host is a separate site, as a user would write it.
+// Caddy with one processor.
 
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hostNames, installed, type Peer } from './peer.ts';
+import { installed, type Peer } from './peer.ts';
 
 export const caddy: Peer = {
   name: 'caddy',
   isCompiled: true,
   prepare({ task, dir, port, upstreamPort, logFile }) {
-    const { certificate, grpc, hosts } = task;
+    const { certificate, grpc } = task;
     const scheme = certificate === null ? 'http' : 'https';
-    const sites = hosts === 0 ? [`${scheme}://:${port}`] : hostNames(hosts).map((host) => `http://${host}:${port}`);
     const file = path.join(dir, 'Caddyfile');
     writeFileSync(
       file,
@@ -34,7 +33,7 @@ export const caddy: Peer = {
     protocols h1 h2 h2c
   }
 }
-(site) {
+${scheme}://:${port} {
   log
   ${certificate === null ? '' : `tls ${certificate.certificate} ${certificate.key}`}
   reverse_proxy ${grpc ? 'h2c' : 'http'}://127.0.0.1:${upstreamPort} {
@@ -43,7 +42,6 @@ export const caddy: Peer = {
     }
   }
 }
-${sites.map((site) => `${site} {\n  import site\n}`).join('\n')}
 `,
     );
     const home = ['env', `HOME=${dir}`, `XDG_DATA_HOME=${dir}`, `XDG_CONFIG_HOME=${dir}`, 'GOMAXPROCS=1'];

@@ -1,15 +1,15 @@
-// Our own gateway as a user runs it: `easegress run -f FOLDER`, with a text access log in a file.
+// Our own gateway as a user runs it: `easegress run -f FOLDER`, with an access log in a file.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { cli } from '#test/support/command.ts';
 import { ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
+import { lastRelease } from '../release.ts';
 import {
   annotatedPath,
   functionCode,
   functionPath,
-  hostNames,
   tenAnnotations,
   type Peer,
   type PeerArgs,
@@ -17,11 +17,12 @@ import {
 } from './peer.ts';
 
 /** With the default number of threads. */
-export const easegress: Peer = withThreads('easegress');
-export const easegressOne: Peer = withThreads('one', 1);
-export const easegressTwo: Peer = withThreads('easegress, 2 threads', 2);
+export const easegress: Peer = gateway('easegress', cli);
+export const easegressOne: Peer = gateway('one', cli, 1);
+export const easegressTwo: Peer = gateway('two', cli, 2);
+export const released: Peer = gateway(lastRelease.name, lastRelease.command);
 
-function withThreads(name: string, threads?: number): Peer {
+function gateway(name: string, command: string, threads?: number): Peer {
   return {
     name,
     metrics: true,
@@ -34,7 +35,7 @@ function withThreads(name: string, threads?: number): Peer {
       const flags = ['--access-log', args.logFile, `--admin=127.0.0.1:${args.adminPort}`, '--grace=0s'];
       if (threads !== undefined) flags.push(`--threads=${threads}`);
       if (routed !== null) flags.push(`--ingress-ports=${args.port},${args.port + 1}`);
-      return [process.execPath, cli, 'run', '-f', folder, ...flags];
+      return [process.execPath, command, 'run', '-f', folder, ...flags];
     },
   };
 }
@@ -57,24 +58,21 @@ function routedByPath({ task, upstreamPort }: PeerArgs): string | null {
 }
 
 function writeServers(folder: string, args: PeerArgs): void {
-  const { hosts, root } = args.task;
+  const { root } = args.task;
   writeFileSync(path.join(folder, 'origin.yaml'), root === undefined ? pipeline(args) : fileServer(root));
-  for (const [i, host] of (hosts === 0 ? [''] : hostNames(hosts)).entries()) {
-    writeFileSync(path.join(folder, `route-${i}.yaml`), server(`r${i}`, host, args));
-  }
+  writeFileSync(path.join(folder, 'route.yaml'), server(args));
 }
 
-/** One HTTPServer, as a user would write it. As with the other gateways, all hosts share one upstream. */
-function server(name: string, host: string, { port, task }: PeerArgs): string {
+function server({ port, task }: PeerArgs): string {
   return `apiVersion: easegress.megaease.com/v1alpha1
 kind: HTTPServer
-metadata: { name: ${name} }
+metadata: { name: web }
 spec:
   address: 127.0.0.1
   port: ${port}
   keepAliveTimeout: 60s
 ${tls(task)}  rules:
-  - ${host === '' ? '' : `host: ${host}\n    `}paths:
+  - paths:
     - pathPrefix: /
       backend: origin
 `;

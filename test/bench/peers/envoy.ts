@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hostNames, type Peer, type PeerArgs, type Task } from './peer.ts';
+import { type Peer, type PeerArgs, type Task } from './peer.ts';
 
 const types = 'type.googleapis.com/envoy.extensions';
 
@@ -22,14 +22,10 @@ export const envoy: Peer = {
   },
 };
 
-function connectionFilter({ task, logFile }: PeerArgs): object {
-  const virtualHost = (name: string, domain: string): object => ({
-    name,
-    domains: [domain],
-    routes: [{ match: { prefix: '/' }, route: { cluster: 'origin' } }],
-  });
-  const virtualHosts =
-    task.hosts === 0 ? [virtualHost('all', '*')] : hostNames(task.hosts).map((host) => virtualHost(host, host));
+function connectionFilter({ logFile }: PeerArgs): object {
+  const virtualHosts = [
+    { name: 'all', domains: ['*'], routes: [{ match: { prefix: '/' }, route: { cluster: 'origin' } }] },
+  ];
   const log = { '@type': `${types}.access_loggers.file.v3.FileAccessLog`, path: logFile };
   const router = { '@type': `${types}.filters.http.router.v3.Router` };
   return {

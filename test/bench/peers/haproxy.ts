@@ -2,15 +2,12 @@
 
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hostNames, type Peer } from './peer.ts';
+import type { Peer } from './peer.ts';
 
 export const haproxy: Peer = {
   name: 'haproxy',
   isCompiled: true,
   prepare({ task, dir, port, upstreamPort, logFile }) {
-    const map = path.join(dir, 'hosts.map');
-    const lines = hostNames(task.hosts).map((host) => `${host} origin\n`);
-    writeFileSync(map, lines.join(''));
     const ssl = task.certificate === null ? '' : ` ssl crt ${task.certificate.both} alpn h2,http/1.1`;
     const proto = task.grpc ? ' proto h2' : '';
     const file = path.join(dir, 'haproxy.cfg');
@@ -30,7 +27,7 @@ defaults
   timeout http-keep-alive 60s
 frontend main
   bind 127.0.0.1:${port} backlog 4096${ssl}${proto}
-${task.hosts === 0 ? '  default_backend origin' : `  use_backend %[req.hdr(host),lower,map_str(${map})]`}
+  default_backend origin
 backend origin
   http-reuse always
   server origin 127.0.0.1:${upstreamPort} pool-max-conn 1024${proto}

@@ -1,13 +1,11 @@
-// Arguments: port, upstream port, hosts, log file. Routes by a Map, logs one line per request in batches.
+// Arguments: port, upstream port, log file. Logs one line per request in batches.
 
 import { createWriteStream } from 'node:fs';
 import { Agent, createServer } from 'node:http';
 import httpProxy from 'http-proxy';
-import { hostNames } from './peer.ts';
 
-const [port, upstreamPort, hosts, logFile = ''] = process.argv.slice(2);
+const [port, upstreamPort, logFile = ''] = process.argv.slice(2);
 const target = `http://127.0.0.1:${upstreamPort}`;
-const routes = new Map(hostNames(Number(hosts)).map((host) => [host, target]));
 const log = createWriteStream(logFile, { flags: 'a' });
 const proxy = httpProxy.createProxyServer({ agent: new Agent({ keepAlive: true, maxSockets: 1024 }) });
 
@@ -22,10 +20,8 @@ proxy.on('error', (_error, _request, response) => {
 });
 
 createServer((request, response) => {
-  const route = routes.size === 0 ? target : routes.get(request.headers.host ?? '');
   response.on('close', () => {
     lines += `${new Date().toISOString()} ${request.socket.remoteAddress} ${request.method} ${request.url} ${response.statusCode}\n`;
   });
-  if (route === undefined) response.writeHead(404).end();
-  else proxy.web(request, response, { target: route });
+  proxy.web(request, response, { target });
 }).listen(Number(port), '127.0.0.1', 4096);

@@ -5,8 +5,8 @@ import type { Peer } from './peer.ts';
 
 export const httpProxy: Peer = {
   name: 'http-proxy',
-  prepare({ port, upstreamPort, task, logFile }) {
+  prepare({ port, upstreamPort, logFile }) {
     const server = path.join(import.meta.dirname, 'http-proxy-server.ts');
-    return [process.execPath, server, String(port), String(upstreamPort), String(task.hosts), logFile];
+    return [process.execPath, server, String(port), String(upstreamPort), logFile];
   },
 };

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { workerdCommand } from '#test/support/servers/workerd.ts';
-import { annotatedPath, functionCode, hostNames, type Peer, type PeerArgs } from './peer.ts';
+import { annotatedPath, functionCode, type Peer, type PeerArgs } from './peer.ts';
 
 // `proxy_max_temp_file_size 0`: a large response to a slow client waits in the origin, not in a file. That is cheaper
 // for nginx, and it is what the other gateways do.
@@ -50,13 +50,12 @@ http {
   access_log ${logFile} combined buffer=64k flush=1s;
   client_body_temp_path ${dir}/body; proxy_temp_path ${dir}/proxy; fastcgi_temp_path ${dir}/fcgi; uwsgi_temp_path ${dir}/uwsgi; scgi_temp_path ${dir}/scgi;
   ${task.gzip === undefined ? '' : `gzip on; gzip_types text/plain; gzip_vary on; gzip_comp_level ${task.gzip};`}
-  server_names_hash_max_size 8192; server_names_hash_bucket_size 128;
   ${task.cached === true ? cache(dir) : ''}
   keepalive_requests 1000000000; keepalive_timeout 60s;
   upstream origin { server 127.0.0.1:${upstreamPort}; keepalive 1024; keepalive_requests 1000000000; }
   ${task.root === undefined ? '' : `root ${task.root}; sendfile on; tcp_nopush on; open_file_cache max=100;`}
   ${task.path === annotatedPath ? 'limit_req_zone $binary_remote_addr zone=rps:5m rate=1000000r/s; uninitialized_variable_warn off;' : ''}
-  ${servers(args, locationOf(task))}
+  ${server(args, locationOf(task))}
 }
 `,
     );
@@ -75,14 +74,10 @@ function cache(dir: string): string {
   open_file_cache max=16; add_header Cache-Status $upstream_cache_status;`;
 }
 
-function servers({ task, port }: PeerArgs, location: string): string {
+function server({ task, port }: PeerArgs, location: string): string {
   const listen = `listen 127.0.0.1:${port}`;
   const protocol = task.certificate === null ? (task.grpc ? ' http2' : '') : ' ssl http2';
-  if (task.hosts === 0) return `server { ${listen}${protocol} reuseport backlog=4096; ${tls(task)} ${location} }`;
-  return [
-    `server { ${listen} default_server reuseport backlog=4096; return 404; }`,
-    ...hostNames(task.hosts).map((host) => `server { ${listen}; server_name ${host}; ${location} }`),
-  ].join('\n');
+  return `server { ${listen}${protocol} reuseport backlog=4096; ${tls(task)} ${location} }`;
 }
 
 function tls({ certificate }: PeerArgs['task']): string {

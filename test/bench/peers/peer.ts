@@ -7,8 +7,6 @@ import path from 'node:path';
 export interface Task {
   /** What is requested. Two paths ask for more than proxying. */
   readonly path: string;
-  /** 0 = one route for any host; else that many exact hosts `h<i>.test`, each with a route of its own. */
-  readonly hosts: number;
   /** Responses are cached for an hour. */
   readonly cached?: boolean;
   /** TLS with HTTP/2 and HTTP/1.1 offered by ALPN; null = cleartext. */
@@ -31,8 +29,10 @@ export interface CertificateFiles {
   readonly both: string;
 }
 
-export const plainTask: Task = { path: '/', hosts: 0, certificate: null, grpc: false, large: false };
+export const plainTask: Task = { path: '/', certificate: null, grpc: false, large: false };
 
+/** Requested with the headers of a browser. The response has 2 KB. */
+export const browserPath = '/products';
 /** Served with ten annotations of ingress-nginx, one of which rewrites it to `/`. */
 export const annotatedPath = '/data/';
 /** Served by a function that responds with `functionCode`. */
@@ -71,10 +71,6 @@ export interface Peer {
   readonly isCompiled?: true;
   /** Writes the configuration and returns the command that runs the gateway in the foreground. */
   prepare(args: PeerArgs): string[];
-}
-
-export function hostNames(count: number): string[] {
-  return Array.from({ length: count }, (_, i) => `h${i}.test`);
 }
 
 /** Where hack/install/bench-peers.sh puts a file. */

@@ -9,10 +9,10 @@ export const traefikBinary = installed('traefik-3.7.1/bin/traefik');
 export const traefik: Peer = {
   name: 'traefik',
   isCompiled: true,
-  prepare({ task: { certificate }, dir, port, upstreamPort, logFile }) {
+  prepare({ task: { certificate, grpc }, dir, port, upstreamPort, logFile }) {
     const file = path.join(dir, 'routes.yaml');
     const router = { rule: 'PathPrefix(`/`)', service: 'origin', ...(certificate === null ? {} : { tls: {} }) };
-    const origin = { loadBalancer: { servers: [{ url: `http://127.0.0.1:${upstreamPort}` }] } };
+    const origin = { loadBalancer: { servers: [{ url: `${grpc ? 'h2c' : 'http'}://127.0.0.1:${upstreamPort}` }] } };
     const defaultCertificate = { certFile: certificate?.certificate, keyFile: certificate?.key };
     const tls = certificate === null ? {} : { tls: { stores: { default: { defaultCertificate } } } };
     writeFileSync(file, JSON.stringify({ http: { routers: { router }, services: { origin } }, ...tls }));

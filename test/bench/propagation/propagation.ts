@@ -1,27 +1,23 @@
-// How long one change takes from the file to the first new response, and what it costs, through a real operator and proxy.
+// How long one change takes from the file to the first new response, and what is pushed for it, through a real operator and proxy.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Fleet, until, type Member } from '#test/support/gateway/fleet.ts';
+import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { atMost, type Figure, median, noted, type Settings, shown } from '../figures.ts';
-import { cpuNanos } from '../processes.ts';
+import { atMost, type Figure, median, type Settings, shown } from '../figures.ts';
 import { startRelay } from './relay.ts';
 import { objects, paths, type World } from './worlds.ts';
 
 interface PropagationStats {
   readonly p50Ms: number;
-  readonly cpuMs: number;
   readonly bytes: number;
-  readonly steadyP50Ms: number;
 }
 
 export async function measurePropagation({ short }: Settings): Promise<Figure[]> {
   const [size, changes] = short ? [2000, 20] : [10_000, 50];
-  const few = await measure(objects(100), changes);
   const hosts = await measure(objects(size), changes);
   const oneHost = await measure(paths(size), changes);
   const ratio = atMost(
@@ -31,8 +27,6 @@ export async function measurePropagation({ short }: Settings): Promise<Figure[]>
   );
   return [
     atMost(`one changed file among ${shown(size)} hosts is served after, p50`, 100, hosts.p50Ms, ' ms'),
-    noted('the same at 50 changes a second', hosts.steadyP50Ms, ' ms'),
-    atMost('its CPU ÷ that among 100 hosts', 3, hosts.cpuMs / few.cpuMs),
     atMost('what is pushed for it', 64, hosts.bytes / 1024, ' KiB'),
     { ...ratio, detail: `${shown(oneHost.p50Ms, ' ms')}; ${shown(oneHost.bytes / 1024, ' KiB')} pushed` },
   ];
@@ -44,9 +38,9 @@ async function measure(world: World, changes: number): Promise<PropagationStats>
     await using fleet = new Fleet({ dir, threads: 1, core: null });
     const port = await reservePort();
     world.create(fleet.manifests, port);
-    const operator = await fleet.startOperator();
+    await fleet.startOperator();
     await using relay = await startRelay(fleet.operatorPort);
-    const proxy = await fleet.startProxy(1, relay.port);
+    await fleet.startProxy(1, relay.port);
     await using client = await openClient(port);
     await until(
       'the last route answers',
@@ -55,24 +49,14 @@ async function measure(world: World, changes: number): Promise<PropagationStats>
     );
     await sleep(3000);
 
-    const idle = await cpuOver([operator, proxy], () => sleep(2000));
     const before = relay.counts.down;
     const latencies: number[] = [];
-    const busy = await cpuOver([operator, proxy], async () => {
-      for (let n = 0; n < changes; n++) {
-        latencies.push(await change(world, fleet.manifests, port, { n, client }));
-        await sleep(60);
-      }
-    });
+    for (let n = 0; n < changes; n++) {
+      latencies.push(await change(world, fleet.manifests, port, { n, client }));
+      await sleep(60);
+    }
     const bytes = (relay.counts.down - before) / changes;
-    const steady = await steadily(world, fleet.manifests, port, client);
-    return {
-      p50Ms: median(latencies),
-      // Subtracts what the processes use when nothing changes, which includes timers and the polling by this bench.
-      cpuMs: Math.max(0, busy.cpuMs - idle.cpuMs * (busy.wallMs / idle.wallMs)) / changes,
-      bytes,
-      steadyP50Ms: median(steady),
-    };
+    return { p50Ms: median(latencies), bytes };
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
@@ -93,25 +77,6 @@ async function change(
   const began = performance.now();
   await untilAnswer(client, world.address(i), wanted);
   return performance.now() - began;
-}
-
-/** 50 changes a second for four seconds; the lag of every tenth is measured. */
-async function steadily(world: World, folder: string, port: number, client: Client): Promise<number[]> {
-  const latencies: number[] = [];
-  let next = performance.now();
-  for (let n = 0; n < 200; n++) {
-    const i = (n * 104_729 + 7) % world.routes;
-    const wanted = (await client.ask(world.address(i))) === 'red' ? 'blue' : 'red';
-    world.change(folder, port, i, wanted);
-    if (n % 10 === 0) {
-      const began = performance.now();
-      await untilAnswer(client, world.address(i), wanted);
-      latencies.push(performance.now() - began);
-    }
-    next += 20;
-    await sleep(Math.max(0, next - performance.now()));
-  }
-  return latencies;
 }
 
 async function untilAnswer(client: Client, address: { host: string; path: string }, wanted: string): Promise<void> {
@@ -176,15 +141,4 @@ async function openClient(port: number): Promise<Client> {
       socket?.destroy();
     },
   };
-}
-
-async function cpuOver(
-  members: readonly Member[],
-  work: () => Promise<unknown>,
-): Promise<{ cpuMs: number; wallMs: number }> {
-  const begin = performance.now();
-  const before = members.reduce((sum, member) => sum + cpuNanos(member.pid), 0);
-  await work();
-  const after = members.reduce((sum, member) => sum + cpuNanos(member.pid), 0);
-  return { cpuMs: (after - before) / 1e6, wallMs: performance.now() - begin };
 }

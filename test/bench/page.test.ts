@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { drawChart, withResults } from './page.ts';
+
+const headline = { title: 'CPU', unit: ' µs', values: { traefik: 40, nginx: 10, easegress: 20, envoy: 30, caddy: 80 } };
+
+it('replaces both tables and keeps the text around them', () => {
+  const before = 'top\n<!-- headlines -->stale<!-- end -->\nmethod\n<!-- results -->stale<!-- end -->\n';
+  const page = withResults(before, 'today', [{ row: 'base', what: 'ratio', value: '2', headline }]);
+  expect(page).toMatch(
+    /^top\n.*\| CPU \| 20 µs \| 10 µs \| 30 µs \| 40 µs \|.*today.*method.*\| `base` \| ratio \| 2 \|/s,
+  );
+  expect(page).not.toContain('stale');
+});
+
+it('draws bars in proportion to their values', () => {
+  expect(drawChart([headline]).match(/(?<=width=")\d+(?=")/g)).toEqual(['130', '65', '195', '260']);
+});
