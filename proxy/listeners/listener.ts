@@ -1,30 +1,19 @@
-// A port on one thread: accepts connections up to the limit, detects their protocol and serves them. Handler, settings and
-// limit can change while it stays open. It closes only if its unit is removed or the process ends. Routes and pipelines are
-// behind the handler.
+// A port on one thread: serves each connection that admission.ts lets in with TLS and the right protocol, and drains them
+// at the end. Handler, settings and limits can change while it stays open. It closes only if its unit is removed or the
+// process ends. Routes and pipelines are behind the handler.
 
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
-import type { ListenerContent, PortLimits, TlsContent } from '#proxy/common/contract/units/units.ts';
+import type { ListenerContent, TlsContent } from '#proxy/common/contract/units/units.ts';
 import { nothingCut, type Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/clock.ts';
-import {
-  addressOf,
-  keepClient,
-  tellClient,
-  type ServedConnection,
-  type ServerContext,
-} from '#proxy/protocols/http/server-context.ts';
+import { copyClientAddress, type ServedConnection, type ServerContext } from '#proxy/protocols/http/server-context.ts';
 import { readCheaply } from '#proxy/protocols/http/socket-events.ts';
-import { CidrSet, clientNetwork } from '#proxy/common/primitives/net/ip.ts';
-import { AddressLimiter, type AddressLimiterOwner } from './address-limiter.ts';
-import { AddressSlots } from './address-slots.ts';
-import { ClientSlots } from './client-slots.ts';
-import { releaseSlot, takeSlot } from './connection-slots.ts';
-import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
-import { Arrival, type ArrivalOwner } from './arrival.ts';
+import { Admission, type AdmissionOwner, type ListenerCounters } from './admission.ts';
+import { Arrival } from './arrival.ts';
 import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
 import { MemorySweep } from './memory-sweep.ts';
@@ -51,18 +40,6 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-/** Connections of this thread. `open` includes `waiting`. */
-export interface ListenerCounters {
-  accepted: number;
-  open: number;
-  waiting: number;
-  /** Closed before a request was read. */
-  turnedAway: number;
-}
-
-const noLimits: PortLimits = {};
-const unlimitedSlots = new AddressSlots(0);
-const anyClients = new ClientSlots(0);
 /** Tunnels are asked to close when a quarter of the drain time is left, or this much if that is less. */
 const maxDisconnectMs = 5_000;
 /** Shorter than the timeout for request heads, which may be typed by hand. */
@@ -75,11 +52,11 @@ export async function openListener(options: ListenerOptions): Promise<Listener> 
   return listener;
 }
 
-class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, AddressLimiterOwner, TransportOwner {
+class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, TransportOwner {
   port = 0;
   transport: Transport | undefined;
   readonly handshakeTimeout: number;
-  readonly counters: ListenerCounters = { accepted: 0, open: 0, waiting: 0, turnedAway: 0 };
+  readonly counters: ListenerCounters;
   readonly options: ListenerOptions;
   context: ServerContext;
   private readonly sockets: ListenSockets;
@@ -90,20 +67,13 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   private readonly mesh: MeshAcceptor;
   /** Raw sockets during their TLS handshake. */
   private readonly handshakes = new Map<Socket, Arrival>();
-  /** The routes of those whose TLS ends here. */
+  /** The TLS routes of sockets that are relayed as plain TCP after their handshake. */
   private readonly terminating = new WeakMap<Socket, StreamRoute>();
   private accepting = true;
   /** The policy that open connections were accepted under. If it changes, they close after their next response. */
   private policy: string;
-  private ready: boolean;
-  private readonly open = new Set<ServedConnection>();
-  private readonly waiting = new Set<Arrival>();
-  private maxConnections: number;
-  private relays: CidrSet = CidrSet.empty;
-  private trustedPeers: CidrSet = CidrSet.empty;
-  private readonly addresses: AddressLimiter;
-  private readonly clients: ClientSlots;
-  private readonly stats: Int32Array;
+  readonly open = new Set<ServedConnection>();
+  private readonly admission: Admission;
   private readonly memory: MemorySweep;
   private onEmpty: (() => void) | null = null;
 
@@ -113,21 +83,14 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.handshakeTimeout = Math.min(maxHandshakeMs, limits.headerTimeout);
     this.mesh = new MeshAcceptor(options.tls, this);
     this.mesh.mode = content.meshTls;
-    this.maxConnections = content.maxConnections;
     this.policy = policyOf(content);
-    this.ready = (content.tls ?? content.streams ?? options.serviceOf?.(content)) === undefined;
-    this.stats = options.stats ?? new Int32Array(statIndex.perThread);
-    this.addresses = new AddressLimiter(
-      options.addressSlots ?? unlimitedSlots,
-      `${content.address}:${content.port}`,
-      this,
-    );
-    this.clients = options.clients ?? anyClients;
+    this.admission = new Admission(options, this);
+    this.counters = this.admission.counters;
     this.memory = new MemorySweep(this.open, options);
     this.context = this.contextFor(content);
-    this.follow(content);
+    this.updateLimits(content);
     this.sockets = new ListenSockets(
-      (socket) => this.onConnection(socket),
+      (socket) => this.admission.accept(socket),
       // The loop continues with the next connection after any error. A lack of file descriptors is not reported here,
       // because libuv closes such connections itself (proxy/common/process/descriptors.ts).
       () => {},
@@ -149,7 +112,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   }
 
   get hasRelays(): boolean {
-    return this.relays.size > 0;
+    return this.admission.hasRelays;
   }
 
   update(content: ListenerContent): void {
@@ -166,8 +129,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     }
     this.context.keepAlive = content.keepAlive;
     this.context.keepAliveTimeout = content.keepAliveTimeout;
-    this.maxConnections = content.maxConnections;
-    this.follow(content);
+    this.updateLimits(content);
     this.service = this.options.serviceOf?.(content);
     this.isTcp = content.streams === 'tcp';
     if (content.tls !== undefined) this.secure(content.tls);
@@ -175,8 +137,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     for (const connection of this.open) if (this.mesh.forbids(connection)) connection.close();
     this.transport ??= this.options.transportOf?.(content, this);
     this.transport?.update(content);
-    this.ready = true;
-    this.admitWaiting();
+    this.admission.start();
   }
 
   hostsChanged(): void {
@@ -188,14 +149,10 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     if (tls !== undefined && this.acceptor?.isOutdated(tls) === true) connection.close();
   }
 
-  /** Updates limits that also apply to open connections, from their next request on. */
-  private follow({ limits = noLimits, proxyProtocolFrom, trustedPeers }: ListenerContent): void {
-    const { options } = this;
-    this.relays = proxyProtocolFrom === undefined ? (options.relays ?? CidrSet.empty) : new CidrSet(proxyProtocolFrom);
-    this.trustedPeers =
-      trustedPeers === undefined ? (options.trustedPeers ?? CidrSet.empty) : new CidrSet(trustedPeers);
-    this.addresses.setMax(limits.connectionsPerAddress);
-    this.context.limits = limitsOf(options.limits, limits);
+  /** The limits of requests also apply to open connections, from their next request on. */
+  private updateLimits(content: ListenerContent): void {
+    this.admission.update(content);
+    this.context.limits = limitsOf(this.options.limits, content.limits ?? {});
   }
 
   private secure(content: TlsContent): void {
@@ -214,7 +171,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
       keepAlive: content.keepAlive,
       keepAliveTimeout: content.keepAliveTimeout,
       closing: false,
-      clientOf: (address) => this.clientOf(address),
+      clientOf: (address) => this.admission.clientOf(address),
       onRefused,
       onClosed: (connection) => this.onClosed(connection),
       onTunnelEnded: this.options.onTunnelEnded,
@@ -232,8 +189,8 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {
     let cut = nothingCut();
     await delay(graceMs);
-    const farewellMs = Math.min(maxDisconnectMs, deadlineMs / 4);
-    const farewell = setTimeout(() => this.leaveTunnels(), deadlineMs - farewellMs);
+    const disconnectMs = Math.min(maxDisconnectMs, deadlineMs / 4);
+    const disconnect = setTimeout(() => this.leaveTunnels(), deadlineMs - disconnectMs);
     const deadline = setTimeout(() => (cut = this.destroyAll()), deadlineMs);
     this.context.closing = true;
     // Runs right after the loop has polled, so that connections already in the kernel's queue are accepted and not reset.
@@ -241,7 +198,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.stopAccepting();
     this.closeIdle();
     await this.empty();
-    clearTimeout(farewell);
+    clearTimeout(disconnect);
     clearTimeout(deadline);
     return cut;
   }
@@ -255,10 +212,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
   sweep(now: number): void {
     this.memory.run(now, this.context.limits);
     this.acceptor?.forgetOldKeys();
-    this.addresses.sweep(now);
-    // Other threads may have closed connections.
-    if (this.ready && this.waiting.size > 0) this.admitWaiting();
-    this.stats[statIndex.waiting] = this.counters.waiting;
+    this.admission.sweep(now);
   }
 
   onStarted(arrival: Arrival, protocol: ProtocolName, first: Buffer): void {
@@ -281,7 +235,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     this.handshakes.delete(raw);
     arrival.handedOver();
     this.open.delete(arrival);
-    keepClient(socket, raw);
+    copyClientAddress(socket, raw);
     const route = this.terminating.get(raw);
     if (route !== undefined) return this.relay(socket.pause(), route);
     if (this.service !== undefined) return void this.open.add(new RawConnection(socket, this.context, this.service));
@@ -317,103 +271,27 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   onClosed(connection: ServedConnection): void {
     connection.memory?.close();
-    this.counters.open--;
-    this.clients.leave();
-    if (this.waiting.delete(connection as Arrival)) {
-      this.counters.waiting--;
-    } else {
-      this.open.delete(connection);
-      if (connection instanceof Arrival) this.handshakes.delete(connection.socket);
-      this.addresses.forget(connection);
-      releaseSlot(this.options);
-      if (this.waiting.size > 0) this.admitWaiting();
-    }
+    if (connection instanceof Arrival) this.handshakes.delete(connection.socket);
+    this.admission.release(connection);
     if (this.counters.open === 0) this.onEmpty?.();
     this.stopClock();
   }
 
-  private onConnection(socket: Socket): void {
-    this.counters.accepted++;
-    // A waiting connection would also use a file descriptor.
-    if (!this.clients.take()) return this.refuse(socket, 'descriptors');
-    if (this.ready && takeSlot(this.options, this.maxConnections)) {
-      this.counters.open++;
-      this.admit(new Arrival(socket, this));
-    } else if (this.waiting.size < this.options.limits.maxWaiting) {
-      this.counters.open++;
-      this.counters.waiting++;
-      this.waiting.add(new Arrival(socket, this));
-      this.stats[statIndex.waiting] = this.counters.waiting;
-    } else {
-      this.clients.leave();
-      this.refuse(socket, 'port');
-    }
-  }
-
   adopt<T extends ServedConnection>(address: string, create: () => T): T | null {
-    this.counters.accepted++;
-    const leave = this.claim(address);
-    if (typeof leave === 'string') {
-      this.countRefused(leave);
-      return null;
-    }
-    const connection = create();
-    this.addresses.hold(connection, leave);
-    this.counters.open++;
-    this.open.add(connection);
-    this.closeIfOutdated(connection);
+    const connection = this.admission.adopt(address, create);
+    if (connection !== null) this.closeIfOutdated(connection);
     return connection;
   }
 
-  /** Takes all slots or none. A relay cannot name its client without a PROXY header, so it would pass as that client. */
-  private claim(address: string): (() => void) | TurnedAway {
-    if (this.relays.has(address)) return 'header';
-    const leave = this.addresses.claim(address);
-    if (leave === null) return 'address';
-    const hasDescriptor = this.clients.take();
-    if (hasDescriptor && takeSlot(this.options, this.maxConnections)) return leave;
-    if (hasDescriptor) this.clients.leave();
-    leave();
-    return hasDescriptor ? 'port' : 'descriptors';
-  }
-
-  private refuse(socket: Socket, reason: TurnedAway): void {
-    this.countRefused(reason);
-    socket.destroy();
-  }
-
-  private countRefused(reason: TurnedAway): void {
-    this.counters.turnedAway++;
-    const word = statIndex.turnedAway + turnedAway.indexOf(reason);
-    this.stats[word] = (this.stats[word] as number) + 1;
-  }
-
-  private admit(arrival: Arrival): void {
-    this.open.add(arrival);
-    if (this.relays.size > 0 && this.relays.has(addressOf(arrival.socket))) {
-      arrival.awaitRelayed(this.context.limits.headerTimeout);
-    } else {
-      this.addresses.enter(arrival, null);
-    }
-  }
-
   onRelayed(arrival: Arrival, relayed: Relayed | null, rest: Buffer): void {
-    if (relayed !== null) tellClient(arrival.socket, relayed);
-    // Health checks of a load balancer do not count as a client.
-    if (relayed === null) this.begin(arrival, rest);
-    else this.addresses.enter(arrival, rest);
+    this.admission.onRelayed(arrival, relayed, rest);
   }
 
   onUnrelayed(): void {
-    this.countRefused('header');
+    this.admission.countRefused('header');
   }
 
-  /** The client address has reached its limit. */
-  turnAway(arrival: Arrival): void {
-    this.refuse(arrival.socket, 'address');
-  }
-
-  /** `rest`: data that was already read, or null. */
+  /** Starts to serve an admitted connection. `rest`: data that was already read, or null. */
   begin(arrival: Arrival, rest: Buffer | null): void {
     if (this.options.intercept !== undefined) return this.options.intercept(arrival, this);
     const { acceptor } = this;
@@ -434,25 +312,11 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
     acceptor.accept(arrival, rest);
   }
 
-  private admitWaiting(): void {
-    for (const arrival of this.waiting) {
-      if (!takeSlot(this.options, this.maxConnections)) return;
-      this.waiting.delete(arrival);
-      this.counters.waiting--;
-      this.admit(arrival);
-    }
-  }
-
-  /** Trusted peers forward requests of many clients, so they never count as a client, even for their own requests. */
-  private clientOf(address: string): string {
-    return this.trustedPeers.has(address) || this.relays.has(address) ? '' : clientNetwork(address);
-  }
-
   private stopAccepting(): void {
     this.accepting = false;
     this.sockets.close();
     this.transport?.stop();
-    for (const arrival of this.waiting) arrival.close();
+    for (const arrival of this.admission.waiting) arrival.close();
     this.stopClock();
   }
 
@@ -474,7 +338,7 @@ class OpenListener implements Listener, Swept, ArrivalOwner, DispatcherOwner, Ad
 
   private destroyAll(): Cut {
     const cut = { ...nothingCut(), connections: this.counters.open };
-    for (const arrival of this.waiting) arrival.destroy();
+    for (const arrival of this.admission.waiting) arrival.destroy();
     for (const connection of this.open) {
       connection.countCut(cut);
       connection.destroy();

@@ -119,7 +119,7 @@ export class StreamConnection implements ServedConnection {
 
   leaveTunnel(reason: TunnelEnd): void {
     if (this.closeDeadline !== never) return;
-    this.closeDeadline = deadlineIn(this.context.limits.farewellTimeout);
+    this.closeDeadline = deadlineIn(this.context.limits.tunnelCloseTimeout);
     this.context.onTunnelEnded?.(reason);
     this.client.destroySoon();
     this.backend?.destroySoon();

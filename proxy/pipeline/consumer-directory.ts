@@ -23,7 +23,7 @@ export class Consumer {
   }
 }
 
-/** A key or an identity. */
+/** What an API key, or an identity that a login has verified, stands for. */
 export interface Credential {
   readonly consumer: Consumer;
   /** Unix milliseconds. */
@@ -39,9 +39,9 @@ export class ConsumerDirectory {
   readonly owner: string;
   readonly plans = new Map<string, PlanContent>();
   readonly byIdentity = new Index();
-  /** By digest. */
+  /** Key: the SHA-256 digest of an API key. */
   private readonly byKey = new Index();
-  /** The known keys that were used since the last change. A digest would be a third of the cost of admitting a request. */
+  /** Caches the valid keys in use, because hashing a key would be a third of the cost of admitting a request. */
   private readonly recent = new Map<string, Credential>();
 
   constructor(owner: string) {
@@ -83,10 +83,13 @@ export function byRank({ consumer: a }: Credential, { consumer: b }: Credential)
   return a.content.rank < b.content.rank ? -1 : Number(a !== b);
 }
 
-/** Nearly every text has one holder. Thousands with the same text must not make a change slow. */
+/**
+ * Finds the consumer with a key digest or an identity. If several have the same, the lowest rank wins. That is rare, but
+ * even thousands of them must not make a change slow.
+ */
 class Index {
   private readonly first = new Map<string, Credential>();
-  /** All holders of the texts that have several. `first` is then computed on demand. */
+  /** The digests or identities that several consumers have. Their entry in `first` is computed on demand. */
   private readonly shared = new Map<string, Map<ConsumerContent, Credential>>();
 
   get(text: string): Credential | undefined {

@@ -58,31 +58,24 @@ const noNamespaces: readonly string[] = [];
 
 export class Context implements RequestContext {
   readonly realIp: string;
-  /** Set by the request path. */
+
+  // RequestRun sets these before a flow starts.
   requestId = '';
-  /** Set by the request path. */
   sentTarget: string;
-  /** Set by the request path. */
   sentAuthority: string;
-  /** Set by the request path. */
   settledTarget: string | null = null;
-  /** Set by the request path. */
   matchesAsSent = false;
-  /** Set by the request path. */
   routePath = anyPath;
-  /** Set by the request path. See `FilterInstance.preflights`. */
+  /** See `FilterInstance.preflights`. */
   isPreflightOnly = false;
-  /** Set by the request path. */
   maxBodySize = -1;
-  /** Set by the request path. */
   arrival: Arrival | null = null;
-  /** Set by the request path. */
   waited = 0;
+  trace: RequestTrace | null = null;
+
   cacheOffer: RequestContext['cacheOffer'] = null;
   /** Nodes that follow the running flow: after a branch, or in the pipeline after the route's own. */
   laterReaders: readonly Reader[] = noReaders;
-  /** Set by the request path. */
-  trace: RequestTrace | null = null;
   /** Set by the MQTT broker's hooks. */
   packet: Packet | null = null;
   namespace: string = defaultNamespace;
@@ -108,9 +101,9 @@ export class Context implements RequestContext {
   private namedRequests: Map<string, PipelineRequest> | null = null;
   private namedResponses: Map<string, PipelineResponse> | null = null;
   private hooks: ((response: PipelineResponse) => void)[] | null = null;
-  /** Shared with all branches. */
   /** Not null while a hook holds the response. */
   hold: { afterwards: (() => void) | null } | null = null;
+  /** Shared with all branches. */
   private doneHooks: (() => void)[] | null = null;
   private keptBodies: RepeatableBody[] | null = null;
   private dataFields: Record<string, unknown> | null = null;
@@ -121,9 +114,9 @@ export class Context implements RequestContext {
   node = 0;
   /** The flow ended with a result that `jumpIf` does not map. */
   unmapped = false;
-  /** In a branch: the expression of the route, for the `path` of nodes. Its filters see no route. */
+  /** The route's `pathRegexp`, whose groups a node's `path` can use. Only set in branches, which have no `routePath`. */
   routeRegexp: RoutePath['regexp'] = null;
-  /** The steps of that flow's trace. */
+  /** The steps of the running flow's trace. */
   steps = noSteps;
   /** True while the node's handle() runs. */
   handling = false;
@@ -265,7 +258,7 @@ export class Context implements RequestContext {
     return deferred;
   }
 
-  /** Only tokens call it. */
+  /** Only DeferredNode calls it. */
   complete(token: DeferredNode, result: string): void {
     if (token !== this.deferred) return;
     this.deferred = null;
@@ -273,7 +266,7 @@ export class Context implements RequestContext {
     else if (this.aborted === null) this.flow?.resume(this, result);
   }
 
-  /** Only tokens call it. */
+  /** Only DeferredNode calls it. */
   completeFailed(token: DeferredNode, error: Error): void {
     if (token !== this.deferred) return;
     this.deferred = null;

@@ -41,7 +41,7 @@ export interface PipelineResponse extends ResponseHead {
   body: Body | null;
   /** The upstream that sent it, directly or through the cache. Absent if the gateway or a filter generated it. */
   upstream?: Upstream | undefined;
-  /** It only exists so that a module can change it. While it is an empty 200, it does not keep a request from its backend. */
+  /** Created only for a WebAssembly module to change. While it is an empty 200, the request still goes to its backend. */
   isPlaceholder?: true;
 }
 
@@ -109,7 +109,7 @@ export interface RequestContext {
   /** The MQTT packet that the request stands for; null for HTTP. */
   readonly packet: Packet | null;
   /**
-   * Set by a filter that has made a gRPC call of the request. It runs last, after the gateway has turned its own errors into
+   * Set by a filter that has translated the request to gRPC. It runs last, after the gateway has turned its own errors into
    * gRPC statuses, and returns the body for the client.
    */
   encodeGrpc: ((headers: HeaderList, body: Body | null) => Body | null) | null;
@@ -259,7 +259,7 @@ export interface FilterInstance<R extends string = string> extends HasStates {
    * server, ignoring the client's HEAD, range and conditions.
    */
   readsResponse?(namespace: string, own: string): boolean;
-  /** A `parallel` node directly before it goes on after a failure, if the filter reads a response of each branch. */
+  /** If it follows a `parallel` node and reads a response of each branch, it also runs after a branch has failed. */
   readonly handlesFailedBranches?: true;
   /** For a filter that `decorates`, if handle() does more than that. */
   decorate?(ctx: RequestContext): string;

@@ -39,7 +39,7 @@ export interface Attempt extends AttemptSpan {
 /** Work that a filter describes itself, such as the call of a language model. It gets a span, and fields in the access log. */
 export interface Operation {
   readonly name: string;
-  /** Since the head of the request. */
+  /** Measured from the arrival of the request head. */
   readonly durationMs: number;
   /** `` for success. */
   readonly error: string;

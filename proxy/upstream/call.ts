@@ -1,6 +1,7 @@
 // One send() of an upstream: chooses a target, gets a connection, retries at most once on a fresh connection if a
 // reused connection was dead, and enforces the timeout until the response head. Further attempts are up to the
-// pipeline.
+// pipeline. call-failover.ts and response-timeouts.ts are functions over this object's fields, so that a call allocates
+// nothing for them.
 //
 //   choose ─▶ idle connection ─▶ exchange ─▶ head ─▶ (body) ─▶ over
 //     │            │ dead, nothing lost        ▲
@@ -15,19 +16,27 @@ import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 import { takeUndelivered } from '#proxy/protocols/exchange/undelivered.ts';
 import { asksUpgrade, type ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
 import type { AwaitingCall, Withdrawal } from './health/awaited.ts';
-import { type Deadline, maxTimerMs } from './resilience/deadlines.ts';
+import type { Deadline } from './resilience/deadlines.ts';
 import type { CallOwner } from './call-owner.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
 import { isUnanswered } from './health/silent.ts';
 import type { Target } from './balancing/target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
+import {
+  mayRepeat,
+  maySwitch,
+  canResendBody,
+  switchEndpoint,
+  changesFamily,
+  markSilent,
+  noteAbortedConnect,
+  mayBeClientsFault,
+  safeMethods,
+} from './call-failover.ts';
+import { checkProgress, startBodyTimeout } from './response-timeouts.ts';
 
 /** Maximum number of addresses that a call tries to connect to. */
 const maxConnects = 4;
-/** A connection attempt that is still unanswered after this time suggests another address, as in RFC 8305 5. */
-const slowConnectMs = 250;
-/** A response has stalled after this many checks without progress. */
-export const looksUntilStalled = 4;
 
 export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, Deadline, AwaitingCall {
   due = 0;
@@ -39,39 +48,41 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   endpoint = '';
   uploadedAt: number | null = null;
   target: Target;
-  private readonly owner: CallOwner;
-  private readonly request: UpstreamRequest;
-  private readonly callbacks: UpstreamCallbacks;
-  private exchange: OriginExchange | null = null;
+  readonly owner: CallOwner;
+  readonly request: UpstreamRequest;
+  readonly callbacks: UpstreamCallbacks;
+  exchange: OriginExchange | null = null;
   private cancelConnect: (() => void) | null = null;
   /** Null, and not a number, because V8 would otherwise allocate the field for calls that never connect. */
-  private connectingSince: number | null = null;
-  private cancelBodyTimer: (() => void) | null = null;
+  connectingSince: number | null = null;
+  cancelBodyTimer: (() => void) | null = null;
   /** The request's body, or a repeatable wrapper created here so that it can be resent. */
-  private body: RepeatableBody | null = null;
-  private address = 0;
-  private tried = 0;
+  body: RepeatableBody | null = null;
+  /** The index of the current address in `target.pools`. */
+  address = 0;
+  /** A bit for each address of the target that has failed. */
+  tried = 0;
   /** Endpoints that could not be connected to. */
-  private refused: Set<string> | null = null;
+  refused: Set<string> | null = null;
   private connects = 0;
   /** The current connection is reused, and no fresh connection has been tried yet. */
-  private reused = false;
+  reused = false;
   /** A new connection was opened although idle ones exist, because their server may be about to close them. */
-  private spared = false;
-  private repeated = false;
+  spared = false;
+  repeated = false;
   /** The endpoint was withdrawn and has sent nothing since. */
-  private abandoned = false;
+  abandoned = false;
   private informed = 0;
   /** The whole request has been sent to the origin. */
   private taken = false;
   private sends = 0;
-  private headSeen = false;
+  headSeen = false;
   /** The number of discarded responses whose exchanges have not called done() yet. */
   private discarded = 0;
   private over = false;
   /** The response's progress at the last check, and the number of checks without progress. */
-  private seen = 0;
-  private looks = 0;
+  lastProgress = 0;
+  idleChecks = 0;
 
   constructor(owner: CallOwner, target: Target, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
     this.owner = owner;
@@ -121,7 +132,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.stop(cause);
     this.leave();
     // A time limit counts against the server; a client that leaves does not.
-    if (cause.code === 'UpstreamTimeout') this.blame(cause);
+    if (cause.code === 'UpstreamTimeout') this.countFailure(cause);
   }
 
   // ── the connection ──
@@ -137,56 +148,16 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.cancelConnect = null;
     const now = owner.now();
     target.refused(this.address, now);
-    this.blame(error);
-    if (isUnanswered(error)) this.endpointSilent(now);
-    this.tried |= 1 << this.address;
-    (this.refused ??= new Set()).add(this.endpoint);
-    if (this.connects >= maxConnects || !this.turn(this.refused, now)) return this.fail(error);
-    if (this.target !== target || !this.changesFamily()) this.noteAttempt(error);
+    this.countFailure(error);
+    if (isUnanswered(error)) markSilent(this, now);
+    if (this.connects >= maxConnects || !switchEndpoint(this)) return this.fail(error);
+    if (this.target !== target || !changesFamily(this)) this.noteAttempt(error);
     this.connect();
-  }
-
-  private endpointSilent(now: number): void {
-    // Idle connections to this endpoint are probably dead too.
-    this.poolAt(this.address)?.doubt?.(now);
-    this.owner.silent.avoid(this.endpoint, now);
-    this.owner.timedOut(this.endpoint);
-  }
-
-  /** If all timeouts, ours or the clients', are shorter than the connect timeout, only this reveals a silent endpoint. */
-  private endedWhileConnecting(cause: ProxyError): void {
-    const now = this.owner.now();
-    const isSlow = now - (this.connectingSince ?? now) >= slowConnectMs;
-    const isTimeout = cause.code === 'UpstreamTimeout';
-    if (isSlow && isTimeout) this.endpointSilent(now);
-    else if (isSlow || isTimeout) this.owner.silent.avoid(this.endpoint, now);
-  }
-
-  /** A server that listens on only one address family of its name, as is usual for localhost, has not failed. */
-  private changesFamily(): boolean {
-    return this.endpoint.startsWith('[') !== this.target.pools[this.address]?.endpoint.startsWith('[');
   }
 
   /** Records the failed server for the stats, log and trace, although another server gets the request. */
   private noteAttempt(error: ProxyError): void {
     this.callbacks.repeated?.({ endpoint: this.endpoint, status: 0, error, wait: 0 });
-  }
-
-  /** Tries the target's next address, then another target. Endpoint updates lag behind Pod termination. */
-  private turn(refused: ReadonlySet<string>, now: number): boolean {
-    const next = this.target.next(this.tried, now, this.owner.silent);
-    if (next !== -1) {
-      this.address = next;
-      return true;
-    }
-    const other = this.owner.another(this.request, this.callbacks, refused);
-    if (other === null) return false;
-    this.addLoad(-1);
-    this.target = other;
-    this.addLoad(1);
-    this.tried = 0;
-    this.address = other.next(0, now, this.owner.silent);
-    return true;
   }
 
   // ── the exchange ──
@@ -209,13 +180,13 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   head(head: ResponseHead, body: Body | null): void {
     if (takeUndelivered(head, this.endpoint) && this.redelivers()) return;
     this.headSeen = true;
-    if (this.owner.timesBody && body !== null && head.status !== 101) this.timeBody();
+    if (this.owner.timesBody && body !== null && head.status !== 101) startBodyTimeout(this);
     this.owner.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     if (this.owner.silent.some) this.owner.silent.answered(this.endpoint);
     this.releaseBody(null);
     const goesOn = body !== null || this.request.body !== null;
-    if (goesOn && (this.owner.limitsStreams || (head.status !== 101 && !this.isCall(head))))
+    if (goesOn && (this.owner.limitsStreams || (head.status !== 101 && !this.isGrpcCall(head))))
       this.owner.stalls?.add(this);
     this.owner.failures?.responded(this.owner.name, this.endpoint, head.status);
     this.owner.selector?.responded(this, this.request, head);
@@ -226,9 +197,9 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   /** Returns true if the endpoint is a sidecar whose application is down, and another endpoint now gets the request. */
   private redelivers(): boolean {
     const { exchange, request } = this;
-    if (!this.owner.callsSidecars || !this.bodyIsThere) return false;
-    if ((this.refused?.size ?? 0) + 1 >= maxConnects || !this.turnAway()) return false;
-    this.blame(undelivered);
+    if (!this.owner.callsSidecars || !canResendBody(this)) return false;
+    if ((this.refused?.size ?? 0) + 1 >= maxConnects || !switchEndpoint(this)) return false;
+    this.countFailure(undelivered);
     this.discarded++;
     this.exchange = null;
     exchange?.cancel(request.body === null ? null : undelivered);
@@ -239,11 +210,11 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
 
   failed(error: ProxyError): void {
     if (this.over) return;
-    const again = this.mayRepeat(error);
+    const again = mayRepeat(this, error);
     // Healthy servers close idle connections too.
-    if (!again) this.blame(error);
+    if (!again) this.countFailure(error);
     // Prefer another endpoint even if the same one may be retried, because its Pod may be gone.
-    if ((again || this.maySwitch(error)) && (this.turnAway() || again)) {
+    if ((again || maySwitch(this, error)) && (switchEndpoint(this) || again)) {
       if (!again) this.noteAttempt(error);
       this.repeated = true;
       this.exchange = null;
@@ -263,25 +234,15 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.leave();
   }
 
-  /** The body gets the time remaining for this attempt, or for all attempts if that is less. */
-  private timeBody(): void {
-    const due = Math.min(this.due || Infinity, this.callbacks.dueAt || Infinity);
-    const left = Math.ceil(due - this.owner.now());
-    if (left > maxTimerMs) return;
-    this.cancelBodyTimer = this.owner.clock.timer(Math.max(1, left), () => {
-      this.exchange?.breakOff(new ProxyError('UpstreamTimeout', 'the response was not complete within its timeout'));
-    });
-  }
-
   /** Either the response head has timed out, which upload progress postpones, or a body check is due. */
   expire(): void {
     if (this.headSeen) {
-      this.look();
+      checkProgress(this);
       return;
     }
     const { progress } = this;
-    if (this.request.body !== null && !this.taken && progress !== this.seen) {
-      this.seen = progress;
+    if (this.request.body !== null && !this.taken && progress !== this.lastProgress) {
+      this.lastProgress = progress;
       this.owner.deadlines?.add(this);
       return;
     }
@@ -296,26 +257,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.over = true;
     this.stop(error);
     this.leave();
-    this.blame(error);
+    this.countFailure(error);
     this.callbacks.error(error);
-  }
-
-  /** Polling is cheaper than a deadline per chunk. It detects a stall at most a quarter of the timeout late. */
-  private look(): void {
-    const { exchange, owner } = this;
-    const { stalls } = owner;
-    if (exchange === null || stalls === null) return;
-    const { progress } = exchange;
-    if (progress !== this.seen || !exchange.awaited) this.looks = 0;
-    this.seen = progress;
-    if (this.looks++ < looksUntilStalled) {
-      stalls.add(this);
-      return;
-    }
-    owner.stalled();
-    exchange.breakOff(
-      new ProxyError('UpstreamTimeout', `no data of the response body for ${stalls.ms * looksUntilStalled} ms`),
-    );
   }
 
   // ── its endpoint is withdrawn ──
@@ -340,7 +283,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
 
   moveIfSafe(why: string): void {
     const { connecting, request, owner } = this;
-    const reads = !this.repeated && !this.abandoned && request.body === null && safe.has(request.method);
+    const reads = !this.repeated && !this.abandoned && request.body === null && safeMethods.has(request.method);
     if (this.over || !(connecting || reads)) return;
     owner.deadlines?.remove(this);
     owner.deadlines?.add(this);
@@ -348,13 +291,13 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     else this.abandonAnswer(why);
   }
 
-  private blame(error: ProxyError): void {
+  private countFailure(error: ProxyError): void {
     if (mayBeClientsFault(this, error)) return;
     this.owner.failures?.failed(this.owner.name, this.endpoint, error);
     this.owner.selector?.failed(this.endpoint, error);
   }
 
-  private addLoad(change: number): void {
+  addLoad(change: number): void {
     const { load } = this.target;
     if (load !== null) load.active += change;
   }
@@ -366,7 +309,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.callbacks.released?.();
   }
 
-  private poolAt(index: number): Pool | undefined {
+  poolAt(index: number): Pool | undefined {
     const pool = this.target.pools[index];
     return pool?.of === undefined ? pool : pool.of(this.callbacks.client ?? null);
   }
@@ -405,48 +348,13 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
    * A gRPC stream may be silent for hours and relies on pings for liveness. The origin's response must be gRPC too, so
    * that a client cannot lift the response limits merely by labelling its request.
    */
-  private isCall({ headers }: ResponseHead): boolean {
+  private isGrpcCall({ headers }: ResponseHead): boolean {
     return this.request.body !== null && isGrpc(this.request.headers) && isGrpc(headers);
-  }
-
-  /**
-   * RFC 9110 9.2.2, RFC 9112 9.3.1, RFC 9113 8.7: retry only once, and only if the origin reports that it did not
-   * process the request, or a reused connection was dead and nothing can have been acted upon. A connection opened to
-   * avoid that failure gets the same retry as the connections it replaces.
-   */
-  private mayRepeat(error: ProxyError): boolean {
-    if (this.repeated || this.abandoned || error.retry === 'never') return false;
-    if (!this.reused && !this.spared && error.retry !== 'unsent') return false;
-    if (error.retry === 'idempotent' && !idempotent.has(this.request.method)) return false;
-    return this.bodyIsThere;
-  }
-
-  /**
-   * If a fresh connection dies before the head, the request may have crashed the server, so that server is not retried.
-   * A safe request (RFC 9110 9.2.1) is retried once on another, since terminating Pods drop such requests. After a
-   * withdrawn endpoint that stays silent, any idempotent method may be retried.
-   */
-  private maySwitch(error: ProxyError): boolean {
-    if (this.repeated || this.headSeen || error.retry !== 'idempotent') return false;
-    const { method, body } = this.request;
-    if (this.abandoned) return idempotent.has(method) && this.bodyIsThere;
-    return body === null && safe.has(method);
-  }
-
-  private get bodyIsThere(): boolean {
-    return this.request.body === null || this.body?.repeatable !== false;
   }
 
   /** A body that was already repeatable is kept, because the pipeline may resend it. */
   private releaseBody(cause: ProxyError | null): void {
     if (this.body !== this.request.body) this.body?.release(cause);
-  }
-
-  /** Returns false if there is no other endpoint. */
-  private turnAway(): boolean {
-    this.tried |= 1 << this.address;
-    (this.refused ??= new Set()).add(this.endpoint);
-    return this.turn(this.refused, this.owner.now());
   }
 
   private fail(error: ProxyError): void {
@@ -461,20 +369,13 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.owner.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     this.exchange?.cancel(cause);
-    if (this.connecting) this.endedWhileConnecting(cause);
+    if (this.connecting) noteAbortedConnect(this, cause);
     this.cancelConnect?.();
     this.cancelConnect = null;
     this.releaseBody(cause);
   }
 }
 
-/** A client that stalls its upload must not be able to eject servers or open a circuit breaker. */
-export function mayBeClientsFault(call: UpstreamCall | null, error: ProxyError): boolean {
-  return call?.uploadedAt === Number.POSITIVE_INFINITY && error.retry !== 'unsent';
-}
-
 const undelivered = new ProxyError('ConnectFailed', 'the sidecar cannot connect to its application', {
   retry: 'unsent',
 });
-const safe: ReadonlySet<string> = new Set(['GET', 'HEAD']);
-export const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);

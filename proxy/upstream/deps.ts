@@ -2,7 +2,7 @@
 
 import { withdrawalMs } from './health/awaited.ts';
 import type { Locality } from './balancing/endpoint-servers.ts';
-import { looksUntilStalled } from './call.ts';
+import { checksUntilStalled } from './response-timeouts.ts';
 import { type ConnectDeps, connectTimeoutMs } from './connections/connect.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { type Clock, DeadlineQueue } from './resilience/deadlines.ts';
@@ -57,7 +57,7 @@ export function createQueues(deps: UpstreamDeps): UpstreamQueues {
   const connect = { mesh: deps.mesh, policy: deps.connectPolicy, deadlines: new DeadlineQueue(connectTimeoutMs, deps) };
   return {
     connect,
-    stalls: bodyIdleMs > 0 ? new DeadlineQueue(bodyIdleMs / looksUntilStalled, deps) : null,
+    stalls: bodyIdleMs > 0 ? new DeadlineQueue(bodyIdleMs / checksUntilStalled, deps) : null,
     withdrawals: withdrawnMs > 0 ? new DeadlineQueue(withdrawalMs(withdrawnMs), deps) : null,
     idle: new DeadlineQueue(idleTimeoutMs, deps),
     byLength: new Map(),

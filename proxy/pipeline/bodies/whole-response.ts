@@ -33,7 +33,7 @@ interface Step extends Reader {
 }
 
 /**
- * For each node, the readers for which its request is changed, or none if it is left alone there. The change comes after
+ * Finds the nodes that must ask for the full response, each with the later nodes that read it. The request is changed after
  * guards, which must see what the client sent, and before the adaptors that lead to the server, which may sign the request.
  * A reader that only runs after a failure does not count. A node with branches passes its readers on to them.
  */

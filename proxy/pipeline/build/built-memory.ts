@@ -9,7 +9,7 @@ import type { RequestContext } from '../filter.ts';
 export const builtLimits = {
   /** Ordinary JSON of 4 MiB can be parsed within this. */
   least: 48 * 1024 * 1024,
-  /** Only reached by a body that was compressed far better than ordinary documents are. */
+  /** Bytes built per byte received. Only a body with an extreme compression ratio reaches it. */
   perByte: 1024,
   /** Ordinary JSON of 4 MiB can also be printed and parsed as YAML within this. */
   maxSize: 192 * 1024 * 1024,
@@ -24,7 +24,7 @@ export function noteDecompressed(message: object, length: number): void {
   compressedLengths.set(message, Math.max(0, length));
 }
 
-/** The bytes that one run may build from these bodies, by message. Without any, it works on earlier data. */
+/** The bytes that one run of a filter may build from these bodies. A run that reads no body gets the maximum. */
 export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
   const { least, perByte, maxSize } = builtLimits;
   const { limit } = memoryBudget;
@@ -35,7 +35,7 @@ export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
   return Math.min(max, Math.max(least, perByte * sent));
 }
 
-/** Null if the request may keep that many more bytes. The first to exceed a limit may, so one large body works. */
+/** Null if the request may keep that many more bytes. Only current usage counts, so that one large body works. */
 export function refusalToKeep({ peer }: RequestContext, bytes: number): ProxyError | null {
   if (bytes <= builtLimits.uncounted) return null;
   if (overBudget()) return new ProxyError('Overloaded', 'the data thread is out of memory for clients');

@@ -7,7 +7,7 @@ import { ProxyError } from './error.ts';
 import { keptBytes, memoryBudget } from './memory-budget.ts';
 
 /** The connection behind an account. */
-export interface Keeper {
+export interface MemoryHolder {
   /** Closes the connection and frees its memory. */
   shed(cause: ProxyError): void;
 }
@@ -31,7 +31,7 @@ export function clientsWithMemory(): number {
 }
 
 export class ConnectionMemory {
-  private readonly keeper: Keeper;
+  private readonly holder: MemoryHolder;
   private readonly network: string;
   private readonly client: ClientMemory | null;
   private kept = 0;
@@ -42,8 +42,8 @@ export class ConnectionMemory {
   private whenClosed: (() => void)[] | null = null;
 
   /** `network` is empty when many clients share the connection; the per-address share then does not apply. */
-  constructor(keeper: Keeper, network: string) {
-    this.keeper = keeper;
+  constructor(holder: MemoryHolder, network: string) {
+    this.holder = holder;
     this.network = network;
     this.client = network === '' ? null : clientOf(network);
   }
@@ -109,7 +109,7 @@ export class ConnectionMemory {
 
   end(): void {
     this.ended = true;
-    this.keeper.shed(new ProxyError('Overloaded', 'out of memory for clients; this one uses the most'));
+    this.holder.shed(new ProxyError('Overloaded', 'out of memory for clients; this one uses the most'));
     this.found(0);
   }
 }

@@ -37,7 +37,7 @@ export interface ConnectionLimits extends ParserLimits {
   /** Idle timeout of tunnels in milliseconds; 0 disables it. Longer than usual ping intervals. */
   readonly tunnelTimeout: number;
   /** Milliseconds that a tunnel has to close after its client was asked to. */
-  readonly farewellTimeout: number;
+  readonly tunnelCloseTimeout: number;
   /** Maximum number of waiting connections above `maxConnections`. They are not read. */
   readonly maxWaiting: number;
 }
@@ -96,7 +96,7 @@ export const connectionLimits: ConnectionLimits = {
   lingerTimeout: 1000,
   maxBuffered: 64 * 1024,
   tunnelTimeout: 3_600_000,
-  farewellTimeout: 5_000,
+  tunnelCloseTimeout: 5_000,
   maxWaiting: 1024,
 };
 
@@ -105,4 +105,4 @@ export const headsPerTurn = 32;
 /** How long idle connections stay open while the listener closes, for requests that are already on their way. */
 export const idleWhenClosing = 1000;
 /** The shortest delay in milliseconds, for a check that repeats as soon as the connection clock allows. */
-export const nextLook = 1;
+export const nextSweep = 1;

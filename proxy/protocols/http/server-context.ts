@@ -71,7 +71,7 @@ interface RelayedSocket extends Socket {
 }
 
 /** A trusted peer has sent the client's address in a PROXY header. */
-export function tellClient(socket: Socket, client: { readonly address: string; readonly port: number }): void {
+export function setClientAddress(socket: Socket, client: { readonly address: string; readonly port: number }): void {
   (socket as RelayedSocket)[relayedFor] = client;
 }
 
@@ -81,9 +81,9 @@ export function setDialled(socket: Socket, address: Address): void {
 }
 
 /** `socket` is the TLS socket on top of `transport`. */
-export function keepClient(socket: Socket, transport: Socket): void {
+export function copyClientAddress(socket: Socket, transport: Socket): void {
   const client = (transport as RelayedSocket)[relayedFor];
-  if (client !== undefined) tellClient(socket, client);
+  if (client !== undefined) setClientAddress(socket, client);
   const address = (transport as RelayedSocket)[dialled];
   if (address !== undefined) setDialled(socket, address);
 }

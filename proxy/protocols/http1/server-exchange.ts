@@ -20,7 +20,7 @@ import { bytesOfRequest } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { MessageParser } from './parser.ts';
 import { RequestBody, type BodySource } from './request-body.ts';
 import { errorHead, framingMode, renderHead, renderTrailers } from '#proxy/protocols/http/response-head.ts';
-import { goingAway, TunnelDown } from './tunnel.ts';
+import { closeFrame, TunnelDown } from './tunnel.ts';
 import type { TunnelEnd } from '#proxy/protocols/http/server-context.ts';
 import { acceptableUpgrade } from './upgrade.ts';
 import type { WriteBatch } from '#proxy/protocols/http/write-batch.ts';
@@ -62,7 +62,7 @@ export class ServerExchange implements Exchange, BodySink {
   readonly kept: number;
   /** The connection closes after this response. */
   closes = false;
-  /** Set by 101. */
+  /** The direction of the tunnel towards the client. Null until a 101 is sent. */
   down: TunnelDown | null = null;
   private readonly owner: ExchangeOwner;
   private readonly minor: number;
@@ -150,11 +150,11 @@ export class ServerExchange implements Exchange, BodySink {
     } else {
       writer.addLent(data, this.source);
     }
-    this.holdBack(writer);
+    this.pauseIfFull(writer);
   }
 
   private tunnelChunk(down: TunnelDown, data: Buffer): void {
-    if (down.told) {
+    if (down.closeSent) {
       this.source?.recycle?.(data);
       return;
     }
@@ -162,11 +162,11 @@ export class ServerExchange implements Exchange, BodySink {
     const passed = down.pass(data);
     this.bytesOut += passed;
     writer.addLent(passed === data.length ? data : data.subarray(0, passed), this.source);
-    if (down.speaks) this.sayGoingAway(down);
-    this.holdBack(writer);
+    if (down.isCloseDue) this.writeCloseFrame(down);
+    this.pauseIfFull(writer);
   }
 
-  private holdBack(writer: WriteBatch): void {
+  private pauseIfFull(writer: WriteBatch): void {
     if (this.sourcePaused || !writer.full) return;
     this.sourcePaused = true;
     this.source?.pause();
@@ -177,28 +177,29 @@ export class ServerExchange implements Exchange, BodySink {
   }
 
   /** Asks the client to close a tunnel at the next frame boundary. False if the protocol cannot do that. */
-  tell(): boolean {
+  sendClose(): boolean {
     const { down } = this;
-    if (down === null || down.due || down.speechless || this.phase !== exchangePhase.responding) return false;
-    down.due = true;
-    if (down.farewell === 'end') {
-      down.told = true;
+    if (down === null || down.closeRequested || !down.canSendClose || this.phase !== exchangePhase.responding)
+      return false;
+    down.closeRequested = true;
+    if (down.closeMethod === 'end') {
+      down.closeSent = true;
       this.owner.writer.end();
-    } else if (down.speaks) {
-      this.sayGoingAway(down);
+    } else if (down.isCloseDue) {
+      this.writeCloseFrame(down);
     }
     return true;
   }
 
   /** Called several times per idle timeout. Returns true while the tunnel is not idle and was not asked to close. */
-  get tunnelMoves(): boolean {
+  get isTunnelActive(): boolean {
     const { down } = this;
-    if (down === null || down.due || this.phase !== exchangePhase.responding) return false;
+    if (down === null || down.closeRequested || this.phase !== exchangePhase.responding) return false;
     return !down.isIdle(this.bytesIn + this.bytesOut);
   }
 
   /** Passes the client's data to the tunnel. Returns false if it must wait. */
-  takeUp(data: Buffer, at: number): boolean {
+  relayToServer(data: Buffer, at: number): boolean {
     const { tunnel } = this;
     if (tunnel === null || tunnel.closed) return true;
     if (!tunnel.wanted) return false;
@@ -211,17 +212,17 @@ export class ServerExchange implements Exchange, BodySink {
    * Whether nothing of the response was sent since the last call, although the client would accept it. Half-closed clients
    * have usually disconnected, and a response without a length may be silent for hours.
    */
-  standsStill(): boolean {
+  isStalled(): boolean {
     if (this.phase === exchangePhase.waiting) return true;
     const still = this.left < 0 && !this.sourcePaused && this.bytesOut === this.seenOut;
     this.seenOut = this.bytesOut;
     return still;
   }
 
-  private sayGoingAway(down: TunnelDown): void {
-    down.told = true;
-    this.bytesOut += goingAway.length;
-    this.owner.writer.add(goingAway);
+  private writeCloseFrame(down: TunnelDown): void {
+    down.closeSent = true;
+    this.bytesOut += closeFrame.length;
+    this.owner.writer.add(closeFrame);
   }
 
   end(trailers: HeaderList | null): void {

@@ -5,14 +5,14 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { startHttp1, type Http1Harness, type Http1Options } from '#test/support/harness/http1-harness.ts';
 import type { RawClient } from '#test/support/clients/raw-client.ts';
 import type { TunnelEnd } from '#proxy/protocols/http/server-context.ts';
-import { goingAway } from './tunnel.ts';
+import { closeFrame } from './tunnel.ts';
 
 // What the client of a tunnel receives when the gateway ends the tunnel. The origin's side is a body that the test
 // pushes.
 
 const ask = (protocol: string): string =>
   `GET / HTTP/1.1\r\nHost: a.test\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`;
-const close = goingAway.toString('latin1');
+const close = closeFrame.toString('latin1');
 /** A text frame. */
 const text = (payload: string): string => `\x81${String.fromCharCode(payload.length)}${payload}`;
 
@@ -154,7 +154,7 @@ describe('a WebSocket that has to end', () => {
   });
 
   it('is cut off if it does not close in time', async () => {
-    await using tunnel = await openTunnel('websocket', [], { limits: { farewellTimeout: 50 } });
+    await using tunnel = await openTunnel('websocket', [], { limits: { tunnelCloseTimeout: 50 } });
     const { client, exchange, up, harness, reasons } = tunnel;
     exchange.endTunnel?.();
     await client.until(() => client.closed);
@@ -179,7 +179,7 @@ describe('another protocol that has to end', () => {
 
 describe('an idle tunnel', () => {
   it.each(['websocket', 'other'])('is ended after its timeout: %s', async (protocol) => {
-    await using tunnel = await openTunnel(protocol, [], { limits: { tunnelTimeout: 400, farewellTimeout: 100 } });
+    await using tunnel = await openTunnel(protocol, [], { limits: { tunnelTimeout: 400, tunnelCloseTimeout: 100 } });
     const { client, reasons, got } = tunnel;
     await client.until(() => client.closed);
     expect(got()).toBe(protocol === 'websocket' ? close : '');

@@ -6,29 +6,29 @@ import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { FrameFollower } from './websocket-frames.ts';
 
 /** FIN, 1001 "going away" (RFC 6455 7.4.1), without a reason. */
-export const goingAway: Buffer = Buffer.of(0x88, 2, 0x03, 0xe9);
+export const closeFrame: Buffer = Buffer.of(0x88, 2, 0x03, 0xe9);
 
 /** Number of checks per idle timeout. */
-export const looksUntilIdle = 4;
+export const checksUntilIdle = 4;
 
-/** The client understands an inserted Close frame (`frames`), only the end of the stream (`end`), or `none`. */
-export type Farewell = 'frames' | 'end' | 'none';
+/** How to ask the client to close: with a Close frame (`frames`), by ending the stream (`end`), or not at all. */
+export type CloseMethod = 'frames' | 'end' | 'none';
 
 export class TunnelDown {
   /** The client was asked to close. Further data from the server is discarded. */
-  told = false;
+  closeSent = false;
   /** Send the Close frame at the end of the current frame. */
-  due = false;
-  readonly farewell: Farewell;
+  closeRequested = false;
+  readonly closeMethod: CloseMethod;
   private readonly follower: FrameFollower | null;
   private readonly hasOwnTimeout: boolean;
-  private moved = 0;
-  private looks = 0;
+  private bytesAtLastCheck = 0;
+  private idleChecks = 0;
 
   constructor(asked: string, head: ResponseHead) {
     this.hasOwnTimeout = head.hasIdleTimeout === true;
-    this.farewell = farewellOf(asked, head);
-    this.follower = this.farewell === 'frames' ? new FrameFollower() : null;
+    this.closeMethod = closeMethodOf(asked, head);
+    this.follower = this.closeMethod === 'frames' ? new FrameFollower() : null;
   }
 
   /** How much of the data to send to the client: all of it, or up to the position of the Close frame. */
@@ -38,27 +38,27 @@ export class TunnelDown {
     let at = 0;
     while (at < data.length) {
       at = follower.next(data, at);
-      if (this.speaks) return at;
+      if (this.isCloseDue) return at;
     }
     return at;
   }
 
   /** The Close frame may be sent now. */
-  get speaks(): boolean {
-    return this.due && this.follower !== null && this.follower.between && !this.follower.closing;
+  get isCloseDue(): boolean {
+    return this.closeRequested && this.follower !== null && this.follower.between && !this.follower.closing;
   }
 
-  /** True if there is no way to ask the client to close, or the server has already sent a Close frame. */
-  get speechless(): boolean {
-    return this.farewell === 'none' || this.follower?.closing === true;
+  /** False if there is no way to ask the client to close, or the server has already sent a Close frame. */
+  get canSendClose(): boolean {
+    return this.closeMethod !== 'none' && this.follower?.closing !== true;
   }
 
   /** Called several times per idle timeout with the bytes so far. True if none came for the whole timeout. */
   isIdle(bytes: number): boolean {
     if (this.hasOwnTimeout) return false;
-    if (bytes !== this.moved) this.looks = 0;
-    this.moved = bytes;
-    return ++this.looks > looksUntilIdle;
+    if (bytes !== this.bytesAtLastCheck) this.idleChecks = 0;
+    this.bytesAtLastCheck = bytes;
+    return ++this.idleChecks > checksUntilIdle;
   }
 }
 
@@ -66,7 +66,7 @@ export class TunnelDown {
  * permessage-deflate does not change control frames (RFC 7692 6). Other extensions may, so their connections end without a
  * Close frame, which clients recognise as an abnormal closure.
  */
-function farewellOf(asked: string, { headers }: ResponseHead): Farewell {
+function closeMethodOf(asked: string, { headers }: ResponseHead): CloseMethod {
   const protocol = headers.get('upgrade') ?? asked;
   if (protocol.toLowerCase() !== 'websocket') return 'none';
   for (const [index, name] of headers.names.entries()) {

@@ -2,7 +2,7 @@
 // manages the idle timeout and the graceful shutdown. connection.ts handles frames and windows, server-stream.ts responses.
 
 import type { Socket } from 'node:net';
-import { ConnectionMemory, type Keeper } from '#proxy/protocols/exchange/client-memory.ts';
+import { ConnectionMemory, type MemoryHolder } from '#proxy/protocols/exchange/client-memory.ts';
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { bytesOfRequest } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -26,7 +26,7 @@ const drainNoticeMs = 1000;
 /** Time after the reply to PING, which nghttp2 sends ahead of requests that it queued before the GOAWAY. */
 const crossingMs = 100;
 
-export class Http2ServerConnection implements ConnectionRole, Settler, Keeper {
+export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHolder {
   readonly server = true;
   readonly version = '2';
   readonly receiver = receiverOf;

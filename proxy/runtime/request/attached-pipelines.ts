@@ -1,5 +1,6 @@
 // The pipelines that are attached to a request's path, and how far the request has come through them. Requests on
-// other paths have no such object. RequestRun runs the pipelines that it returns.
+// other paths have no such object. RequestRun runs the pipelines that it returns: `through` before the path's own
+// pipeline, and `after` once there is a response.
 
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
@@ -33,7 +34,7 @@ export class AttachedPipelines {
     return this.through.length + this.after.length === (through?.length ?? 0) + (after?.length ?? 0);
   }
 
-  /** Null once it is the turn of the path's own pipeline. */
+  /** Null if all have run, so that the path's own pipeline is next. */
   nextThrough(): PipelineInstance | null {
     return this.through[this.passed] ?? null;
   }

@@ -1,4 +1,4 @@
-// Words the detail of a failed request for the kind of object that the user has written. The layers below know only the
+// Rewrites the detail of a failed request for the kind of object that the user has written. The layers below know only the
 // fields of HTTPServers and Pipelines, and the codes of OpenSSL. A detail has the form `what happened; remedy`.
 
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
@@ -9,7 +9,7 @@ type Remedies = Readonly<Partial<Record<'own' | 'Ingress' | 'route' | 'FunctionS
 const nginx = (name: string): string => `the annotation \`nginx.ingress.kubernetes.io/${name}\``;
 const otherPort = 'use a port of the Service whose `appProtocol` is `kubernetes.io/ws` or `kubernetes.io/wss`';
 
-/** By the field that the remedy for our own kinds names. */
+/** Key: the field of an HTTPServer or Pipeline that the original remedy mentions. */
 const fieldRemedies = Object.entries<Remedies>({
   '`clientMaxBodySize`': { Ingress: `raise ${nginx('proxy-body-size')}` },
   '`serverMaxBodySize`': { Ingress: 'raise the annotation `easegress.ingress.kubernetes.io/proxy-server-max-size`' },

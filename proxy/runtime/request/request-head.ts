@@ -11,7 +11,7 @@ import { writeForwarded } from '#proxy/router/clients/forwarded.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 
 /** Facts about the request that are not in its head. */
-export interface Named {
+export interface RequestIdentity {
   readonly realIp: string;
   readonly requestId: string;
 }
@@ -20,17 +20,21 @@ export interface Named {
 export function prepareRequest<T>(
   exchange: Exchange,
   match: RouteMatch<T>,
-  named: Named,
+  identity: RequestIdentity,
   trusted: CidrSet,
 ): PipelineRequest | null {
   // Forwarding headers come first, so that variables of the route see the corrected values and headers that the route sets
   // are not overwritten.
-  const request = forwardedRequest(exchange, named, trusted);
-  return applyRoute(match, request, named.realIp, exchange) ? request : null;
+  const request = forwardedRequest(exchange, identity, trusted);
+  return applyRoute(match, request, identity.realIp, exchange) ? request : null;
 }
 
 /** The request with forwarding headers, but without the changes of a route. */
-export function forwardedRequest(exchange: Exchange, { requestId }: Named, trusted: CidrSet): PipelineRequest {
+export function forwardedRequest(
+  exchange: Exchange,
+  { requestId }: RequestIdentity,
+  trusted: CidrSet,
+): PipelineRequest {
   const { head, body, peer, tunnel } = exchange;
   const { authority: host, headers, scheme: received } = head;
   const scheme = schemeOf(exchange, trusted);
@@ -44,7 +48,7 @@ export function forwardedRequest(exchange: Exchange, { requestId }: Named, trust
     body,
     tunnel,
   };
-  // An application that counts the proxies in X-Forwarded-For does not know of sidecars that intercept.
+  // Intercepting sidecars add no forwarding headers: an application that counts its proxies does not expect them.
   if (head.destination === undefined)
     writeForwarded(headers, { peer: peer.address, scheme: received, host, requestId }, trusted);
   else if (requestId !== '' && !headers.has('x-request-id')) headers.set('X-Request-Id', requestId);

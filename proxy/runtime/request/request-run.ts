@@ -1,5 +1,6 @@
-// A request in progress: runs the pipelines, sends the response and reports to the observer. It keeps the pipelines
-// that it started with until the exchange ends, even if they are replaced meanwhile.
+// Takes a routed request through its pipelines. It keeps the pipelines that it started with until the exchange ends, even
+// if they are replaced meanwhile. send-response.ts and request-record.ts do the last two steps. They are functions over
+// this object's fields, so that a request allocates nothing for them.
 //
 //   refuse, respondEmpty, respondEarly ──────────────────────┐
 //   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
@@ -8,28 +9,28 @@
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
-import type { Body, Exchange, Outcome, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
-import { grpcAnswer, grpcNotFound, isGrpc, readTimeout } from '#proxy/protocols/exchange/grpc.ts';
+import type { Exchange, Outcome } from '#proxy/protocols/exchange/exchange.ts';
+import { isGrpc, readTimeout } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
 import { anyPath, Context, defaultNamespace, type FlowEnd } from '#proxy/pipeline/context.ts';
-import type { PipelineRequest, PipelineResponse, UpstreamNote } from '#proxy/pipeline/filter.ts';
+import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
 import { misuse } from '#proxy/pipeline/misuse.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
-import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import { leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import type { AttachedPipelines } from './attached-pipelines.ts';
-import { blame } from './blame.ts';
 import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
-import { GrpcStatus } from './grpc-status.ts';
+import type { GrpcStatus } from './grpc-status.ts';
 import { decorate, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
 import { forwardedRequest } from './request-head.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
+import { recordOf } from './request-record.ts';
+import { sendResponse } from './send-response.ts';
 
 /** The limit that 0 selects, as in Easegress. gRPC calls have none by default, since they may stream forever. */
 export const defaultMaxBody = 4 * 1024 * 1024;
@@ -37,7 +38,6 @@ const noLimit = -1;
 
 type Stage = 'before' | 'through' | 'main' | 'attachedAfter' | 'after';
 
-const unmatched: ReadonlySet<ProxyErrorCode> = new Set(['NoRoute', 'ConditionFailed', 'MethodNotAllowed']);
 const noPipelines: readonly PipelineInstance[] = [];
 
 interface Fallthrough {
@@ -55,47 +55,48 @@ export class RequestRun {
   grpcNotFound = false;
   /** Set it before usePipelines(). */
   attached: AttachedPipelines | null = null;
-  private readonly listener: ListenerRuntime;
-  private readonly exchange: Exchange;
-  private readonly method: string;
-  private readonly target: string;
-  private readonly authority: string;
+  readonly listener: ListenerRuntime;
+  readonly exchange: Exchange;
+  readonly method: string;
+  readonly target: string;
+  readonly authority: string;
 
-  private owner = '';
-  private rule = '';
+  owner = '';
+  rule = '';
   private settersKey = '';
-  private pathIndex = -1;
+  pathIndex = -1;
   private routePath = anyPath;
   private settledTarget: string | null = null;
   private matchesAsSent = false;
-  private accessLogFormat = '';
-  private ownerLog: RequestRecord['ownerLog'] = undefined;
-  private pathLog: RequestRecord['pathLog'] = undefined;
+  accessLogFormat = '';
+  ownerLog: RequestRecord['ownerLog'] = undefined;
+  pathLog: RequestRecord['pathLog'] = undefined;
   private before: PipelineInstance | null = null;
   private main: PipelineInstance | null = null;
-  private pipeline = '';
-  private pipelineTitle = '';
+  pipeline = '';
+  pipelineTitle = '';
   private after: PipelineInstance | null = null;
   private fallthrough: Fallthrough | null = null;
   private stage: Stage = 'before';
-  private ctx: Context | null = null;
+  ctx: Context | null = null;
   private arrival: Arrival | null = null;
   /** Undefined until the route is known. */
   private trace: TracedRequest | null | undefined = undefined;
-  private answered = false;
+  answered = false;
   private over = false;
   private tunnel: RoutedTunnel | null = null;
-  private responseHeaders: HeaderList | null = null;
+  responseHeaders: HeaderList | null = null;
   /** Why the gateway responded itself. */
-  private refusal: ProxyErrorCode | null = null;
-  private refusalDetail = '';
+  refusal: ProxyErrorCode | null = null;
+  refusalDetail = '';
   /** Why the gateway aborted the request: the body limit or the client's deadline. */
-  private ended: ProxyError | null = null;
-  private deadline: GrpcDeadline | null = null;
+  ended: ProxyError | null = null;
+  deadline: GrpcDeadline | null = null;
+  /** Enforces the route's timeout until the main pipeline starts. */
   private earlierTimer: NodeJS.Timeout | undefined = undefined;
-  private grpcStatus: GrpcStatus | null = null;
+  grpcStatus: GrpcStatus | null = null;
   /** The response is the gateway's own, converted to a gRPC status. */
-  private translated = false;
+  translated = false;
 
   constructor(listener: ListenerRuntime, exchange: Exchange, realIp: string) {
     const { head } = exchange;
@@ -165,7 +166,7 @@ export class RequestRun {
   }
 
   respondEmpty(status: number, headers: HeaderList): void {
-    this.send(emptyResponse(status, headers));
+    sendResponse(this, emptyResponse(status, headers));
   }
 
   /** Like refuse() or respondEmpty(), with the headers that `pipelines` add to all responses. */
@@ -180,7 +181,7 @@ export class RequestRun {
       pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined),
       prepared,
     );
-    this.send(response);
+    sendResponse(this, response);
   }
 
   private decorate(response: PipelineResponse, pipelines: PipelineInstance[], prepared: PipelineRequest | null): void {
@@ -204,12 +205,12 @@ export class RequestRun {
     if (this.answered) return;
     const { ctx } = this;
     ctx?.close(error)?.body?.cancel(error);
-    this.send(ctx === null ? response : this.runHooks(ctx, response));
+    sendResponse(this, ctx === null ? response : this.runHooks(ctx, response));
   }
 
   start(request: PipelineRequest, maxBodySize: number): void {
-    const grpc = request.body !== null && this.isCall;
-    if (grpc) this.keepTime(request);
+    const grpc = request.body !== null && this.isGrpcCall;
+    if (grpc) this.startGrpcDeadline(request);
     const limit = maxBodySize !== 0 ? maxBodySize : grpc ? noLimit : defaultMaxBody;
     if (declaredOver(request.body, limit)) {
       const pipelines = [this.before, ...(this.attached?.through ?? []), this.main];
@@ -313,7 +314,7 @@ export class RequestRun {
       if (this.ended === null) return;
       const refusal = this.refused(this.ended);
       this.decorate(refusal, [], ctx.requests.get(defaultNamespace) ?? null);
-      return this.send(this.runHooks(ctx, refusal));
+      return sendResponse(this, this.runHooks(ctx, refusal));
     }
     let response = ctx.answer;
     if (response === null) {
@@ -330,7 +331,7 @@ export class RequestRun {
       return;
     }
     ctx.close(null);
-    this.send(response);
+    sendResponse(this, response);
   }
 
   private runHooks(ctx: Context, response: PipelineResponse): PipelineResponse {
@@ -347,7 +348,7 @@ export class RequestRun {
   }
 
   /** Forwards the remaining time to the upstream server, and ends the request when the deadline passes. */
-  private keepTime(request: PipelineRequest): void {
+  private startGrpcDeadline(request: PipelineRequest): void {
     const ms = readTimeout(request.headers.get('grpc-timeout'));
     if (ms < 0) return;
     request.deadline = this.exchange.startedAt + ms;
@@ -355,47 +356,14 @@ export class RequestRun {
     this.deadline = new GrpcDeadline(left, (cause) => this.endEarly(cause));
   }
 
-  private send(response: PipelineResponse): void {
-    if (this.answered) return;
-    this.answered = true;
-    const own = this.ownFailure(response);
-    let { body } = response;
-    let head: ResponseHead = response;
-    if (own !== null && this.isCall) {
-      this.translated = true;
-      head = grpcAnswer(own, response.status, response.headers);
-      if (this.grpcNotFound && unmatched.has(own)) head.headers.set('grpc-status', String(grpcNotFound));
-      body?.cancel(null);
-      body = null;
-    }
-    if (own !== null) body ??= this.describe(head, own);
-    this.responseHeaders = head.headers;
-    this.listener.port.transport?.announce?.(head.headers, this.authority);
-    if (head.status === 101) this.openTunnel();
-    if (body === null) this.deadline?.stop();
-    else body = this.deadline?.wrap(body) ?? body;
-    if (this.isCall) this.grpcStatus = new GrpcStatus(head.headers, body);
-    body &&= this.grpcStatus ?? body;
-    this.exchange.respond(head, this.ctx?.encodeGrpc?.(head.headers, body) ?? body);
-  }
-
-  private describe(head: ResponseHead, code: ProxyErrorCode): Body | null {
-    const { describeFailure } = this.listener;
-    if (describeFailure === undefined) return null;
-    const { ctx, authority, pipelineTitle } = this;
-    const detail = this.refusal === null ? (ctx?.failure?.message ?? '') : this.refusalDetail;
-    const endpoint = ctx?.upstreamNotes?.at(-1)?.endpoint ?? '';
-    return describeFailure(head, { code, detail, peer: this.exchange.peer, authority, pipelineTitle, endpoint });
-  }
-
   /** From now on, bytes are relayed between the sockets. The pipelines are released. */
-  private openTunnel(): void {
+  openTunnel(): void {
     if (this.tunnel === null || this.over) return;
     this.listener.tunnels?.add(this.tunnel);
-    this.letGo();
+    this.releasePipelines();
   }
 
-  private letGo(): void {
+  private releasePipelines(): void {
     this.before?.release();
     this.main?.release();
     this.after?.release();
@@ -407,19 +375,10 @@ export class RequestRun {
   }
 
   /** The content type alone is not enough: a GET must not turn a 404 into a 200 that may be cached. */
-  private get isCall(): boolean {
+  get isGrpcCall(): boolean {
     const { head, version } = this.exchange;
     if (this.ctx?.encodeGrpc) return true;
     return (version === '2' || version === '3') && head.method === 'POST' && isGrpc(head.headers);
-  }
-
-  /** The error behind the gateway's own response; null for responses of upstream servers and filters. */
-  private ownFailure({ status, headers, body }: PipelineResponse): ProxyErrorCode | null {
-    if (this.refusal !== null) return this.refusal;
-    const failure = this.ctx?.failure ?? null;
-    if (failure?.status !== status) return null;
-    // An error page is of no use to a gRPC client.
-    return body === null || (this.isCall && !isGrpc(headers)) ? failure.code : null;
   }
 
   private done(outcome: Outcome): void {
@@ -429,69 +388,11 @@ export class RequestRun {
     this.over = true;
     this.ctx?.runDoneHooks();
     if (this.tunnel !== null) listener.tunnels?.remove(this.tunnel);
-    this.letGo();
-    const record = this.record(outcome);
+    this.releasePipelines();
+    const record = recordOf(this, outcome);
     // A request that was refused before it had a route has no trace yet.
     if (this.trace === undefined) this.trace = listener.tracing?.begin(record.requestHeaders, null) ?? null;
     if (this.trace !== null) listener.tracing?.end(this.trace, record);
     listener.observer.done(record);
   }
-
-  private record(outcome: Outcome): RequestRecord {
-    const { ctx, exchange, listener } = this;
-    const durationMs = listener.now() - exchange.startedAt;
-    const status = outcome.status === 0 && outcome.error?.code === 'ClientAbort' ? 499 : outcome.status;
-    const record: RequestRecord = {
-      listener: listener.name,
-      owner: this.owner,
-      rule: this.rule,
-      pathIndex: this.pathIndex,
-      pipeline: this.pipeline,
-      pipelineTitle: this.pipelineTitle,
-      accessLogFormat: this.accessLogFormat,
-      ownerLog: this.ownerLog,
-      pathLog: this.pathLog,
-      method: this.method,
-      target: ctx?.sentTarget ?? this.target,
-      authority: this.authority,
-      scheme: exchange.head.scheme,
-      version: exchange.version,
-      peer: exchange.peer,
-      realIp: this.realIp,
-      requestId: this.requestId,
-      traceId: '',
-      spanId: '',
-      isSampled: false,
-      requestHeaders: exchange.head.headers,
-      responseHeaders: this.responseHeaders,
-      status,
-      grpcStatus: this.grpcStatus?.code,
-      error: null,
-      errorLayer: '',
-      errorDetail: '',
-      time: listener.wallClock() - durationMs,
-      durationMs,
-      bytesIn: outcome.bytesIn,
-      bytesOut: outcome.bytesOut,
-      traces: ctx?.traces ?? noTraces,
-      tags: ctx?.tags ?? noTags,
-      consumer: ctx?.consumerName,
-      operationId: ctx?.operationId,
-      operations: ctx?.operations ?? null,
-      isLogged: ctx?.isLogged ?? true,
-      upstreams: ctx?.upstreamNotes ?? noNotes,
-    };
-    const refusal = this.refusal === null ? null : { code: this.refusal, message: this.refusalDetail };
-    const failure = ctx?.failure ?? null;
-    // The cause of an abort takes precedence over the gateway's refusal: a client disconnect is never a server's fault.
-    blame(
-      record,
-      this.ended ?? outcome.error ?? refusal ?? (this.translated || failure?.status === status ? failure : null),
-    );
-    return record;
-  }
 }
-
-const noTraces: readonly PipelineTrace[] = [];
-const noTags: readonly string[] = [];
-const noNotes: readonly UpstreamNote[] = [];

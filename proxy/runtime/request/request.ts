@@ -1,17 +1,19 @@
 // The life of a request, from the listener's exchange to the record for log and metrics:
 //
-//   refuse what no gateway serves ─▶ real IP ─▶ owner by host ─▶ rule and path ─▶ body limit ─▶ change the head
-//        501, 405, 503, 421                      404              403 400 404 405    413
-//   ─▶ before, pipeline, after ─▶ onResponse callbacks ─▶ answer of namespace DEFAULT ─▶ record
-//        503 while not built                                503 without one
+//   shed load ─▶ answer without a route ─▶ find the route ─▶ redirect to HTTPS ─▶ acquire pipelines
+//      503        405 501 204 421, ACME     404 403 400 405        3xx            503 while not built
+//   ─▶ apply Max-Forwards ─▶ change the head ─▶ run the pipelines, respond and record (request-run.ts)
+//             204                 400           413; 503 without a response
 //
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
 
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
-import type { Exchange, ExchangeHandler, PeerTls } from '#proxy/protocols/exchange/exchange.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { Exchange, ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { aboveRoot } from '#proxy/common/primitives/paths/path-readings.ts';
 import { leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
@@ -28,6 +30,11 @@ import { emptyResponse, internalError } from './own-response.ts';
 import { RequestRun } from './request-run.ts';
 import { prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
+import { hasOtherClientPolicy, misdirected } from './misdirected.ts';
+
+type Match = RouteMatch<PipelineInstance>;
+/** The owner's pipeline that runs before those of its routes. Null if it has none; undefined if it is not built. */
+type Before = PipelineInstance | null | undefined;
 
 export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler {
   // Reused by all requests of the listener, because looking up a route and reading the result is synchronous.
@@ -43,7 +50,7 @@ export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler
       run.requestId = trusted ? requestIdOf(head.headers) : newRequestId();
     }
     try {
-      serve(listener, exchange, run, match);
+      serve(run, match);
     } catch (error) {
       if (!(error instanceof EffortError)) return run.break(internalError(error));
       run.noteRoute(match);
@@ -52,33 +59,62 @@ export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler
   };
 }
 
-function serve(
-  listener: ListenerRuntime,
-  exchange: Exchange,
-  run: RequestRun,
-  ordinary: RouteMatch<PipelineInstance>,
-): void {
-  const { head } = exchange;
-  const { method, target } = head;
+/** Each step may answer the request, which ends it. */
+function serve(run: RequestRun, reusedMatch: Match): void {
+  shedLoad(run);
+  if (run.answered) return;
+  const isChallenge = isPlainChallenge(run.target);
+  answerWithoutRoute(run, isChallenge);
+  if (run.answered) return;
+  const match = findRoute(run, reusedMatch, isChallenge);
+  if (run.answered || match.owner === null) return;
+  const before = pipelineOf(run.listener, match.owner.content.before);
+  if (!isChallenge) redirectToHttps(run, match, before);
+  if (run.answered) return;
+  acquirePipelines(run, match, before);
+  if (run.answered) return;
+  if (run.method === 'OPTIONS') applyMaxForwards(run, match, before);
+  if (run.answered) return;
+  const request = changeHead(run, match, before);
+  if (request !== null) run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
+}
+
+function shedLoad(run: RequestRun): void {
+  const { listener, exchange } = run;
   const { port } = listener;
   if (exchange.peer.memory?.over === true) {
-    return shed(listener, run, 'address', 'client address exceeds its memory share');
+    return shed(run, 'address', 'client address exceeds its memory share');
   }
-  if (overBudget()) return shed(listener, run, 'request', 'the data thread is out of memory for clients');
+  if (overBudget()) return shed(run, 'request', 'the data thread is out of memory for clients');
   if (port.maxInFlight > 0 && port.requests.total > port.maxInFlight) {
-    return shed(listener, run, 'inFlight', `more than ${port.maxInFlight} requests at a time`);
+    return shed(run, 'inFlight', `more than ${port.maxInFlight} requests at a time`);
   }
+}
+
+function shed(run: RequestRun, what: ShedRequest, detail: string): void {
+  run.listener.onShed?.(what);
+  run.refuse('Overloaded', HeaderList.of(['Retry-After', '1']), detail);
+}
+
+/** Refuses what no route may serve, and answers `OPTIONS *` and the challenges of the operator's ACME client. */
+function answerWithoutRoute(run: RequestRun, isChallenge: boolean): void {
+  const { listener, exchange, method, target, authority } = run;
   if (method === 'TRACE') return run.refuse('MethodNotAllowed', allowedMethods());
   if (method === 'CONNECT' && !isForwarded(listener, exchange, run.realIp)) return run.refuse('MethodNotImplemented');
   if (target === '*') return run.respondEmpty(204, allowedMethods());
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
-
-  const isChallenge = isPlainChallenge(target);
-  const answer = isChallenge ? (listener.challengeOf?.(hostOf(head.authority) ?? '', target) ?? null) : null;
+  const answer = isChallenge ? (listener.challengeOf?.(hostOf(authority) ?? '', target) ?? null) : null;
   if (answer !== null) {
     const response = emptyResponse(200, HeaderList.of(['Content-Type', 'text/plain']));
     return run.respondEarly({ ...response, body: new BufferBody(Buffer.from(answer)) }, []);
   }
+}
+
+/** Finds owner, rule and path, and refuses the request if it may not take them. Only a CORS preflight gets a new match. */
+function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Match {
+  const { listener, exchange, method, target } = run;
+  const { head } = exchange;
+  // A solver is an Ingress that answers ACME challenges, such as that of cert-manager.
   const solver = isChallenge ? listener.hosts.chooseSolver(head, run.realIp, ordinary) : null;
   const solved = solver !== null;
   const owner = solved ? solver : listener.hosts.choose(head.destination ?? head.authority);
@@ -91,61 +127,78 @@ function serve(
   const refusal = preflight === null ? code : null;
   const winner = match.owner;
   if (refusal !== null) run.grpcNotFound = listener.hosts.statesNotFound(winner);
-  if (winner === null) return run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
-  if (!solved && isVerifiedForOthers(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
-    return run.refuse(
-      'Misdirected',
-      undefined,
-      'the connection has other settings for client certificates than the host',
-    );
+  if (winner === null) {
+    run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
+  } else if (!solved && hasOtherClientPolicy(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
+    run.refuse('Misdirected', undefined, 'the connection has other settings for client certificates than the host');
+  } else {
+    run.noteRoute(match);
+    refuseForOwner(run, match, refusal);
   }
-  run.noteRoute(match);
-  // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
-  const challenge = head.destination === undefined && isAcmeChallenge(match.text);
-  if (challenge && winner.content.semantics !== 'longest') return run.refuse('RouteUnavailable');
-  if (refusal === 'IpDenied') return run.refuse(refusal);
-  const { after, fallthrough } = winner.content;
-  const before = pipelineOf(listener, winner.content.before);
-  if (refusal !== null) {
-    return run.respondEarly({ code: refusal, message: refusal === 'BadRequest' ? aboveRoot : '' }, [before]);
-  }
+  return match;
+}
 
+/** Sends the router's refusal, if any, for a request whose host has an owner. */
+function refuseForOwner(run: RequestRun, match: Match, refusal: ProxyErrorCode | null): void {
+  const content = match.owner?.content;
+  // The path is only decoded here. No encoding of a challenge path may reach the rules of an HTTPServer.
+  const challenge = run.exchange.head.destination === undefined && isAcmeChallenge(match.text);
+  if (challenge && content?.semantics !== 'longest') return run.refuse('RouteUnavailable');
+  if (refusal === 'IpDenied') return run.refuse(refusal);
+  if (refusal === null) return;
+  const before = pipelineOf(run.listener, content?.before ?? null);
+  run.respondEarly({ code: refusal, message: refusal === 'BadRequest' ? aboveRoot : '' }, [before]);
+}
+
+function redirectToHttps(run: RequestRun, match: Match, before: Before): void {
+  const { listener, exchange } = run;
   const redirect = match.path?.redirect ?? null;
   // A client that used https up to a trusted load balancer must not be redirected in a loop.
-  if (redirect !== null && !isChallenge && schemeOf(exchange, port.trustedPeers) !== 'https') {
-    const headers = HeaderList.of(['Location', httpsUrl(head, redirect.port)]);
-    return run.respondEarly(emptyResponse(redirect.status, headers), pipelinesOf(before, match));
-  }
+  if (redirect === null || schemeOf(exchange, listener.port.trustedPeers) === 'https') return;
+  const headers = HeaderList.of(['Location', httpsUrl(exchange.head, redirect.port)]);
+  run.respondEarly(emptyResponse(redirect.status, headers), pipelinesOf(before, match));
+}
+
+function acquirePipelines(run: RequestRun, match: Match, before: Before): void {
+  const { owner, path } = match;
   const main = match.slot?.current ?? null;
-  if (main === null) return run.respondEarly({ code: 'RouteUnavailable' }, [before]);
-  const { path } = match;
+  if (main === null || owner === null) return run.respondEarly({ code: 'RouteUnavailable' }, [before]);
   if (path !== null && (path.through !== null || path.after !== null)) run.attached = new AttachedPipelines(path);
   if (run.attached?.isComplete === false) return run.refuse('RouteUnavailable');
-  if (!run.usePipelines(main, before, pipelineOf(listener, after), fallthrough)) {
+  const { after, fallthrough } = owner.content;
+  if (!run.usePipelines(main, before, pipelineOf(run.listener, after), fallthrough)) {
     return run.respondEarly({ code: 'RouteUnavailable' }, pipelinesOf(before, match));
   }
-  if (method === 'OPTIONS') {
-    // RFC 9110 7.6.2: at 0 the gateway responds itself; otherwise the number is decremented.
-    const left = maxForwards(head.headers);
-    if (left === 0) return run.respondEarly(emptyResponse(204, allowedMethods()), pipelinesOf(before, match));
-    if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
-  }
-  const request = prepareRequest(exchange, match, run, port.trustedPeers);
-  if (request === null)
-    return run.respondEarly({ code: 'BadRequest', message: leavesPrefix }, pipelinesOf(before, match));
-  if (run.attached !== null && path?.rewritesLast === true) {
+}
+
+/** RFC 9110 7.6.2: at 0 the gateway responds itself; otherwise the number is decremented. */
+function applyMaxForwards(run: RequestRun, match: Match, before: Before): void {
+  const { head } = run.exchange;
+  const left = maxForwards(head.headers);
+  if (left === 0) return run.respondEarly(emptyResponse(204, allowedMethods()), pipelinesOf(before, match));
+  if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
+}
+
+/** Adds the forwarding headers and applies the route's changes. Returns null if it has refused the request. */
+function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequest | null {
+  const { listener, exchange, target } = run;
+  const { path } = match;
+  const request = prepareRequest(exchange, match, run, listener.port.trustedPeers);
+  if (request === null) {
+    run.respondEarly({ code: 'BadRequest', message: leavesPrefix }, pipelinesOf(before, match));
+  } else if (run.attached !== null && path?.rewritesLast === true) {
     request.target = match.target ?? target;
     run.attached.rewrite = laterRewrite(path, match, request.target);
   }
-  run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
+  return request;
 }
 
 function routePreflight(
   listener: ListenerRuntime,
   head: Exchange['head'],
   address: string,
-  ordinary: RouteMatch<PipelineInstance>,
-): RouteMatch<PipelineInstance> | null {
+  ordinary: Match,
+): Match | null {
   const { hosts } = listener;
   return preflightRoute(head, ordinary, {
     route: (announced, out) => hosts.route(hosts.choose(head.destination ?? head.authority), announced, address, out),
@@ -168,35 +221,8 @@ function httpsUrl({ authority, target }: Exchange['head'], port: number): string
   return `https://${host}${port === 443 ? '' : `:${port}`}${target}`;
 }
 
-function shed(listener: ListenerRuntime, run: RequestRun, what: ShedRequest, detail: string): void {
-  listener.onShed?.(what);
-  run.refuse('Overloaded', HeaderList.of(['Retry-After', '1']), detail);
-}
-
-/**
- * RFC 9110 15.5.20: the connection was opened for a host with another certificate, or for another listener of a Gateway.
- * This does not apply if the client sent no SNI. Trusted peers are proxies, which reuse connections for all hosts, and
- * would forward the 421 to clients that cannot react to it.
- */
-function misdirected({ certificateOf, hosts, port }: ListenerRuntime, { head, peer }: Exchange): boolean {
-  const servername = peer.tls?.servername ?? '';
-  if (servername === '' || certificateOf === undefined) return false;
-  const host = hostOf(head.authority);
-  if (host === null || host === '' || host === servername) return false;
-  const differs = certificateOf(host) !== certificateOf(servername) || hosts.isForOtherListener(servername, host);
-  return differs && !port.trustedPeers.has(peer.address);
-}
-
-/**
- * A handshake is only valid for hosts with the same client certificate settings, even for trusted peers. A client
- * without SNI would gain nothing from a new connection, so it continues as a client without a certificate.
- */
-function isVerifiedForOthers(tls: PeerTls | undefined, policy: string | undefined): boolean {
-  return tls !== undefined && tls.clientPolicy !== policy && (tls.servername !== '' || tls.certificate !== null);
-}
-
 /** A route's pipelines, up to the first that is not built, because that pipeline may protect the later ones. */
-function pipelinesOf(before: PipelineInstance | null | undefined, { path, slot }: RouteMatch<PipelineInstance>) {
+function pipelinesOf(before: Before, { path, slot }: Match) {
   const all = [before, ...[...(path?.through ?? []), slot].map((each) => each?.current ?? undefined)];
   return all.includes(undefined) ? all.slice(0, all.indexOf(undefined)) : all;
 }

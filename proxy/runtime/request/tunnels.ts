@@ -1,7 +1,7 @@
 // The tunnels of a data thread. Tunnels survive configuration changes, because they only hold their two sockets. If a
 // route is removed, its tunnels are closed after a while. They are checked after route changes, at most once a second.
 
-/** An open tunnel. Only Tunnels may use the field. */
+/** An open tunnel. Only Tunnels reads and writes `unroutedAt`. */
 export interface OpenTunnel {
   /** When its route was removed, or 0. */
   unroutedAt: number;
@@ -18,7 +18,7 @@ export interface TunnelsDeps {
 }
 
 /** Minimum interval between checks, in milliseconds. */
-const lookMs = 1000;
+const minCheckMs = 1000;
 
 export class Tunnels {
   private readonly deps: TunnelsDeps;
@@ -43,19 +43,19 @@ export class Tunnels {
 
   /** Must be called after routes change. */
   routesChanged(): void {
-    if (this.open.size > 0) this.lookIn(Math.min(lookMs, this.deps.drainMs));
+    if (this.open.size > 0) this.checkIn(Math.min(minCheckMs, this.deps.drainMs));
   }
 
-  private lookIn(ms: number): void {
+  private checkIn(ms: number): void {
     if (this.armed) return;
     this.armed = true;
     this.deps.timer(ms, () => {
       this.armed = false;
-      this.look();
+      this.check();
     });
   }
 
-  private look(): void {
+  private check(): void {
     const { drainMs } = this.deps;
     const now = this.deps.now();
     let next = Number.POSITIVE_INFINITY;
@@ -69,6 +69,6 @@ export class Tunnels {
       if (left <= 0) tunnel.end();
       else next = Math.min(next, left);
     }
-    if (next !== Number.POSITIVE_INFINITY) this.lookIn(Math.max(next, Math.min(lookMs, drainMs)));
+    if (next !== Number.POSITIVE_INFINITY) this.checkIn(Math.max(next, Math.min(minCheckMs, drainMs)));
   }
 }

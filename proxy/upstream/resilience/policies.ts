@@ -7,7 +7,7 @@ import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-even
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { breakerState } from './breaker-state.ts';
-import { mayBeClientsFault } from '../call.ts';
+import { mayBeClientsFault } from '../call-failover.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
 import { type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';

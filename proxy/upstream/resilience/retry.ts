@@ -10,7 +10,7 @@ import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-events.ts';
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
-import { idempotent } from '../call.ts';
+import { idempotent } from '../call-failover.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import type { Clock } from './deadlines.ts';
 import { discardAnswer } from '../discard.ts';

@@ -3,7 +3,7 @@
 //
 //   open ─ close() ─▶ GOAWAY without a limit ─ 1 s ─▶ final GOAWAY ─ last response delivered ─▶ over
 
-import { ConnectionMemory, type Keeper } from '#proxy/protocols/exchange/client-memory.ts';
+import { ConnectionMemory, type MemoryHolder } from '#proxy/protocols/exchange/client-memory.ts';
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
@@ -28,7 +28,7 @@ const farStream = 2 ** 52;
 /** After writing this much in a turn, the memory account is corrected at once. */
 const largeWriteBytes = 16 * 1024;
 
-export class Http3Connection implements ServedConnection, RequestOwner, Keeper {
+export class Http3Connection implements ServedConnection, RequestOwner, MemoryHolder {
   readonly version = '3';
   readonly madeAt: number = clock.now;
   readonly link: Link;

@@ -1,0 +1,206 @@
+// Decides whether a new connection of a listener is served, waits or is closed, and counts the connections.
+//
+//   file descriptors ─▶ limit of the port ─▶ PROXY header, from a relay ─▶ limit of the address ─▶ owner.begin()
+//
+// A relay is a load balancer that must start its connections with a PROXY header.
+
+import type { Socket } from 'node:net';
+import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
+import {
+  addressOf,
+  setClientAddress,
+  type ServedConnection,
+  type ServerContext,
+} from '#proxy/protocols/http/server-context.ts';
+import { CidrSet, clientNetwork } from '#proxy/common/primitives/net/ip.ts';
+import { AddressLimiter, type AddressLimiterOwner } from './address-limiter.ts';
+import { AddressSlots } from './address-slots.ts';
+import { ClientSlots } from './client-slots.ts';
+import { releaseSlot, takeSlot } from './connection-slots.ts';
+import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
+import { Arrival, type ArrivalOwner } from './arrival.ts';
+import type { ListenerOptions } from './listener-options.ts';
+import type { Relayed } from './proxy-header.ts';
+
+/** Connections of this thread. `open` includes `waiting`. */
+export interface ListenerCounters {
+  accepted: number;
+  open: number;
+  waiting: number;
+  /** Closed before a request was read. */
+  turnedAway: number;
+}
+
+export interface AdmissionOwner extends ArrivalOwner, Pick<AddressLimiterOwner, 'begin'> {
+  readonly context: ServerContext;
+  /** The connections that count against the limit of the port. */
+  readonly open: Set<ServedConnection>;
+}
+
+const unlimitedSlots = new AddressSlots(0);
+const anyClients = new ClientSlots(0);
+
+export class Admission implements AddressLimiterOwner {
+  readonly counters: ListenerCounters = { accepted: 0, open: 0, waiting: 0, turnedAway: 0 };
+  /** Connections above the limit of the port, oldest first. */
+  readonly waiting = new Set<Arrival>();
+  private readonly options: ListenerOptions;
+  private readonly owner: AdmissionOwner;
+  /** Ports with TLS or another protocol than HTTP let all connections wait until start(). */
+  private ready: boolean;
+  private maxConnections = 0;
+  private relays: CidrSet = CidrSet.empty;
+  private trustedPeers: CidrSet = CidrSet.empty;
+  private readonly addresses: AddressLimiter;
+  private readonly clients: ClientSlots;
+  private readonly stats: Int32Array;
+
+  constructor(options: ListenerOptions, owner: AdmissionOwner) {
+    const { content } = options;
+    this.options = options;
+    this.owner = owner;
+    this.ready = (content.tls ?? content.streams ?? options.serviceOf?.(content)) === undefined;
+    this.stats = options.stats ?? new Int32Array(statIndex.perThread);
+    this.addresses = new AddressLimiter(
+      options.addressSlots ?? unlimitedSlots,
+      `${content.address}:${content.port}`,
+      this,
+    );
+    this.clients = options.clients ?? anyClients;
+  }
+
+  get hasRelays(): boolean {
+    return this.relays.size > 0;
+  }
+
+  update({ limits, maxConnections, proxyProtocolFrom, trustedPeers }: ListenerContent): void {
+    const { options } = this;
+    this.relays = proxyProtocolFrom === undefined ? (options.relays ?? CidrSet.empty) : new CidrSet(proxyProtocolFrom);
+    this.trustedPeers =
+      trustedPeers === undefined ? (options.trustedPeers ?? CidrSet.empty) : new CidrSet(trustedPeers);
+    this.addresses.setMax(limits?.connectionsPerAddress);
+    this.maxConnections = maxConnections;
+  }
+
+  /** Called when the listener has all that it needs to serve connections. */
+  start(): void {
+    this.ready = true;
+    this.admitWaiting();
+  }
+
+  sweep(now: number): void {
+    this.addresses.sweep(now);
+    // Other threads may have closed connections.
+    if (this.ready && this.waiting.size > 0) this.admitWaiting();
+    this.stats[statIndex.waiting] = this.counters.waiting;
+  }
+
+  /** Frees the slots of a closed connection. */
+  release(connection: ServedConnection): void {
+    this.counters.open--;
+    this.clients.leave();
+    if (this.waiting.delete(connection as Arrival)) {
+      this.counters.waiting--;
+    } else {
+      this.owner.open.delete(connection);
+      this.addresses.forget(connection);
+      releaseSlot(this.options);
+      if (this.waiting.size > 0) this.admitWaiting();
+    }
+  }
+
+  accept(socket: Socket): void {
+    this.counters.accepted++;
+    // A waiting connection would also use a file descriptor.
+    if (!this.clients.take()) return this.refuse(socket, 'descriptors');
+    if (this.ready && takeSlot(this.options, this.maxConnections)) {
+      this.counters.open++;
+      this.admit(new Arrival(socket, this.owner));
+    } else if (this.waiting.size < this.options.limits.maxWaiting) {
+      this.counters.open++;
+      this.counters.waiting++;
+      this.waiting.add(new Arrival(socket, this.owner));
+      this.stats[statIndex.waiting] = this.counters.waiting;
+    } else {
+      this.clients.leave();
+      this.refuse(socket, 'port');
+    }
+  }
+
+  /** Admits a connection of another transport, such as QUIC. It cannot wait, so at a limit the result is null. */
+  adopt<T extends ServedConnection>(address: string, create: () => T): T | null {
+    this.counters.accepted++;
+    const leave = this.claim(address);
+    if (typeof leave === 'string') {
+      this.countRefused(leave);
+      return null;
+    }
+    const connection = create();
+    this.addresses.hold(connection, leave);
+    this.counters.open++;
+    this.owner.open.add(connection);
+    return connection;
+  }
+
+  /** Takes all slots or none. Relays are refused: without a PROXY header, their clients would get their address. */
+  private claim(address: string): (() => void) | TurnedAway {
+    if (this.relays.has(address)) return 'header';
+    const leave = this.addresses.claim(address);
+    if (leave === null) return 'address';
+    const hasDescriptor = this.clients.take();
+    if (hasDescriptor && takeSlot(this.options, this.maxConnections)) return leave;
+    if (hasDescriptor) this.clients.leave();
+    leave();
+    return hasDescriptor ? 'port' : 'descriptors';
+  }
+
+  private refuse(socket: Socket, reason: TurnedAway): void {
+    this.countRefused(reason);
+    socket.destroy();
+  }
+
+  countRefused(reason: TurnedAway): void {
+    this.counters.turnedAway++;
+    const word = statIndex.turnedAway + turnedAway.indexOf(reason);
+    this.stats[word] = (this.stats[word] as number) + 1;
+  }
+
+  private admit(arrival: Arrival): void {
+    this.owner.open.add(arrival);
+    if (this.relays.size > 0 && this.relays.has(addressOf(arrival.socket))) {
+      arrival.awaitRelayed(this.owner.context.limits.headerTimeout);
+    } else {
+      this.addresses.enter(arrival, null);
+    }
+  }
+
+  onRelayed(arrival: Arrival, relayed: Relayed | null, rest: Buffer): void {
+    if (relayed !== null) setClientAddress(arrival.socket, relayed);
+    // Health checks of a load balancer do not count as a client.
+    if (relayed === null) this.begin(arrival, rest);
+    else this.addresses.enter(arrival, rest);
+  }
+
+  /** The client address has reached its limit. */
+  turnAway(arrival: Arrival): void {
+    this.refuse(arrival.socket, 'address');
+  }
+
+  private admitWaiting(): void {
+    for (const arrival of this.waiting) {
+      if (!takeSlot(this.options, this.maxConnections)) return;
+      this.waiting.delete(arrival);
+      this.counters.waiting--;
+      this.admit(arrival);
+    }
+  }
+
+  /** Trusted peers forward requests of many clients, so they never count as a client, even for their own requests. */
+  clientOf(address: string): string {
+    return this.trustedPeers.has(address) || this.relays.has(address) ? '' : clientNetwork(address);
+  }
+
+  begin(arrival: Arrival, rest: Buffer | null): void {
+    this.owner.begin(arrival, rest);
+  }
+}

@@ -1,0 +1,106 @@
+// Builds the record of a finished request, which feeds the access log, metrics and traces.
+
+import { type ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import type { Exchange, Outcome } from '#proxy/protocols/exchange/exchange.ts';
+import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
+import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
+import type { Refusal } from './own-response.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { withRemedy } from './remedies.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { Context } from '#proxy/pipeline/context.ts';
+import type { ListenerRuntime } from './listener-runtime.ts';
+import type { GrpcStatus } from './grpc-status.ts';
+
+/** The fields of a RequestRun that go into its record. They are explained there. */
+interface FinishedRequest {
+  readonly realIp: string;
+  readonly requestId: string;
+  readonly listener: ListenerRuntime;
+  readonly exchange: Exchange;
+  readonly method: string;
+  readonly target: string;
+  readonly authority: string;
+  readonly owner: string;
+  readonly rule: string;
+  readonly pathIndex: number;
+  readonly accessLogFormat: string;
+  readonly ownerLog: RequestRecord['ownerLog'];
+  readonly pathLog: RequestRecord['pathLog'];
+  readonly pipeline: string;
+  readonly pipelineTitle: string;
+  readonly ctx: Context | null;
+  readonly responseHeaders: HeaderList | null;
+  readonly refusal: ProxyErrorCode | null;
+  readonly refusalDetail: string;
+  readonly ended: ProxyError | null;
+  readonly grpcStatus: GrpcStatus | null;
+  readonly translated: boolean;
+}
+
+const noTraces: readonly PipelineTrace[] = [];
+const noTags: readonly string[] = [];
+const noNotes: readonly UpstreamNote[] = [];
+
+export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord {
+  const { ctx, exchange, listener } = run;
+  const durationMs = listener.now() - exchange.startedAt;
+  const status = outcome.status === 0 && outcome.error?.code === 'ClientAbort' ? 499 : outcome.status;
+  const record: RequestRecord = {
+    listener: listener.name,
+    owner: run.owner,
+    rule: run.rule,
+    pathIndex: run.pathIndex,
+    pipeline: run.pipeline,
+    pipelineTitle: run.pipelineTitle,
+    accessLogFormat: run.accessLogFormat,
+    ownerLog: run.ownerLog,
+    pathLog: run.pathLog,
+    method: run.method,
+    target: ctx?.sentTarget ?? run.target,
+    authority: run.authority,
+    scheme: exchange.head.scheme,
+    version: exchange.version,
+    peer: exchange.peer,
+    realIp: run.realIp,
+    requestId: run.requestId,
+    traceId: '',
+    spanId: '',
+    isSampled: false,
+    requestHeaders: exchange.head.headers,
+    responseHeaders: run.responseHeaders,
+    status,
+    grpcStatus: run.grpcStatus?.code,
+    error: null,
+    errorLayer: '',
+    errorDetail: '',
+    time: listener.wallClock() - durationMs,
+    durationMs,
+    bytesIn: outcome.bytesIn,
+    bytesOut: outcome.bytesOut,
+    traces: ctx?.traces ?? noTraces,
+    tags: ctx?.tags ?? noTags,
+    consumer: ctx?.consumerName,
+    operationId: ctx?.operationId,
+    operations: ctx?.operations ?? null,
+    isLogged: ctx?.isLogged ?? true,
+    upstreams: ctx?.upstreamNotes ?? noNotes,
+  };
+  const refusal = run.refusal === null ? null : { code: run.refusal, message: run.refusalDetail };
+  const failure = ctx?.failure ?? null;
+  // The cause of an abort takes precedence over the gateway's refusal: a client disconnect is never a server's fault.
+  setError(
+    record,
+    run.ended ?? outcome.error ?? refusal ?? (run.translated || failure?.status === status ? failure : null),
+  );
+  return record;
+}
+
+function setError(record: RequestRecord, cause: Refusal | null): void {
+  if (cause === null) return;
+  const { code, message = '' } = cause;
+  record.error = code;
+  record.errorLayer = proxyErrors[code].layer;
+  record.errorDetail = withRemedy(message, record);
+  if (code === 'PayloadTooLarge' || code === 'UpstreamTooLarge') record.tags = [...record.tags, 'bodyLimit'];
+}

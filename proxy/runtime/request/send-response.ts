@@ -1,0 +1,76 @@
+// Hands the final response of a request to its exchange. If the gateway itself has failed the request, a gRPC client gets
+// the failure as a gRPC status, and the client of a sidecar gets a description.
+
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { Body, Exchange, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { grpcAnswer, grpcNotFound, isGrpc } from '#proxy/protocols/exchange/grpc.ts';
+import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
+import { GrpcStatus } from './grpc-status.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { Context } from '#proxy/pipeline/context.ts';
+import type { ListenerRuntime } from './listener-runtime.ts';
+import type { GrpcDeadline } from './grpc-deadline.ts';
+
+/** The part of a RequestRun that sending needs. The fields are explained there. */
+interface RespondingRequest {
+  readonly grpcNotFound: boolean;
+  readonly listener: ListenerRuntime;
+  readonly exchange: Exchange;
+  readonly authority: string;
+  readonly pipelineTitle: string;
+  readonly ctx: Context | null;
+  answered: boolean;
+  responseHeaders: HeaderList | null;
+  readonly refusal: ProxyErrorCode | null;
+  readonly refusalDetail: string;
+  readonly deadline: GrpcDeadline | null;
+  grpcStatus: GrpcStatus | null;
+  translated: boolean;
+  readonly isGrpcCall: boolean;
+  openTunnel(): void;
+}
+
+const unmatched: ReadonlySet<ProxyErrorCode> = new Set(['NoRoute', 'ConditionFailed', 'MethodNotAllowed']);
+
+/** Only the first call for a request has an effect. */
+export function sendResponse(run: RespondingRequest, response: PipelineResponse): void {
+  if (run.answered) return;
+  run.answered = true;
+  const own = ownFailure(run, response);
+  let { body } = response;
+  let head: ResponseHead = response;
+  if (own !== null && run.isGrpcCall) {
+    run.translated = true;
+    head = grpcAnswer(own, response.status, response.headers);
+    if (run.grpcNotFound && unmatched.has(own)) head.headers.set('grpc-status', String(grpcNotFound));
+    body?.cancel(null);
+    body = null;
+  }
+  if (own !== null) body ??= failureBody(run, head, own);
+  run.responseHeaders = head.headers;
+  run.listener.port.transport?.announce?.(head.headers, run.authority);
+  if (head.status === 101) run.openTunnel();
+  if (body === null) run.deadline?.stop();
+  else body = run.deadline?.wrap(body) ?? body;
+  if (run.isGrpcCall) run.grpcStatus = new GrpcStatus(head.headers, body);
+  body &&= run.grpcStatus ?? body;
+  run.exchange.respond(head, run.ctx?.encodeGrpc?.(head.headers, body) ?? body);
+}
+
+function failureBody(run: RespondingRequest, head: ResponseHead, code: ProxyErrorCode): Body | null {
+  const { describeFailure } = run.listener;
+  if (describeFailure === undefined) return null;
+  const { ctx, authority, pipelineTitle } = run;
+  const detail = run.refusal === null ? (ctx?.failure?.message ?? '') : run.refusalDetail;
+  const endpoint = ctx?.upstreamNotes?.at(-1)?.endpoint ?? '';
+  return describeFailure(head, { code, detail, peer: run.exchange.peer, authority, pipelineTitle, endpoint });
+}
+
+/** The error behind the gateway's own response; null for responses of upstream servers and filters. */
+function ownFailure(run: RespondingRequest, { status, headers, body }: PipelineResponse): ProxyErrorCode | null {
+  if (run.refusal !== null) return run.refusal;
+  const failure = run.ctx?.failure ?? null;
+  if (failure?.status !== status) return null;
+  // An error page is of no use to a gRPC client.
+  return body === null || (run.isGrpcCall && !isGrpc(headers)) ? failure.code : null;
+}

@@ -1,0 +1,156 @@
+// The connection pools of one version of an upstream, one for each address of its servers. A pool outlives changes of the
+// endpoints and of the upstream, as long as new connections would be opened in the same way.
+
+import { isIP } from 'node:net';
+import type { SecureContext } from 'node:tls';
+import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
+import { createPool } from './create-pool.ts';
+import { type ConnectDeps, TlsTarget, tlsContext } from './connect.ts';
+import { endpointServers, statedServers } from '../balancing/endpoint-servers.ts';
+import { IdleBudget } from './idle.ts';
+import { queueOf, type UpstreamDeps, type UpstreamQueues } from '../deps.ts';
+import type { Pool } from './pool.ts';
+import type { Logins } from './logins.ts';
+import { Target } from '../balancing/target.ts';
+
+type Server = UpstreamContent['servers'][number] & { readonly meshId?: string };
+
+interface KeyedPool {
+  /** Everything that distinguishes this pool's connections from another's. */
+  readonly key: string;
+  readonly pool: Pool;
+}
+
+export class PoolSet {
+  /** The version of the mesh's credentials that the pools were made for. */
+  meshGeneration = 0;
+  /** Some endpoint has had a `meshId`. */
+  hasSidecars = false;
+  private readonly content: UpstreamContent;
+  private readonly deps: UpstreamDeps;
+  private readonly queues: UpstreamQueues;
+  private readonly budget: IdleBudget;
+  /** An array, because most upstreams have few pools. Ten thousand Maps would be larger than their contents. */
+  private pools: readonly KeyedPool[] = [];
+  private secureContext: SecureContext | null = null;
+
+  /** Throws if the TLS settings cannot be used. */
+  constructor(content: UpstreamContent, deps: UpstreamDeps, queues: UpstreamQueues) {
+    this.content = content;
+    this.deps = deps;
+    this.queues = queues;
+    this.budget = new IdleBudget(content.maxIdleConns, content.maxIdleConnsPerHost, this.queues.idle, deps.idle);
+    const { ca, certificate, key, mesh } = content.tls;
+    if (mesh === true) deps.mesh?.need();
+    if (ca !== '' || certificate !== '' || key !== '') this.secureContext = tlsContext(content.tls);
+  }
+
+  get all(): Pool[] {
+    return this.pools.map(({ pool }) => pool);
+  }
+
+  private get connectDeps(): ConnectDeps {
+    const {
+      queues,
+      content: { connectTimeout: ms },
+    } = this;
+    return ms === undefined ? queues.connect : { ...queues.connect, deadlines: queueOf(queues, ms, this.deps) };
+  }
+
+  /** Returns a target for each server that has an address. The pools of all other addresses are drained. */
+  update(endpoints: EndpointsContent | null, resolved: ReadonlyMap<string, readonly string[]> | null): Target[] {
+    this.meshGeneration = this.deps.mesh?.generation ?? 0;
+    const former = byKey(this.pools);
+    const used = new Map<string, KeyedPool>();
+    const poolOf = (server: Server, address: string): Pool => this.poolOf(server, address, { former, used });
+    const targets: Target[] = [];
+    for (const server of statedServers(this.content, endpoints)) {
+      const addresses = isIP(server.host) === 0 ? (resolved?.get(server.host) ?? []) : [server.host];
+      const pools = addresses.map((address) => poolOf(server, address));
+      if (pools.length > 0) targets.push(new Target(server, this.content, pools));
+    }
+    for (const server of endpointServers(endpoints, targets.length > 0, this.content.endpointScheme)) {
+      targets.push(new Target(server, this.content, [poolOf(server, server.ip)]));
+    }
+    for (const [key, { pool }] of former) if (!used.has(key)) pool.drain();
+    // A copied array has no spare capacity.
+    this.pools = Array.from(used.values());
+    return targets;
+  }
+
+  /** Takes over the pools that both versions need, and those of `logins`. False if the settings rule that out. */
+  inherit(previous: PoolSet, logins: Logins | null): boolean {
+    if (!sameTls(this.content, previous.content)) return false;
+    if (this.content.proxyProtocol !== previous.content.proxyProtocol) return false;
+    this.secureContext ??= previous.secureContext;
+    const former = byKey(previous.pools);
+    this.pools = this.pools.map((own) => {
+      const taken = former.get(own.key);
+      if (taken === undefined) return own;
+      former.delete(own.key);
+      taken.pool.move(this.connectDeps, this.budget);
+      return taken;
+    });
+    previous.pools = Array.from(former.values());
+    for (const pool of logins?.pools ?? []) pool.move(this.connectDeps, this.budget);
+    return true;
+  }
+
+  private poolOf(
+    server: Server,
+    address: string,
+    { former, used }: { readonly former: ReadonlyMap<string, KeyedPool>; readonly used: Map<string, KeyedPool> },
+  ): Pool {
+    const servername = this.content.tls.serverName ?? (isIP(server.host) === 0 ? server.host : '');
+    const protocol =
+      this.content.keepsVersion === true
+        ? 'auto'
+        : effectiveProtocol(this.content.protocol ?? server.protocol ?? 'http1', server.scheme);
+    // Use join(), because V8 keeps the result of a template literal as a rope until it is read.
+    const parts = [server.scheme, protocol, address, server.port, server.scheme === 'https' ? servername : ''];
+    const { outside = false, meshId } = server;
+    if (outside) parts.push('outside');
+    if (this.content.tls.mesh === true || meshId !== undefined) parts.push(this.meshGeneration, meshId ?? '');
+    this.hasSidecars ||= meshId !== undefined;
+    const key = parts.join(' ');
+    let keyed = used.get(key) ?? former.get(key);
+    if (keyed === undefined) {
+      const isMeshOnly = meshId !== undefined && this.content.tls.mesh === true;
+      const tls = server.scheme === 'https' && !isMeshOnly ? this.tlsTarget(servername) : null;
+      const to = { address, port: server.port, tls, protocol, ...(outside && { outside }), ...(meshId && { meshId }) };
+      const settings = { proxyProtocol: this.content.proxyProtocol, clock: this.deps };
+      keyed = { key, pool: createPool(to, this.connectDeps, this.budget, settings) };
+    }
+    used.set(key, keyed);
+    return keyed.pool;
+  }
+
+  private tlsTarget(servername: string): TlsTarget {
+    const { tls } = this.content;
+    // Without credentials, the upstream lets no request reach the pools of the mesh.
+    const ofMesh = tls.mesh === true ? this.deps.mesh?.context : null;
+    const context = ofMesh ?? (this.secureContext ??= tlsContext(tls));
+    return new TlsTarget(context, servername, tls.verify, tls.subjectAltNames);
+  }
+}
+
+/** Cleartext has no protocol negotiation before the first request. */
+function effectiveProtocol(protocol: UpstreamProtocol, scheme: Server['scheme']): UpstreamProtocol {
+  return protocol === 'auto' && scheme === 'http' ? 'http1' : protocol;
+}
+
+function byKey(pools: readonly KeyedPool[]): Map<string, KeyedPool> {
+  return new Map(pools.map((keyed) => [keyed.key, keyed]));
+}
+
+function sameTls(a: UpstreamContent, b: UpstreamContent): boolean {
+  return (
+    a.tls.verify === b.tls.verify &&
+    a.tls.mesh === b.tls.mesh &&
+    a.tls.ca === b.tls.ca &&
+    a.tls.serverName === b.tls.serverName &&
+    a.tls.subjectAltNames?.join(' ') === b.tls.subjectAltNames?.join(' ') &&
+    a.tls.certificate === b.tls.certificate &&
+    a.tls.key === b.tls.key
+  );
+}
