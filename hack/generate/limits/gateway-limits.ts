@@ -4,9 +4,9 @@ import { maxSetListeners } from '#operator/dialects/gateway-api/compile/gateways
 import { maxRoutePaths } from '#operator/dialects/gateway-api/compile/routes/routes.ts';
 import { maxPerNamespace, podPorts } from '#operator/dialects/gateway-api/services/port-ledger.ts';
 import { knativeBounds } from '#operator/dialects/knative/routes.ts';
-import { maxNamesPerManager } from '#operator/features/acme/book.ts';
+import { maxNamesPerManager } from '#operator/features/acme/inventory.ts';
 import { maxNamesPerObject } from '#operator/features/acme/compile/certificates.ts';
-import { maxJobsPerManager } from '#operator/features/acme/keeper.ts';
+import { maxJobsPerManager } from '#operator/features/acme/renewer.ts';
 import { maxAttached } from '#operator/dialects/ingress/resources/filters-annotation.ts';
 
 const count = (value: number): string => value.toLocaleString('en-US');

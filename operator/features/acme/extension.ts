@@ -1,9 +1,9 @@
 // Certificates by ACME (RFC 8555). Compile decides which names need one, the leader orders them, and every operator publishes
 // certificates and challenges from the same storage.
 //
-//   compile/ ─▶ wanted names ─▶ keeper.ts ─▶ orders/ ◀─▶ CA
-//      ▲                           │            │
-//      └──── certificates, challenges ◀─── storage/
+//   compile/ ─▶ wanted names ─▶ renewer.ts ─▶ orders/ ◀─▶ CA
+//      ▲                           │             │
+//      └──── certificates, challenges ◀──── storage/
 
 import { z } from 'zod';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -15,12 +15,12 @@ import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { configMapsIn } from '#operator/resources/references.ts';
 import {
-  type Progress,
+  type PendingChallenge,
   certificatesFor,
   problemKind,
   problems,
-  progress,
-  progressKind,
+  pendingChallenges,
+  challengeKind,
 } from './compile/certificates.ts';
 import { managerCell, managers } from './compile/managers.ts';
 import { type ManagerSpec, managerKind, readManager } from './resources/manager.ts';
@@ -71,9 +71,9 @@ export const acme: Extension = {
   options: (settings) => ({ acme: settings.acme }),
   compile: {
     outputs: { AutoCertManager: managerCell },
-    // Type-safe because only the keeper makes the kind.
+    // The cast is safe: only inventory.ts creates objects of this kind.
     inputs: {
-      [progressKind]: (graph, key, spec) => graph.set(progress, key, spec as Progress | null),
+      [challengeKind]: (graph, key, spec) => graph.set(pendingChallenges, key, spec as PendingChallenge | null),
       [problemKind]: (graph, key, spec) => graph.set(problems, key, spec),
     },
     claims(object, { add }) {

@@ -32,16 +32,16 @@ describe('a certificate', () => {
 });
 
 describe('a name that the CA refuses', () => {
-  const setback = { message: '', isRefusal: true, retryAfter: null, hasAlternative: true };
+  const failed = { message: '', isRefusal: true, retryAfter: null, hasAlternative: true };
   const record = { version: 1, name: 'a.test' } as const;
-  const terms = { spec: specOf(), settings: 'old' };
+  const config = { spec: specOf(), settings: 'old' };
 
   it('is tried at most five times in any hour', () => {
-    let failure = failureAfter(record, setback, terms, 0);
+    let failure = failureAfter(record, failed, config, 0);
     const times = [0];
     while (times.length < 20) {
       times.push(failure.retryAt);
-      failure = failureAfter({ ...record, failure }, setback, terms, failure.retryAt);
+      failure = failureAfter({ ...record, failure }, failed, config, failure.retryAt);
     }
     expect(Math.min(...times.slice(5).map((time, index) => time - (times[index] ?? 0)))).toBeGreaterThan(day / 24);
   });
@@ -53,18 +53,18 @@ describe('a name that the CA refuses', () => {
     [day, otherCa, 0],
     [day, { externalAccount: { keyID: 'other', hmacKey: 'a2V5' } }, 0],
   ])('with Retry-After %s and the edit %j is tried again at %i', (retryAfter, edit, expected) => {
-    const failure = failureAfter(record, { ...setback, hasAlternative: false, retryAfter }, terms, 0);
+    const failure = failureAfter(record, { ...failed, hasAlternative: false, retryAfter }, config, 0);
     expect(nextAttempt({ ...record, failure }, { spec: specOf(edit), settings: 'new' })).toBe(expected);
   });
 
-  it('keeps a wait that version 0.3 has stored, until the CA changes', () => {
+  it('keeps a backoff that version 0.3 has stored, until the CA changes', () => {
     const failure = { message: '', refusals: 0, outages: 1, retryAt: day };
-    const stored = { ...record, failure, order: { issuer: issuerOf(terms.spec), key: '' } };
-    expect([{}, otherCa].map((edit) => nextAttempt(stored, { ...terms, spec: specOf(edit) }))).toEqual([day, 0]);
+    const stored = { ...record, failure, order: { issuer: issuerOf(config.spec), key: '' } };
+    expect([{}, otherCa].map((edit) => nextAttempt(stored, { ...config, spec: specOf(edit) }))).toEqual([day, 0]);
   });
 });
 
-it("refuses Easegress's DNS providers by name, and names the way through cert-manager", () => {
+it("refuses Easegress's DNS providers by name, and suggests cert-manager", () => {
   const domains = [{ name: '*.a.test', dnsProvider: { name: 'cloudflare', zone: 'a.test', apiToken: 'secret' } }];
   expect(readManager({ email: 'a@b.test', domains })).toMatchObject({
     value: null,

@@ -5,8 +5,8 @@ import { truncated } from '#proxy/common/primitives/text/wording.ts';
 import type { ManagerSpec } from './resources/manager.ts';
 import type { CertificateRecord, Issued } from './storage/storage.ts';
 
-/** The manager as it is now. */
-export interface Terms {
+/** The current configuration of an AutoCertManager. */
+export interface ManagerConfig {
   readonly spec: ManagerSpec;
   /** A digest of the spec and of the values that it refers to. */
   readonly settings: string;
@@ -18,7 +18,7 @@ const minute = 60_000;
 const hour = 60 * minute;
 const day = 24 * hour;
 
-/** A certificate of another CA or profile is replaced at once. */
+/** Identifies the CA and the profile. A certificate that was issued under another value is replaced at once. */
 export function issuerOf({ directoryURL, profile = '' }: ManagerSpec): string {
   return `${directoryURL} ${profile}`;
 }
@@ -34,15 +34,15 @@ function renewalTime({ notBefore, notAfter, suggestedAt, at }: Issued, { renewBe
   );
 }
 
-export function nextAttempt(record: CertificateRecord, terms: Terms): number {
-  return Math.max(dueTime(record, terms.spec), currentFailure(record, terms)?.retryAt ?? 0);
+export function nextAttempt(record: CertificateRecord, config: ManagerConfig): number {
+  return Math.max(dueTime(record, config.spec), currentFailure(record, config)?.retryAt ?? 0);
 }
 
-/** Whether the record has an order or an error that an edit of the manager has made pointless. */
-export function hasLeftovers(record: CertificateRecord, terms: Terms, now: number): boolean {
+/** Whether the record holds an order or a failure from before an edit of the manager, although no renewal is due. */
+export function hasStaleAttempt(record: CertificateRecord, config: ManagerConfig, now: number): boolean {
   return (
-    (record.order !== undefined || record.failure !== currentFailure(record, terms)) &&
-    dueTime(record, terms.spec) > now
+    (record.order !== undefined || record.failure !== currentFailure(record, config)) &&
+    dueTime(record, config.spec) > now
   );
 }
 
@@ -51,8 +51,8 @@ function dueTime({ issued, order }: CertificateRecord, spec: ManagerSpec): numbe
   return order?.issuer !== issuer && issued?.issuer === issuer ? renewalTime(issued, spec) : 0;
 }
 
-/** The last failure, unless an edit of the manager has ended its wait. */
-export function currentFailure({ failure, order }: CertificateRecord, { spec, settings }: Terms): Failure | undefined {
+/** The last failure, unless an edit of the manager has cancelled its backoff. */
+export function currentFailure({ failure, order }: CertificateRecord, { spec, settings }: ManagerConfig): Failure | undefined {
   if (failure === undefined) return undefined;
   if (failure.settings !== undefined) return failure.settings === settings ? failure : undefined;
   if (failure.account !== undefined) return failure.account === accountOf(spec) ? failure : undefined;
@@ -64,9 +64,9 @@ function accountOf({ directoryURL, externalAccount }: ManagerSpec): string {
   return `${directoryURL} ${externalAccount?.keyID ?? ''}`;
 }
 
-export interface Setback {
+export interface FailedAttempt {
   readonly message: string;
-  /** The CA has refused the order. Otherwise it gave no verdict, and the order goes on. */
+  /** True if the CA has refused the order. After other errors, the same order is continued. */
   readonly isRefusal: boolean;
   /** The CA's `Retry-After`. */
   readonly retryAfter: number | null;
@@ -76,10 +76,13 @@ export interface Setback {
   readonly accountWait?: number;
 }
 
-/** Let's Encrypt allows five failed validations an hour for a name. These waits allow 0, 0, 10, 30 and 70 minutes. */
-export function failureAfter(record: CertificateRecord, setback: Setback, terms: Terms, now: number): Failure {
-  const { message, isRefusal, retryAfter, hasAlternative, accountWait } = setback;
-  const { refusals: refused = 0, outages: missed = 0 } = currentFailure(record, terms) ?? {};
+/**
+ * The failure to store, with the time of the next attempt. Let's Encrypt allows five failed validations an hour for a
+ * name; with this backoff, refused orders are placed at minutes 0, 0, 10, 30 and 70.
+ */
+export function failureAfter(record: CertificateRecord, failed: FailedAttempt, config: ManagerConfig, now: number): Failure {
+  const { message, isRefusal, retryAfter, hasAlternative, accountWait } = failed;
+  const { refusals: refused = 0, outages: missed = 0 } = currentFailure(record, config) ?? {};
   const [refusals, outages] = isRefusal ? [refused + 1, 0] : [refused, missed + 1];
   const afterRefusal = refusals === 1 && hasAlternative ? 0 : Math.min(5 * minute * 2 ** refused, 6 * hour);
   const wait = isRefusal ? afterRefusal : Math.min(2000 * 2 ** missed, 30 * minute);
@@ -88,7 +91,7 @@ export function failureAfter(record: CertificateRecord, setback: Setback, terms:
     refusals,
     outages,
     retryAt: now + Math.max(wait, Math.min(retryAfter ?? 0, 7 * day)),
-    ...(retryAfter === null ? { settings: terms.settings } : { account: accountOf(terms.spec) }),
+    ...(retryAfter === null ? { settings: config.settings } : { account: accountOf(config.spec) }),
     ...(accountWait !== undefined && { accountRetryAt: now + Math.min(accountWait, 7 * day) }),
   };
 }

@@ -1,58 +1,59 @@
-// Opens the storage, and connects book, keeper and status to the control plane.
+// Starts ACME in an operator: opens the storage, and connects the inventory, the renewer and the status to the control
+// plane.
 
 import { systemClock } from '#proxy/common/process/clock.ts';
 import { connectPolicyFor } from '#operator/control/connect-policy.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
 import { noAcks } from '#operator/fleet/publish/acks.ts';
-import { Book } from './book.ts';
-import { Keeper } from './keeper.ts';
-import { describeManager, domainsOf, managerSummary, registerAcmeMetrics } from './status.ts';
+import { Inventory } from './inventory.ts';
+import { Renewer } from './renewer.ts';
+import { describeManager, domainStatuses, managerSummary, registerAcmeMetrics } from './status.ts';
 import { openFolderStorage } from './storage/folder.ts';
 import { SecretStorage } from './storage/secrets.ts';
 import type { Storage, StorageListener } from './storage/storage.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Proxies keep their certificates while the operator starts without them. */
-const maxOpeningMs = 10_000;
+/** How long startup waits for the stored Secrets. If it goes on without them, proxies keep the certificates that they have. */
+const storageWaitMs = 10_000;
 
 export async function startAcme(context: StartContext): Promise<Running> {
   const { store, refresh, leadership, run } = context;
   let onStored: StorageListener = () => undefined;
   const storage = await openStorage(context, (names) => onStored(names));
-  const book = new Book(storage);
+  const inventory = new Inventory(storage);
   let acks = noAcks;
-  let domains: ReturnType<typeof domainsOf> = [];
+  let domains: ReturnType<typeof domainStatuses> = [];
   let pending: NodeJS.Timeout | undefined;
   // A new error recompiles the whole object that has the name, so errors are passed on in batches.
   const unreported = new Set<string>();
-  // Batches changes, and leaves the compile that may have caused them.
+  // The timer batches changes, for longer with many names. It also keeps `store.apply` out of a running compile.
   const changed = (): void => {
     pending ??= setTimeout(
       () => {
         pending = undefined;
-        if (unreported.size > 0) store.apply(book.problems(unreported));
+        if (unreported.size > 0) store.apply(inventory.problemEvents(unreported));
         unreported.clear();
-        keeper.review();
-        domains = domainsOf(book, keeper);
-        refresh([...book.managers.keys()]);
+        renewer.reconcile();
+        domains = domainStatuses(inventory, renewer);
+        refresh([...inventory.managers.keys()]);
       },
       10 + domains.length / 20,
     );
   };
-  const keeper: Keeper = run.use(
-    new Keeper({ ...context, book, storage, policy: connectPolicyFor(context), acks: () => acks, changed }),
+  const renewer: Renewer = run.use(
+    new Renewer({ ...context, inventory, storage, policy: connectPolicyFor(context), acks: () => acks, changed }),
   );
   onStored = (names) => {
-    store.apply(book.stored(names));
+    store.apply(inventory.loadRecords(names));
     for (const name of names) unreported.add(name);
     changed();
   };
   onStored([...storage.texts.keys()]);
-  store.apply(book.problems(unreported));
+  store.apply(inventory.problemEvents(unreported));
   run.defer(leadership.onChange(changed));
   run.defer(() => {
     onStored = () => undefined;
-    // Stays set, so that no further timer starts.
+    // `pending` must stay set, so that `changed` starts no timer after shutdown.
     pending ??= setTimeout(() => undefined);
     clearTimeout(pending);
   });
@@ -64,15 +65,15 @@ export async function startAcme(context: StartContext): Promise<Running> {
         return [];
       },
       describe: (key, input) =>
-        describeManager(input, book.managers.has(key) ? domains.filter(({ manager }) => manager === key) : null),
+        describeManager(input, inventory.managers.has(key) ? domains.filter(({ manager }) => manager === key) : null),
       summary: managerSummary,
     },
     compiled(delta) {
-      if (!book.compiled(delta)) return;
-      domains = domainsOf(book, keeper);
+      if (!inventory.applyCompile(delta)) return;
+      domains = domainStatuses(inventory, renewer);
       changed();
     },
-    open: ({ metrics }) => registerAcmeMetrics(metrics, () => domains, keeper),
+    open: ({ metrics }) => registerAcmeMetrics(metrics, () => domains, renewer),
   };
 }
 
@@ -85,6 +86,6 @@ async function openStorage({ cluster, settings, log, run }: StartContext, change
       changed,
     ),
   );
-  await Promise.race([storage.opened, sleep(maxOpeningMs, undefined, { ref: false })]);
+  await Promise.race([storage.opened, sleep(storageWaitMs, undefined, { ref: false })]);
   return storage;
 }

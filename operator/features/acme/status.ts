@@ -11,8 +11,8 @@ import {
 } from '#operator/control/status/conditions.ts';
 import { conditionsSummary } from '#operator/control/status/print.ts';
 import type { Described, ObjectStatus } from '#operator/control/status/status.ts';
-import { Book, timeOf } from './book.ts';
-import { Keeper } from './keeper.ts';
+import { Inventory, formatTime } from './inventory.ts';
+import { Renewer } from './renewer.ts';
 
 interface Domain {
   readonly manager: string;
@@ -27,12 +27,12 @@ interface Domain {
 const maxInStatus = 100;
 const maxInMetrics = 1000;
 
-/** Those with errors first, and then by expiry. */
-export function domainsOf(book: Book, { unsaved }: Keeper): Domain[] {
+/** The status of every name: those with errors first, and then by expiry. */
+export function domainStatuses(inventory: Inventory, { writeErrors }: Renewer): Domain[] {
   const all = Array.from(
-    book.standings(),
+    inventory.states(),
     ({ wanted: { id, manager, name }, record: { issued, failure }, nextAttempt, obstacle }) => {
-      const error = obstacle ?? unsaved.get(id) ?? failure?.message;
+      const error = obstacle ?? writeErrors.get(id) ?? failure?.message;
       const failures = (failure?.refusals ?? 0) + (failure?.outages ?? 0);
       return {
         manager,
@@ -65,8 +65,8 @@ export function describeManager(input: ConditionInput, domains: readonly Domain[
   };
   const listed = (domains ?? []).slice(0, maxInStatus).map(({ name, expiresAt, nextAttempt, error }) => ({
     name,
-    ...(expiresAt !== undefined && { expireTime: timeOf(expiresAt) }),
-    ...(nextAttempt > 0 && { nextAttempt: timeOf(nextAttempt) }),
+    ...(expiresAt !== undefined && { expireTime: formatTime(expiresAt) }),
+    ...(nextAttempt > 0 && { nextAttempt: formatTime(nextAttempt) }),
     ...(error !== undefined && { error: truncated(error, 1000) }),
   }));
   return { conditions: [...conditions, ready], fields: { domains: listed } };
@@ -82,7 +82,7 @@ function readiness(domains: readonly Domain[] | null): [Condition['status'], rea
       ? ['Unknown', 'Pending', `The certificate for ${name} is on order.`]
       : ['True', 'Ready', ''];
   const others = domains.filter(({ failures }) => failures > 0).length - 1;
-  const next = nextAttempt > 0 ? `; the next attempt is at ${timeOf(nextAttempt)}` : '';
+  const next = nextAttempt > 0 ? `; the next attempt is at ${formatTime(nextAttempt)}` : '';
   return ['False', 'CertificateNotIssued', `${name}: ${error}${next}${others > 0 ? ` (and ${others} more)` : ''}`];
 }
 
@@ -95,7 +95,7 @@ export function managerSummary({ conditions }: ObjectStatus): string | null {
     .join('; ');
 }
 
-export function registerAcmeMetrics(metrics: Metrics, domains: () => readonly Domain[], { outcomes }: Keeper): void {
+export function registerAcmeMetrics(metrics: Metrics, domains: () => readonly Domain[], { outcomes }: Renewer): void {
   const labelOfManager = (key: string): string => key.slice(key.indexOf('/') + 1);
   const gauge = (name: string, help: string, read: (domain: Domain) => [number | undefined, object?]): void =>
     metrics.gauge({ name, help }, () => {
@@ -120,7 +120,7 @@ export function registerAcmeMetrics(metrics: Metrics, domains: () => readonly Do
   );
   gauge(
     'easegress_acme_failures',
-    "Failed attempts in a row for a name, with the CA's last words.",
+    "Failed attempts in a row for a name, with the last error message.",
     ({ failures, error = '' }) => [failures || undefined, { error: truncated(error, 300) }],
   );
   metrics.counter(

@@ -1,4 +1,5 @@
-// The ledger for the consumers that controllers list themselves, with its metrics.
+// Runs the usage ledger for the budgets in `consumers` of AIGatewayControllers, and exports their metrics. Objects of
+// the kind Consumer have a separate ledger.
 
 import { LedgerService } from '#operator/control/usage/ledger-service.ts';
 import { readUsage } from '#operator/control/usage/read-usage.ts';
@@ -24,7 +25,7 @@ interface Budget {
 const prefix = 'AIGatewayController/';
 
 export function startBudgets(context: StartContext): Running {
-  /** By account. */
+  /** By the ID of the ledger's account. */
   const budgets = new Map<string, Budget>();
   const consumerOf = (id: string) => (budgets.has(id) ? '' : undefined);
   const service = context.run.use(
@@ -33,7 +34,7 @@ export function startBudgets(context: StartContext): Running {
   return {
     compiled(delta) {
       for (const [key, facts] of delta.facts ?? []) {
-        // Type-safe because the cell of the controller makes the facts with this key.
+        // The cast is safe: only `controllerCell` produces facts under these keys.
         if (key.startsWith(prefix))
           replaceBudgets(budgets, key.slice(prefix.length), (facts ?? { budgets: [] }) as BudgetFacts);
       }

@@ -11,12 +11,12 @@ import { controllerKind, readController } from './resources/controller.ts';
 
 export function aiRoutes(control: Control): Route[] {
   return [
-    route('GET', '/ai-gateway/stat', async () => ({ value: { stats: await statsOf(control) } })),
-    route('GET', '/ai-gateway/providers/status', async () => ({ value: { results: await statusOf(control) } })),
+    route('GET', '/ai-gateway/stat', async () => ({ value: { stats: await collectStats(control) } })),
+    route('GET', '/ai-gateway/providers/status', async () => ({ value: { results: await checkProviders(control) } })),
   ];
 }
 
-async function statsOf({ askFleet }: Control): Promise<object[]> {
+async function collectStats({ askFleet }: Control): Promise<object[]> {
   const by = ['controller', 'provider', 'providerType', 'baseUrl', 'target', 'api'] as const;
   const { answers, missing } = readAnswers(await askFleet('aiUsage', { by: [...by, 'error'] }), usage.usageAnswer);
   if (missing[0] !== undefined) throw new Refusal(503, `${missing[0].who} did not answer: ${missing[0].reason}`);
@@ -39,7 +39,7 @@ async function statsOf({ askFleet }: Control): Promise<object[]> {
   });
 }
 
-async function statusOf(control: Control): Promise<object[]> {
+async function checkProviders(control: Control): Promise<object[]> {
   const filters = [...control.compiler.units().values()]
     .flatMap(({ unit }) => (unit.kind === 'pipeline' ? unit.content.filters : []))
     .filter(({ kind }) => kind === aiGatewayProxySchema.kind);

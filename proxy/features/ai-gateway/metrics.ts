@@ -12,7 +12,7 @@ const counter = (name: string, cell: keyof typeof usageCell, help: string): Coun
 const { firstToken, duration, successMs } = usageHistograms;
 
 const requests = counter('easegress_ai_requests_total', 'calls', 'Calls of models. `error` is empty for a success.');
-const used: readonly Counted[] = [
+const usageMetrics: readonly Counted[] = [
   counter('easegress_ai_input_tokens_total', 'input', 'Input tokens, including cached ones.'),
   counter('easegress_ai_output_tokens_total', 'output', 'Output tokens, including reasoning.'),
   counter('easegress_ai_cache_read_tokens_total', 'cacheRead', "Input tokens from the provider's cache."),
@@ -23,7 +23,7 @@ const used: readonly Counted[] = [
   { name: 'easegress_ai_time_to_first_token_seconds', help: 'Time until a stream has generated text.', ...firstToken },
   { name: 'easegress_ai_request_duration_seconds', help: 'Duration of successful calls.', ...duration },
 ];
-const ofSuccesses: readonly Counted[] = [
+const easegressSuccessMetrics: readonly Counted[] = [
   counter('ai_gateway_success_request', 'calls', 'Successful calls of the provider.'),
   counter('ai_gateway_prompt_tokens', 'input', 'Input tokens of successful calls.'),
   counter('ai_gateway_completion_tokens', 'output', 'Output tokens of successful calls.'),
@@ -36,22 +36,22 @@ export function* usageText(rows: readonly UsageRow[], format: Format, instanceNa
   function* text(
     metrics: readonly Counted[],
     sums: UsageRow[],
-    textOf: (labels: UsageRow['labels']) => string = labelText,
+    formatLabels: (labels: UsageRow['labels']) => string = labelText,
   ) {
     for (const metric of metrics) {
       yield familyHead(metric, 'cell' in metric ? 'counter' : 'histogram', format);
       const total = 'cell' in metric ? metric.cell : metric.first + metric.bounds.length + 1;
       for (const { labels, cells } of sums)
-        yield cells[total] === 0 ? '' : countedText(metric, textOf(labels), (at) => cells[at] ?? 0);
+        yield cells[total] === 0 ? '' : countedText(metric, formatLabels(labels), (at) => cells[at] ?? 0);
     }
   }
   if (rows.length === 0) return;
   yield* text([requests], sumUsage(rows, ['controller', 'consumer', 'model', 'provider', 'error']));
-  yield* text(used, sumUsage(rows, ['controller', 'consumer', 'model', 'provider']));
+  yield* text(usageMetrics, sumUsage(rows, ['controller', 'consumer', 'model', 'provider']));
   if (instanceName === null) return;
 
   const common = { kind: 'AIGatewayController', clusterName: 'easegress', clusterRole: 'primary', instanceName };
-  const renamed = ({ target: model = '', api: respType = '', ...rest }) =>
+  const formatEasegressLabels = ({ target: model = '', api: respType = '', ...rest }) =>
     labelText({ ...common, ...rest, model, respType });
   const by = ['provider', 'providerType', 'baseUrl', 'target', 'api'] as const;
   const sent = rows.flatMap(({ labels, cells }) =>
@@ -61,7 +61,7 @@ export function* usageText(rows: readonly UsageRow[], format: Format, instanceNa
   );
   const succeeded = sent.filter(({ labels }) => labels.error === '');
   const failed = counter('ai_gateway_failed_request', 'failed', 'Failed calls of the provider.');
-  yield* text([counter('ai_gateway_total_request', 'calls', 'Calls of the provider.')], sumUsage(sent, by), renamed);
-  yield* text([failed], sumUsage(sent, [...by, 'error']), renamed);
-  yield* text(ofSuccesses, sumUsage(succeeded, by), renamed);
+  yield* text([counter('ai_gateway_total_request', 'calls', 'Calls of the provider.')], sumUsage(sent, by), formatEasegressLabels);
+  yield* text([failed], sumUsage(sent, [...by, 'error']), formatEasegressLabels);
+  yield* text(easegressSuccessMetrics, sumUsage(succeeded, by), formatEasegressLabels);
 }

@@ -1,5 +1,5 @@
-// A proxy's totals of usage. Above its limits, calls count under the name `(other)`: first for model and provider, and only then
-// for the consumer, because that decides who pays.
+// A proxy's totals of AI usage, with one row per combination of labels. When the table is full, new rows get `(other)`
+// as their model and provider. The consumer is kept up to twice the limit, because it determines who pays.
 
 import type { z } from 'zod';
 import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
@@ -34,7 +34,10 @@ export class UsageTable {
     }
   }
 
-  /** Also forgets idle controllers. Single rows stay, because a sum that shrinks would look like a restart. */
+  /**
+   * Returns all rows, after dropping idle controllers. Single rows are never dropped: a smaller sum would look like a
+   * counter reset.
+   */
   rows(): usage.UsageRow[] {
     const since = this.now() - limits.idleDays * 86_400_000;
     for (const [controller, rows] of this.byController) {

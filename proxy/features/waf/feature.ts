@@ -1,7 +1,7 @@
 // The main thread's part of the web application firewall. Its code is loaded when a filter first needs it.
 
 import type { HitReport } from '#proxy/common/contract/reports/firewall.ts';
-import type { JobOrder } from '#proxy/filters/waf/engine/messages.ts';
+import type { JobMessage } from '#proxy/filters/waf/engine/messages.ts';
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
 import type { FirewallService } from './service.ts';
 
@@ -12,7 +12,7 @@ export const waf: ProxyFeature = {
     context.run.defer(async () => (await started)?.close());
     return {
       listeners: {
-        wafJob: (order: JobOrder) => void service().then((firewall) => firewall.run(order)),
+        wafJob: (message: JobMessage) => void service().then((firewall) => firewall.run(message)),
         wafHits: (report: HitReport) => void service().then(({ hits }) => hits.add(report)),
       },
       answers: { wafHits: async (input) => (await started)?.hits.answer(input) ?? { groups: [], isCut: false } },

@@ -23,21 +23,21 @@ interface Group extends Omit<ReportedHit, 'value'>, Pick<HitReport, 'filter' | '
 const maxAnswered = 250;
 
 export class HitTable {
-  /** The samples of Easegress's metric. */
+  /** The samples of `waf_total_refused_requests`, by their labels. */
   readonly refusals = new LRUCache<string, Sample>({ max: 1000 });
   private readonly filters = new LRUCache<string, LRUCache<string, Group>>({
     max: wafLimits.filtersWithHits,
     memoMethod: () => new LRUCache({ max: wafLimits.groupsOfFilter }),
   });
-  private readonly lines: TimeShares;
+  private readonly logLimiter: TimeShares;
   private readonly log: Log;
   private readonly now: () => number;
 
   constructor(log: Log, now: () => number) {
     this.log = log;
     this.now = now;
-    // A hundred lines at once, and then one a second.
-    this.lines = new TimeShares(now, { burstMs: 100_000, share: 1, leastMs: 1000 });
+    // Each filter may log a burst of 100 lines, and then one line a second.
+    this.logLimiter = new TimeShares(now, { burstMs: 100_000, share: 1, leastMs: 1000 });
   }
 
   add({ filter, tenant, pipeline, ruleGroup, outcome, refusal, score, hits, requestId, client }: HitReport): void {
@@ -52,9 +52,9 @@ export class HitTable {
       const { count = 0, loggedAt = -Infinity } = groups.get(key) ?? {};
       const group = { ...hit, filter, tenant, outcome, score, count: count + 1, loggedAt };
       groups.set(key, group);
-      if (this.now() < loggedAt + 60_000 || !this.lines.mayAsk(filter)) continue;
+      if (this.now() < loggedAt + 60_000 || !this.logLimiter.mayAsk(filter)) continue;
       group.loggedAt = this.now();
-      this.lines.take(filter, 0);
+      this.logLimiter.take(filter, 0);
       const { message: reason, ...fields } = describe(group);
       const name = filter.slice(filter.lastIndexOf('/') + 1);
       this.log.warn(

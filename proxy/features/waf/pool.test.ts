@@ -44,7 +44,7 @@ it('fails the request of a stuck thread at its deadline, and goes on in a new th
   expect([await pool.run(job('shop')), pool.restarts]).toEqual([{}, 1]);
 });
 
-it('replaces threads that die or grow, and suspends only the rules that keep killing them', async () => {
+it('replaces threads that crash or use too much memory, and suspends only the rules that keep killing them', async () => {
   await using pool = startPool();
   const results = await Promise.all(['killed', 'killed', 'killed', 'large', 'shop'].map((name) => pool.run(job(name))));
   expect(results.map(({ error }) => error?.match(/stopped$|suspended/)?.[0])).toEqual([
@@ -57,7 +57,7 @@ it('replaces threads that die or grow, and suspends only the rules that keep kil
   expect(pool.restarts).toBe(3);
 });
 
-it('drops detection first and then the flood, and serves the quiet namespace next', () => {
+it('drops detection jobs first, then those of the busiest namespace, and serves a quiet namespace next', () => {
   const queue = new FairQueue();
   const [detecting, quiet] = [job('blog', { blocks: false }), job('shop')];
   const flood = Array.from({ length: wafLimits.queuedRequests }, (_, n) => job('flood', { filter: `flood/${n}` }));
@@ -70,7 +70,7 @@ it('drops detection first and then the flood, and serves the quiet namespace nex
   expect(queue.take()).toBe(quiet);
 });
 
-it('serves held requests before it loads further rules', () => {
+it('inspects requests in blocking mode before it loads further rules', () => {
   const queue = new FairQueue();
   const { request: _, ...preload } = job('new');
   for (const one of [job('blog', { blocks: false }), preload, job('shop')]) queue.add(one);

@@ -27,9 +27,9 @@ interface Thread {
   readonly worker: Worker;
   job: Job | null;
   startedAt: number;
-  /** 0 until its first result. */
+  /** 0 until the thread has finished its first job. */
   memoryBytes: number;
-  stopWatching: () => void;
+  cancelWatchdog: () => void;
 }
 
 const loadFactor = 6;
@@ -84,14 +84,14 @@ export class EnginePool implements AsyncDisposable {
         continue;
       }
       const thread = Object.assign(idle ?? this.start(), { job, startedAt: performance.now() });
-      this.watch(thread, thread.memoryBytes === 0 ? loadFactor : 1);
+      this.startWatchdog(thread, thread.memoryBytes === 0 ? loadFactor : 1);
       thread.worker.postMessage({ job, budgetMs: this.options.timeoutMs / 2 } satisfies ToFirewallThread);
     }
   }
 
   private start(): Thread {
     const worker = this.options.startThread();
-    const thread: Thread = { worker, job: null, startedAt: 0, memoryBytes: 0, stopWatching() {} };
+    const thread: Thread = { worker, job: null, startedAt: 0, memoryBytes: 0, cancelWatchdog() {} };
     worker.on('message', (message: FromFirewallThread) => this.onMessage(thread, message));
     worker.on('error', (error) => this.replace(thread, `the engine has failed: ${messageOf(error)}`));
     worker.on('exit', () => this.replace(thread, 'the engine has stopped'));
@@ -99,16 +99,16 @@ export class EnginePool implements AsyncDisposable {
     return thread;
   }
 
-  private watch(thread: Thread, factor: number): void {
-    thread.stopWatching();
-    thread.stopWatching = runLater(factor * this.options.timeoutMs, () => this.replace(thread, 'the engine is stuck'));
+  private startWatchdog(thread: Thread, factor: number): void {
+    thread.cancelWatchdog();
+    thread.cancelWatchdog = runLater(factor * this.options.timeoutMs, () => this.replace(thread, 'the engine is stuck'));
   }
 
   private onMessage(thread: Thread, message: FromFirewallThread): void {
     if (!this.threads.has(thread)) return;
     if (message === 'loading') {
       this.loads++;
-      return this.watch(thread, loadFactor);
+      return this.startWatchdog(thread, loadFactor);
     }
     thread.memoryBytes = message.memoryBytes;
     this.finish(thread, message.result);
@@ -117,7 +117,7 @@ export class EnginePool implements AsyncDisposable {
   }
 
   private finish(thread: Thread, result: JobResult): void {
-    thread.stopWatching();
+    thread.cancelWatchdog();
     if (thread.job === null) return;
     this.queue.charge(thread.job, performance.now() - thread.startedAt);
     this.settle(thread.job, result);
@@ -136,13 +136,13 @@ export class EnginePool implements AsyncDisposable {
   }
 
   private async stop(thread: Thread): Promise<void> {
-    thread.stopWatching();
+    thread.cancelWatchdog();
     this.threads.delete(thread);
     await thread.worker.terminate();
   }
 }
 
-/** Another namespace with the same rules is not suspended. */
+/** Crashes are counted per namespace, so that one tenant cannot get the same rules suspended for another. */
 function crashKey({ tenant, digest }: Job): string {
   return `${tenant} ${digest}`;
 }

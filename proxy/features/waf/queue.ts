@@ -1,6 +1,7 @@
-// The jobs that wait for the firewall. Requests that are held go first, then new rules, then detection. Among equals, the
-// namespace that has lately used the least time is next, and within it the filter. A full queue drops from the least
-// urgent jobs, of whoever has the most in it.
+// The queue of the firewall's jobs. Requests in blocking mode go first, then the loading of new rules, then requests in
+// detection mode. Within a priority, the namespace that has recently used the least engine time is next, and likewise
+// among its filters. A full queue drops jobs of the lowest priority, from the namespace and filter with the most queued
+// bytes.
 
 import { wafLimits } from '#proxy/common/contract/reports/firewall.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -10,22 +11,22 @@ import type { Job } from '#proxy/filters/waf/engine/messages.ts';
 const halfLifeMs = 5000;
 
 export class FairQueue {
-  /** By filter and rank, oldest first. No line is empty. */
-  private readonly lines = new Map<string, Job[]>();
-  /** Both have entries for namespaces and for filters. */
+  /** One FIFO queue for each filter and priority. Empty queues are removed. */
+  private readonly queues = new Map<string, Job[]>();
+  /** Recent engine time and queued bytes. Both maps have keys for namespaces and for filter IDs. */
   private readonly usedMs = new Map<string, number>();
-  private readonly heldBytes = new Map<string, number>();
+  private readonly queuedBytes = new Map<string, number>();
   private bytes = 0;
   private sinceHalvedMs = 0;
   size = 0;
 
   /** Returns the jobs that were dropped to make room, which may include this one. */
   add(job: Job): Job[] {
-    getOrInsert(this.lines, lineOf(job), (): Job[] => []).push(job);
+    getOrInsert(this.queues, queueKey(job), (): Job[] => []).push(job);
     this.account(job, 1);
     const dropped: Job[] = [];
     while (this.bytes > wafLimits.queuedBytes) {
-      const newest = this.firstLine(this.heldBytes, -1)?.at(-1) ?? job;
+      const newest = this.selectQueue(this.queuedBytes, -1)?.at(-1) ?? job;
       this.remove(newest);
       dropped.push(newest);
     }
@@ -33,17 +34,17 @@ export class FairQueue {
   }
 
   take(): Job | undefined {
-    const job = this.firstLine(this.usedMs, 1)?.[0];
+    const job = this.selectQueue(this.usedMs, 1)?.[0];
     if (job !== undefined) this.remove(job);
     return job;
   }
 
   /** False if the job is not in the queue. */
   remove(job: Job): boolean {
-    const line = this.lines.get(lineOf(job)) ?? [];
-    if (!line.includes(job)) return false;
-    line.splice(line.indexOf(job), 1);
-    if (line.length === 0) this.lines.delete(lineOf(job));
+    const queue = this.queues.get(queueKey(job)) ?? [];
+    if (!queue.includes(job)) return false;
+    queue.splice(queue.indexOf(job), 1);
+    if (queue.length === 0) this.queues.delete(queueKey(job));
     this.account(job, -1);
     return true;
   }
@@ -57,32 +58,33 @@ export class FairQueue {
   }
 
   private account(job: Job, sign: 1 | -1): void {
-    // The minimum makes the limit on bytes also limit the number.
+    // Each job counts with a minimum size, so that the byte limit also bounds the number of jobs.
     const bytes =
       sign * Math.max(wafLimits.queuedBytes / wafLimits.queuedRequests, job.rules.length + (job.request?.length ?? 0));
-    for (const owner of [job.tenant, job.filter]) adjust(this.heldBytes, owner, bytes);
+    for (const owner of [job.tenant, job.filter]) adjust(this.queuedBytes, owner, bytes);
     this.bytes += bytes;
     this.size += sign;
   }
 
-  private firstLine(amounts: ReadonlyMap<string, number>, direction: 1 | -1): Job[] | undefined {
-    const more = (a: string, b: string) => (amounts.get(a) ?? 0) - (amounts.get(b) ?? 0);
-    const compare = (a: Job, b: Job) => rankOf(a) - rankOf(b) || more(a.tenant, b.tenant) || more(a.filter, b.filter);
+  /** With direction 1, the most urgent queue whose owner has the smallest amount. With -1, the opposite. */
+  private selectQueue(amounts: ReadonlyMap<string, number>, direction: 1 | -1): Job[] | undefined {
+    const difference = (a: string, b: string) => (amounts.get(a) ?? 0) - (amounts.get(b) ?? 0);
+    const compare = (a: Job, b: Job) => priorityOf(a) - priorityOf(b) || difference(a.tenant, b.tenant) || difference(a.filter, b.filter);
     let first: Job[] | undefined;
-    for (const line of this.lines.values())
-      if (first?.[0] === undefined || (line[0] !== undefined && direction * compare(line[0], first[0]) < 0))
-        first = line;
+    for (const queue of this.queues.values())
+      if (first?.[0] === undefined || (queue[0] !== undefined && direction * compare(queue[0], first[0]) < 0))
+        first = queue;
     return first;
   }
 }
 
-function rankOf({ request, blocks }: Job): number {
+function priorityOf({ request, blocks }: Job): number {
   if (request === undefined) return 1;
   return blocks ? 0 : 2;
 }
 
-function lineOf(job: Job): string {
-  return `${rankOf(job)} ${job.filter}`;
+function queueKey(job: Job): string {
+  return `${priorityOf(job)} ${job.filter}`;
 }
 
 function adjust(amounts: Map<string, number>, owner: string, change: number): void {

@@ -3,7 +3,7 @@
 import { BroadcastChannel, Worker } from 'node:worker_threads';
 import { LRUCache } from 'lru-cache';
 import { wafLimits } from '#proxy/common/contract/reports/firewall.ts';
-import type { JobOrder } from '#proxy/filters/waf/engine/messages.ts';
+import type { JobMessage } from '#proxy/filters/waf/engine/messages.ts';
 import type { FirewallThreadRole } from '#proxy/filters/waf/engine/thread.ts';
 import type { ServiceContext } from '#proxy/runtime/feature.ts';
 import { HitTable } from './hit-table.ts';
@@ -12,7 +12,7 @@ import { EnginePool } from './pool.ts';
 export class FirewallService {
   readonly hits: HitTable;
   private readonly pool: EnginePool;
-  /** One for each data thread, including those that were replaced. */
+  /** The channels for results: one for each data thread, including threads that were replaced. */
   private readonly channels = new LRUCache<string, BroadcastChannel>({
     max: 256,
     memoMethod: (name) => new BroadcastChannel(name).unref(),
@@ -45,7 +45,7 @@ export class FirewallService {
       );
   }
 
-  async run({ job, channel, id }: JobOrder): Promise<void> {
+  async run({ job, channel, id }: JobMessage): Promise<void> {
     const result = await this.pool.run(job);
     this.channels.memo(channel).postMessage([id, result]);
   }
@@ -56,7 +56,7 @@ export class FirewallService {
   }
 }
 
-/** In a bundle, the command's entry picks the code by the role. */
+/** A bundle has no separate file for the thread. Its entry point loads the thread's code when it sees `workerData.role`. */
 function startThread(): Worker {
   const own = import.meta.url;
   const entry = own.endsWith('.ts')

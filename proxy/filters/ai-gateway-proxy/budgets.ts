@@ -1,4 +1,6 @@
-// The budgets and plans of a controller's consumers. Their counts are in the proxy's shared memory, which outlives this filter.
+// Enforces the budgets and plans of an AIGatewayController's consumers. A call reserves its estimated tokens and cost,
+// and settles the real amounts when it ends. The counters are in the proxy's shared memory, so they survive edits of
+// the filter.
 
 import { unitsPerDollar } from '#proxy/common/contract/reports/accounts.ts';
 import type { Consumer } from '#proxy/pipeline/consumer-directory.ts';
@@ -6,7 +8,7 @@ import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
 import { openAccounts, PlanLimits } from '#proxy/toolkit/consumers/plan-limits.ts';
 import { refusals } from '#proxy/toolkit/consumers/refusals.ts';
 import type { AccountTable, Settle } from '#proxy/upstream/limits/account-table.ts';
-import { apiErrorOf } from './consumers.ts';
+import { toApiError } from './consumers.ts';
 import { ApiError } from './formats/apis.ts';
 import { Tokens } from './formats/tokens.ts';
 import type { Target } from './providers/models.ts';
@@ -15,7 +17,7 @@ import type { CostOf } from './usage/prices.ts';
 
 interface PlannedCall {
   readonly targets: readonly Target[];
-  readonly askedModel: string;
+  readonly requestedModel: string;
   /** The estimated input, and the most output that the request allows. */
   readonly estimate: Tokens;
 }
@@ -23,7 +25,7 @@ interface PlannedCall {
 export interface Reservation {
   /** The targets that the consumer may use. */
   readonly targets: Target[];
-  /** `target` is the last one that was called. */
+  /** Replaces the reservation by the real usage, at the price of `target`, which is the last one that was called. */
   settle(tokens: Tokens, target: Target | undefined): void;
 }
 
@@ -33,12 +35,12 @@ export const unknownBudget = new ApiError(
   'the gateway does not know yet what is left of your budget; try again',
   { retryAfterMs: 5000 },
 );
-const noRoom = new ApiError(
+const tooManyBudgets = new ApiError(
   503,
   'too_many_budgets',
   'the gateway cannot count the budgets of more consumers; tell its administrator',
 );
-const noPrice = new ApiError(
+const modelNotPriced = new ApiError(
   403,
   'model_not_priced',
   'your budget is in dollars, but the price of this model is unknown; use another model, or ask the administrator to set its `price`',
@@ -48,9 +50,9 @@ const noPrice = new ApiError(
 export class Budgets {
   private readonly controller: string;
   private readonly costOf: CostOf;
-  /** For the consumers that the controller lists; null if none has a budget. */
+  /** The counters for the controller's own `consumers`; null if none of them has a budget. */
   private readonly listed: AccountTable | null;
-  /** For the kind Consumer; null without a selector. */
+  /** The counters and plans for objects of the kind Consumer; null without `consumerSelector`. */
   private readonly plans: PlanLimits | null;
 
   constructor({ controller, consumers = [], consumerSelector }: AiGatewaySpec, scope: FilterScope, costOf: CostOf) {
@@ -60,29 +62,32 @@ export class Budgets {
     this.plans = consumerSelector === undefined ? null : new PlanLimits(scope, true);
   }
 
-  /** For a further model of a request, such as an advisor. Throws ApiError if the consumer's budget could not count it. */
+  /** Throws ApiError if the consumer has a dollar budget and `model`, such as that of an advisor tool, has no known price. */
   requirePrice(consumer: Consumer | null, target: Target, model: string): void {
-    if (consumer?.content.usd !== undefined && this.costOf(target, model, new Tokens()) === null) throw noPrice;
+    if (consumer?.content.usd !== undefined && this.costOf(target, model, new Tokens()) === null) throw modelNotPriced;
   }
 
-  /** Null if nothing is counted. A Consumer's use is always counted, and that of a listed consumer only for its budget. */
+  /**
+   * Reserves the call's estimate, or returns the error for the client. Returns null for an entry of `consumers` without
+   * a budget, which is not counted. The usage of a Consumer object is always counted.
+   */
   reserve(ctx: RequestContext, consumer: Consumer, call: PlannedCall): Reservation | ApiError | null {
-    const { askedModel, estimate } = call;
+    const { requestedModel, estimate } = call;
     const { tokens, usd } = consumer.content;
     const plans = consumer.directory.owner === this.controller ? null : this.plans;
     const table = plans?.accounts ?? (tokens === undefined ? null : this.listed);
     if (table === null) return null;
-    const costs = usd === undefined ? [] : call.targets.map((target) => this.costOf(target, askedModel, estimate));
+    const costs = usd === undefined ? [] : call.targets.map((target) => this.costOf(target, requestedModel, estimate));
     const targets = call.targets.filter((_, index) => costs[index] !== null);
-    if (targets.length === 0) return noPrice;
+    if (targets.length === 0) return modelNotPriced;
     const refusal = plans?.admit(ctx, consumer) ?? null;
-    if (refusal !== null) return refusal === refusals.unknownQuota ? unknownBudget : apiErrorOf(refusal);
+    if (refusal !== null) return refusal === refusals.unknownQuota ? unknownBudget : toApiError(refusal);
     const settleTokens = reserveIn(table, consumer, 'tokens', estimate.input + estimate.output);
     if (settleTokens instanceof ApiError) return settleTokens;
-    // Any of the targets may end up answering.
-    const most = Math.max(0, ...costs.map((cost) => cost ?? 0));
+    // Any of the targets may end up answering, so the highest price is reserved.
+    const highestCost = Math.max(0, ...costs.map((cost) => cost ?? 0));
     const settleMoney =
-      usd === undefined && plans === null ? null : reserveIn(table, consumer, 'usd', moneyUnits(most));
+      usd === undefined && plans === null ? null : reserveIn(table, consumer, 'usd', moneyUnits(highestCost));
     if (settleMoney instanceof ApiError) {
       settleTokens?.(0);
       return settleMoney;
@@ -91,7 +96,7 @@ export class Budgets {
       targets,
       settle: (used, target) => {
         settleTokens?.(used.input + used.output);
-        settleMoney?.(target === undefined ? 0 : moneyUnits(this.costOf(target, askedModel, used) ?? most));
+        settleMoney?.(target === undefined ? 0 : moneyUnits(this.costOf(target, requestedModel, used) ?? highestCost));
       },
     };
   }
@@ -101,7 +106,7 @@ export class Budgets {
   }
 }
 
-/** Null if the table has no room for an account without a budget. */
+/** Returns the function that settles the reservation, or the refusal. Null if the usage cannot be counted but has no limit. */
 function reserveIn(
   table: AccountTable,
   consumer: Consumer,
@@ -112,7 +117,7 @@ function reserveIn(
   const outcome = table.reserve(consumer.account(measure), limits ?? {}, amount);
   if (typeof outcome === 'function') return outcome;
   if (limits === undefined) return null;
-  if (typeof outcome === 'string') return outcome === 'full' ? noRoom : unknownBudget;
+  if (typeof outcome === 'string') return outcome === 'full' ? tooManyBudgets : unknownBudget;
   const { period, resetMs } = outcome;
   const limit = limits[period.name] ?? 0;
   const which = `the budget of ${name}, ${measure === 'usd' ? `$${limit / unitsPerDollar}` : `${limit} tokens`} per ${period.name},`;
@@ -125,7 +130,7 @@ function reserveIn(
       });
 }
 
-/** No call with a price is free, however small it is. */
+/** Converts dollars to the counters' integer unit. A cost above zero is never rounded down to nothing. */
 function moneyUnits(dollars: number): number {
   return dollars > 0 ? Math.max(1, Math.round(dollars * unitsPerDollar)) : 0;
 }

@@ -1,4 +1,5 @@
-// Who calls a controller: one of the consumers that it lists, or a Consumer that it selects.
+// Authenticates the caller of the AI gateway as an entry of the controller's `consumers`, or as a Consumer object that
+// its `consumerSelector` matches.
 
 import { budgetLimits, keyDigest } from '#proxy/common/contract/units/consumers-unit.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -10,7 +11,7 @@ import { ApiError } from './formats/apis.ts';
 import { matches } from './providers/models.ts';
 import type { AiGatewaySpec } from './schema.ts';
 
-const unknown = new ApiError(
+const invalidKey = new ApiError(
   401,
   'invalid_api_key',
   'the API key is missing or wrong; send it as a bearer token or in X-Api-Key',
@@ -32,11 +33,11 @@ export class Consumers {
   identify(ctx: RequestContext, request: PipelineRequest): Consumer | null {
     if (this.directories.length === 0) return null;
     const found = ctx.consumer?.directory === this.shared ? ctx.consumer : this.find(request);
-    if (!(found instanceof Consumer)) throw found ? apiErrorOf(found) : unknown;
+    if (!(found instanceof Consumer)) throw found ? toApiError(found) : invalidKey;
     if (found.directory !== this.shared) return found;
     ctx.consumerName = found.content.name;
     const refusal = accessRefusal(found, this.spec.consumerSelector);
-    if (refusal !== null) throw apiErrorOf(refusal);
+    if (refusal !== null) throw toApiError(refusal);
     return found;
   }
 
@@ -72,7 +73,7 @@ function listedConsumers(
   return directory;
 }
 
-export function apiErrorOf({ status, code, message, retryAfterMs }: ConsumerRefusal): ApiError {
+export function toApiError({ status, code, message, retryAfterMs }: ConsumerRefusal): ApiError {
   return new ApiError(status, code, message, { retryAfterMs });
 }
 

@@ -8,8 +8,8 @@ import { ClientRequest } from './formats/client-request.ts';
 import { EventReader } from './formats/event-reader.ts';
 import { membersOf, valueAt } from './formats/json-members.ts';
 import { Tokens } from './formats/tokens.ts';
-import { inOrder, type Target } from './providers/models.ts';
-import { baseUrlOf, type Format, targetOf } from './providers/presets.ts';
+import { orderTargets, type Target } from './providers/models.ts';
+import { baseUrlOf, type Format, requestTarget } from './providers/presets.ts';
 import { MessageStream } from './translation/stream.ts';
 
 function read(parts: readonly Buffer[], { format = 'openai' as Format, translates = false } = {}) {
@@ -26,7 +26,7 @@ function read(parts: readonly Buffer[], { format = 'openai' as Format, translate
   return { text, tokens };
 }
 
-it.each(['\n', '\r\n'])('reads a stream alike wherever it is cut, with %j', (end) => {
+it.each(['\n', '\r\n'])('reads the same events however the stream is chunked, with the line ending %j', (end) => {
   const bytes = Buffer.from((chunk({ content: 'Grü😀 "error" [DONE]' }) + chatEnd).replaceAll('\n', end));
   expect(read([bytes])).toMatchObject({ text: bytes.toString(), tokens: { input: 37, output: 5, isEstimated: false } });
   for (const translates of [false, true]) {
@@ -159,7 +159,7 @@ it('draws targets by weight', () => {
   const firsts = Array.from(
     { length: 10_000 },
     (_, n) =>
-      inOrder(
+      orderTargets(
         { name: '', targets, fallback: [] },
         (index) => ((index === 0 ? n % 100 : Math.floor(n / 100)) + 0.5) / 100,
       )[0],
@@ -180,5 +180,5 @@ it.each<[Parameters<typeof baseUrlOf>[0], string]>([
     'https://a.test/openai/deployments/d/embeddings?api-version=1',
   ],
 ])('calls %j at %s', (provider, url) => {
-  expect(baseUrlOf(provider).origin + targetOf(provider, '/embeddings')).toBe(url);
+  expect(baseUrlOf(provider).origin + requestTarget(provider, '/embeddings')).toBe(url);
 });

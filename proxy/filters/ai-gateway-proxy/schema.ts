@@ -55,7 +55,7 @@ const access: AccessFields = {
     ...each(noDirection, 'apiKey', 'headers'),
     baseURL: trustedUrl,
   },
-  // Without `consumers`, the first selector closes the controller.
+  // Without `consumers`, everyone could call before, so adding a selector only restricts access.
   consumerSelector: group(
     (_, after, [old]) => weakerIf(after !== undefined && old['consumers'] !== undefined),
     selectorAccess,

@@ -1,4 +1,5 @@
-// The lists of addresses and countries. They need no engine, and a denial wins.
+// Checks a client against the WAF's `ipBlocker` and `geoIPBlocker`, without Coraza. A deny list overrides an allow
+// list.
 
 import { readFile, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -38,7 +39,7 @@ async function countryBlocker(spec: NonNullable<WafSpec['geoIPBlocker']>, scope:
 }
 
 const maxDatabaseBytes = 256 * 1024 * 1024;
-/** The filters of a thread share them. Key: the file and the time of its last change. */
+/** The open MaxMind databases, shared by the filters of a thread. Key: the file and the time of its last change. */
 const databases = new LRUCache<string, Reader<CountryResponse>, string>({
   max: 4,
   fetchMethod: async (_key, _stale, { context: file }) => new Reader(await readFile(file)),

@@ -1,4 +1,5 @@
-// Two ways to get at the start of a request body. In both, the server later receives the same bytes.
+// Captures the start of a request body for the firewall, by buffering it (blocking mode) or by copying it as it streams
+// (detection mode). Either way, the server receives the body unchanged.
 
 import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -7,7 +8,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 import { Pieces } from '#proxy/protocols/exchange/pieces.ts';
 
-/** For blocking: reads until the body ends or exceeds the limit, and holds the bytes back until it is started. */
+/** Buffers the body until it ends or exceeds the limit. The bytes are released when the next reader calls `start()`. */
 export class HeldBody extends BodyRelay {
   private readonly chunks: Buffer[] = [];
   private readonly pieces = new Pieces();
@@ -16,7 +17,7 @@ export class HeldBody extends BodyRelay {
   private room = 0;
   private isPaused = false;
   private isReleased = false;
-  /** How the source has ended, if it did before the bytes were released. */
+  /** Delivers the end or error of the source, if that arrived while the bytes were still buffered. */
   private ending: (() => void) | null = null;
 
   read(limit: number): Promise<Buffer | ProxyError> {
@@ -50,7 +51,7 @@ export class HeldBody extends BodyRelay {
     if (this.isReleased) return super.error(cause);
     this.ending ??= () => super.error(cause);
     this.chunks.length = 0;
-    this.uncharge();
+    this.releaseMemory();
     this.outcome.resolve(cause);
   }
 
@@ -68,20 +69,23 @@ export class HeldBody extends BodyRelay {
     this.isPaused = false;
     if (this.sink === null) return;
     const data = Buffer.concat(this.chunks.splice(0));
-    this.uncharge();
+    this.releaseMemory();
     this.isReleased = true;
     if (data.length > 0) super.chunk(data);
     if (this.ending !== null) this.ending();
     else if (!this.isPaused) super.resume();
   }
 
-  /** Takes the bytes off the client's account. Must be called when the request is over. */
-  uncharge(): void {
+  /** Stops counting the buffer against the client's memory share. Must be called when the request is over. */
+  releaseMemory(): void {
     this.held.release();
   }
 }
 
-/** Copies are not charged to their clients, who could otherwise be refused because of them. */
+/**
+ * The limit for all copies in a thread. They do not count against clients' memory shares, because detection must refuse
+ * nothing.
+ */
 const maxCopiedBytes = 32 * 1024 * 1024;
 let copiedBytes = 0;
 

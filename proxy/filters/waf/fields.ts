@@ -6,7 +6,7 @@ import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { maxRulesLength } from './rules/seclang.ts';
 import { coreFilesNamed } from './rules/vocabulary.ts';
 
-export const usualInspectedBytes = 128 * 1024;
+export const defaultInspectedBytes = 128 * 1024;
 export const maxInspectedBytes = 16 * 1024 * 1024;
 
 const networks = (description: string) => list(cidrField('Address or network.'), 10_000, description).default([]);

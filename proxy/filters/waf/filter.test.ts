@@ -143,13 +143,13 @@ it.each<[string, number, string, (target: string) => string]>([
   ['malformed', 400, '{"a":', (target) => post(target, '{"a":', json)],
   ['compressed', 415, 'a', (target) => post(target, 'a', 'Content-Encoding: gzip')],
   ['full of values', 400, '', (target) => get(`${target}?${'a=1&'.repeat(1001)}`)],
-])('refuses a request that is %s, unless the owner chose otherwise', async (_, status, body, request) => {
+])('refuses a request that is %s, except with `uninspected: pass` or in detection mode', async (_, status, body, request) => {
   expect(await statusOf(request('/block'))).toBe(status);
   for (const target of ['/lenient', '/detect'])
     expect((await world.ask(port, request(target))).body).toBe(hash('sha1', body));
 });
 
-it('detects while the body streams, without its faulty rules, and logs no value', async () => {
+it('detects while the body streams, skips invalid rules, and logs no value', async () => {
   await using connection = new KeptConnection(port);
   connection.raw.send(chunked('/detect', 'note=marker-'));
   await once(origin, 'request');
@@ -200,7 +200,7 @@ it('runs the Core Rule Set without fields, and explains its refusal of PUT', asy
   expect(await statusOf(put)).toBe(200);
 });
 
-it("takes a rule group in Easegress's form, and closes without it", async () => {
+it("takes a rule group in Easegress's form, and answers 503 once the group is deleted", async () => {
   const rules = {
     customRules: 'Include @coraza.conf-recommended\nInclude @crs-setup.conf.example\nSecRuleEngine On',
     owaspRules: ['REQUEST-911-METHOD-ENFORCEMENT.conf'],

@@ -21,15 +21,15 @@ import { type Blocker, createBlocker } from './blockers.ts';
 import { HeldBody, ObservedBody } from './bodies.ts';
 import { EngineClient } from './engine/client.ts';
 import { encodeRequest, type InspectedRequest, type Job } from './engine/messages.ts';
-import { describeHits, findGap, type Gap, type Judgement, ownRefusal, refuseGap, reportedHits } from './judgement.ts';
+import { describeHits, findGap, type InspectionGap, type Judgement, refusalWithoutRule, refuseGap, reportedHits } from './judgement.ts';
 import { buildRuleSet, type RuleSet } from './rules/rule-set.ts';
 import { expandedWafSchema, type WafSpec } from './schema.ts';
 
 type Result = 'blocked' | 'internalError' | '';
 type Head = Omit<InspectedRequest, 'body'>;
 
-/** What is kept of a request, which may be over before its verdict. */
-interface Subject {
+/** The facts about a request that a report needs. In detection mode, the request may be over before its verdict. */
+interface RequestSummary {
   readonly head: Head;
   readonly requestId: string;
   readonly clientPort: number;
@@ -97,36 +97,36 @@ class Firewall implements FilterInstance<Result> {
   handle(ctx: RequestContext): HandleResult<Result> {
     const { request } = ctx;
     if (request === null) return '';
-    const subject = { head: readHead(ctx, request), requestId: ctx.requestId, clientPort: ctx.peer.port };
-    const objection = this.blocker(ctx.realIp);
-    if (objection !== '' || this.rules.statements.length === 0) {
-      const judgement = objection === '' ? { hits: [], score: 0 } : ownRefusal(403, 'REMOTE_ADDR', objection);
-      if (this.spec.mode === 'block') return this.enforce(ctx, subject, judgement);
-      this.report(subject, judgement, 'detected');
+    const summary = { head: readHead(ctx, request), requestId: ctx.requestId, clientPort: ctx.peer.port };
+    const blockReason = this.blocker(ctx.realIp);
+    if (blockReason !== '' || this.rules.statements.length === 0) {
+      const judgement = blockReason === '' ? { hits: [], score: 0 } : refusalWithoutRule(403, 'REMOTE_ADDR', blockReason);
+      if (this.spec.mode === 'block') return this.enforce(ctx, summary, judgement);
+      this.report(summary, judgement, 'detected');
       return '';
     }
-    if (this.rules.blocks) return this.block(ctx, request, subject);
-    const detection = this.detect(ctx, request, subject).catch(this.warn);
+    if (this.rules.blocks) return this.block(ctx, request, summary);
+    const detection = this.detect(ctx, request, summary).catch(this.warn);
     verdicts.publish(detection);
     return '';
   }
 
-  private async block(ctx: RequestContext, request: PipelineRequest, subject: Subject): Promise<Result> {
+  private async block(ctx: RequestContext, request: PipelineRequest, summary: RequestSummary): Promise<Result> {
     const gap = this.gapInHead(request);
     let body: Buffer | ProxyError = empty;
     if (request.body !== null && gap === null) {
       const held = new HeldBody(request.body);
       request.body = held;
-      ctx.onDone(() => held.uncharge());
+      ctx.onDone(() => held.releaseMemory());
       body = await held.read(this.rules.maxBodySize);
     }
-    const outcome = body instanceof ProxyError ? body : await this.inspect(subject, body, gap);
-    if (!(outcome instanceof ProxyError)) return this.enforce(ctx, subject, outcome);
+    const outcome = body instanceof ProxyError ? body : await this.inspect(summary, body, gap);
+    if (!(outcome instanceof ProxyError)) return this.enforce(ctx, summary, outcome);
     reject(ctx, outcome);
     return 'internalError';
   }
 
-  private async detect(ctx: RequestContext, request: PipelineRequest, subject: Subject): Promise<void> {
+  private async detect(ctx: RequestContext, request: PipelineRequest, summary: RequestSummary): Promise<void> {
     const gap = this.gapInHead(request);
     let body: Buffer | null = empty;
     if (request.body !== null && gap === null) {
@@ -135,12 +135,12 @@ class Firewall implements FilterInstance<Result> {
       ctx.onDone(() => observed.finish(false));
       body = await observed.copied;
     }
-    const outcome = await this.inspect(subject, body, gap);
-    if (!(outcome instanceof ProxyError)) this.report(subject, outcome, 'detected');
+    const outcome = await this.inspect(summary, body, gap);
+    if (!(outcome instanceof ProxyError)) this.report(summary, outcome, 'detected');
   }
 
-  /** Null if the body is worth reading. */
-  private gapInHead({ body, headers }: PipelineRequest): Gap | null {
+  /** Why the body cannot be inspected, as far as the headers tell; null if it should be read. */
+  private gapInHead({ body, headers }: PipelineRequest): InspectionGap | null {
     if (body === null) return null;
     const { maxBodySize, refusesUninspected } = this.rules;
     if (
@@ -151,11 +151,11 @@ class Firewall implements FilterInstance<Result> {
     return maxBodySize === 0 || (refusesUninspected && body.length > maxBodySize) ? 'large' : null;
   }
 
-  /** `body` is null if detection has missed it. */
+  /** `body` is null if detection mode could not copy it. */
   private async inspect(
-    { head }: Subject,
+    { head }: RequestSummary,
     body: Buffer | null,
-    gapInHead: Gap | null,
+    gapInHead: InspectionGap | null,
   ): Promise<Judgement | ProxyError> {
     const { maxBodySize, blocks, refusesUninspected } = this.rules;
     const request = encodeRequest({ ...head, body: body?.subarray(0, maxBodySize) ?? empty });
@@ -170,8 +170,8 @@ class Firewall implements FilterInstance<Result> {
     return gap !== null && refusesUninspected && verdict.refusal === undefined ? refuseGap(gap) : verdict;
   }
 
-  private enforce(ctx: RequestContext, subject: Subject, judgement: Judgement): Result {
-    const reason = this.report(subject, judgement, 'blocked');
+  private enforce(ctx: RequestContext, summary: RequestSummary, judgement: Judgement): Result {
+    const reason = this.report(summary, judgement, 'blocked');
     if (judgement.refusal === undefined) return '';
     const { status: stated, action, location } = judgement.refusal;
     const status = stated >= 200 && stated <= 599 ? stated : 403;
@@ -183,9 +183,9 @@ class Firewall implements FilterInstance<Result> {
     return 'blocked';
   }
 
-  /** Returns the reason for the access log. */
+  /** Counts the outcome and sends the hits to the main thread. Returns the reason for the access log. */
   private report(
-    { head, requestId, clientPort }: Subject,
+    { head, requestId, clientPort }: RequestSummary,
     { refusal, score, hits: all }: Judgement,
     ifRefused: 'blocked' | 'detected',
   ): string {

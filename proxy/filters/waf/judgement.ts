@@ -1,4 +1,5 @@
-// Combines the engine's verdict with what the filter knows about the body, and words the outcome for logs.
+// Combines the engine's verdict with the reasons why a request could not be fully inspected, and formats the hits for
+// logs.
 
 import { unescape } from 'node:querystring';
 import type { ReportedHit } from '#proxy/common/contract/reports/firewall.ts';
@@ -12,25 +13,25 @@ const gaps = {
   large: [413, 'REQUEST_BODY_LENGTH', 'the body exceeds `maxBodySize`'],
   encoded: [415, 'REQUEST_HEADERS', 'the body is compressed, or is gRPC'],
   malformed: [400, 'REQBODY_ERROR', 'the body is malformed'],
-  crowded: [400, 'ARGUMENTS_LIMIT_REACHED', 'the request has more values than `SecArgumentsLimit`'],
+  tooManyValues: [400, 'ARGUMENTS_LIMIT_REACHED', 'the request has more values than `SecArgumentsLimit`'],
 } as const;
 
-export type Gap = keyof typeof gaps;
+export type InspectionGap = keyof typeof gaps;
 
 /** Rules can exempt a request with `ctl:ruleEngine=Off`, and its body with `ctl:requestBodyAccess=Off`. */
-export function findGap(verdict: Verdict, ofBody: Gap | null): Gap | null {
+export function findGap(verdict: Verdict, bodyGap: InspectionGap | null): InspectionGap | null {
   if (verdict.engineOff) return null;
-  if (verdict.readsBody && ofBody !== null) return ofBody;
-  if (verdict.tooManyValues) return 'crowded';
+  if (verdict.readsBody && bodyGap !== null) return bodyGap;
+  if (verdict.tooManyValues) return 'tooManyValues';
   return verdict.malformed ? 'malformed' : null;
 }
 
-export function refuseGap(gap: Gap): Judgement {
+export function refuseGap(gap: InspectionGap): Judgement {
   const [status, variable, message] = gaps[gap];
-  return ownRefusal(status, variable, message);
+  return refusalWithoutRule(status, variable, message);
 }
 
-export function ownRefusal(status: number, variable: string, message: string): Judgement {
+export function refusalWithoutRule(status: number, variable: string, message: string): Judgement {
   return {
     refusal: { rule: 0, action: 'deny', status, location: '' },
     hits: [{ rule: 0, message, variables: [variable], data: '' }],
@@ -40,7 +41,10 @@ export function ownRefusal(status: number, variable: string, message: string): J
 
 const maxReportedHits = 16;
 
-/** One for each rule and variable. The rules that only judge the score (949) are left out: excluding them would open everything. */
+/**
+ * One hit for each rule and variable. The 949 rules, which evaluate the anomaly score, are left out: a user who
+ * excluded them would disable all blocking.
+ */
 export function reportedHits(hits: readonly Hit[], target: string, withValues: boolean): ReportedHit[] {
   const path = generalise(unescape(target.split('?', 1)[0] ?? ''));
   return hits

@@ -111,7 +111,7 @@ afterAll(async () => {
   await world[Symbol.asyncDispose]();
 });
 
-describe('passing on', () => {
+describe('requests that need no translation', () => {
   it('changes only the model, the key and the request for usage', async () => {
     const body = (model: string, more = '') =>
       `{ "seed":12345678901234567891, "model" : "${model}","bias":{"b":1,"2":1.0},"stream":true${more} }`;
@@ -216,7 +216,7 @@ describe.each(Object.entries(streams))('a stream of %s', (_, open) => {
     expect(second.requests).toEqual([]);
   });
 
-  it('goes to the next target if the first event is an error, with nothing of the former', async () => {
+  it('goes to the next target if the first event is an error, and sends no event of the failed one', async () => {
     first.scripts.push(events(': waiting\n\n', event({ type: 'error', error: { type: 'overloaded_error' } })));
     second.scripts.push(events(hello, rest));
     expect(JSON.stringify(await open().finalMessage())).toContain('Hellö');
@@ -331,7 +331,7 @@ describe('translation', () => {
     await expect(streams.messages().done()).rejects.toThrow('broke off its answer (error)');
   });
 
-  it('drops hints, and asks for no more effort than all providers know', async () => {
+  it('drops billing and cache hints, and caps the reasoning effort at `high`', async () => {
     await anthropic.messages.create({ ...ask, speed: 'standard', output_config: { effort: 'xhigh' } });
     expect(sent()).toEqual({ ...ask, model: 'chat-1', reasoning_effort: 'high' });
   });
@@ -371,7 +371,7 @@ describe('translation', () => {
 describe('fallback', () => {
   const counts = () => [first.requests.length, second.requests.length];
 
-  it('rests a target after its 429', async () => {
+  it('skips a target during the cooldown after its 429', async () => {
     first.scripts.push(
       json(failure('slow down'), 429, { 'Retry-After': '500' }),
       json(failure('slow down'), 429, { 'Retry-After': '500' }),
@@ -384,7 +384,7 @@ describe('fallback', () => {
     }
   });
 
-  it('follows retries, an open breaker and a refused connection', async () => {
+  it('happens after retries, an open breaker and a refused connection', async () => {
     first.scripts.push(json({}, 500), json({}, 500));
     for (const model of ['retried', 'retried', 'down']) await openai.chat.completions.create({ ...ask, model });
     expect(counts()).toEqual([2, 3]);

@@ -71,7 +71,7 @@ afterAll(async () => {
   await world[Symbol.asyncDispose]();
 });
 
-it('holds over pipelines, proxies and edits', async () => {
+it('enforces one budget across pipelines, proxies and edits', async () => {
   for (const client of [first, second]) await soon(() => outcomeOf(client('shop'))).toBe('ok');
   for (const client of [first, second]) await soon(() => probe(client('shop'))).toBe('429 budget_exceeded');
   await world.write('ai.yaml', objects(port, -1));
@@ -82,7 +82,7 @@ it('holds over pipelines, proxies and edits', async () => {
   expect(await monthlyTokens(world.operatorAdminPort, 'shop', 'limit')).toBe(100);
 });
 
-it("refuses in the format of the client's API, but not what uses no tokens", async () => {
+it("refuses in the format of the client's API, and still serves calls that use no tokens", async () => {
   await soon(() => outcomeOf(first('none'))).toBe('429 budget_exceeded');
   const { messages, models } = anthropic('none');
   await expect(messages.create({ ...question, stream: true })).rejects.toMatchObject({

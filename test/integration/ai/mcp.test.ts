@@ -55,7 +55,7 @@ afterAll(async () => {
   for (const one of [a, b, other]) one[Symbol.dispose]();
 });
 
-it('leads a client to its login, and opens nothing else', async () => {
+it('serves the OAuth resource metadata without a login, and no other path', async () => {
   const link = `resource_metadata="https://tools.test${metadataPath}"`;
   expect((await call('/mcp')).headers.get('www-authenticate')).toBe(`Bearer ${link}, scope="tools"`);
   const narrow = await call('/mcp', { headers: await bearer('read') });
@@ -82,7 +82,7 @@ it('keeps each session on its server, on both proxies', async () => {
   expect(seen.size).toBe(2);
 });
 
-it('lets no token leave the pool or write a header', async () => {
+it('does not let a forged session ID select a server outside the pool or inject a header', async () => {
   const foreign = (await call('/c')).headers.get('mcp-session-id') ?? '';
   expect(await inSession(foreign)).toMatch(/^[ab] of-c$/);
   for (const token of ['plain', foreign.slice(0, 18) + Buffer.from('a\r\nX: 1').toString('base64url')])

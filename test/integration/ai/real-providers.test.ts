@@ -43,7 +43,7 @@ const post = (api: string, body: object | string, key = 'all') =>
 const sent = () => JSON.parse(first.requests.at(-1)?.body ?? '');
 const eventsOf = async (response: Response) =>
   Array.from((await response.text()).matchAll(/^data: (.*)/gm), ([, data = '']) => JSON.parse(data));
-/** A 429 rests a target by the name of its model, so each test takes a new name. */
+/** The cooldown after a 429 is per model name, so each test uses a new name. */
 let chains = 0;
 const chain = () => `chain-${chains++}`;
 
@@ -74,7 +74,7 @@ describe('fallback', () => {
     ],
     ['chat/completions', event({ choices: [] }) + chunk({ role: 'assistant', content: '' }) + failed({ code: 502 })],
     ['chat/completions', chunk({ role: 'assistant' }) + chunk({}, 'error')],
-  ])('replaces a stream of %s that fails after its opening (%#)', async (api, stream) => {
+  ])('replaces a stream of %s that fails before its first content (%#)', async (api, stream) => {
     first.scripts.push(events(stream));
     second.scripts.push(events(created, delta, completed));
     expect(
@@ -144,7 +144,7 @@ describe('errors', () => {
   });
 });
 
-describe('further models', () => {
+describe('models that a request names outside of `model`', () => {
   it.each([
     '"tools":[{"type":"advisor_20260301","model":"NAME"}]',
     '"Tools":[{"MOD\\u0045L":"NAME"}]',
@@ -213,7 +213,7 @@ describe('translation', () => {
     expect(others).toMatchObject([{ tool_call_id: tool_calls[0].id }, { role: 'assistant' }, hi]);
   });
 
-  it.each(['reasoning', 'reasoning_content'])('returns %s under its name', async (field) => {
+  it.each(['reasoning', 'reasoning_content'])('sends reasoning back to the provider in its own field, %s', async (field) => {
     first.scripts.push(json(completion({ content: 'a', [field]: 'Hm' })));
     const { content } = JSON.parse(await (await post('messages', { model: 'qwen' })).text());
     expect(content[1]).toEqual({ type: 'text', text: 'a' });

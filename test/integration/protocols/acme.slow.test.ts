@@ -224,7 +224,7 @@ describe('an AutoCertManager', () => {
     expect(gateway.world.findings('Ingress shop')).toContainEqual(expect.stringContaining('CertificateNotIssued'));
   });
 
-  it('says what the DNS server has against a wrong key, and continues the order with another challenge after an edit', async () => {
+  it('reports why the DNS server refuses a wrong key, and continues the order with another challenge after an edit', async () => {
     const dnsProvider = { ...bind.provider, secret: 'd3Jvbmc=' };
     await using gateway = await start([manager({ domains: [{ name: 'key.test', dnsProvider }] }), ...site('key.test')]);
     await expect.poll(() => gateway.domains()[0]?.['error'], { timeout: 20_000 }).toContain('NOTAUTH; check');
@@ -315,7 +315,7 @@ describe('an AutoCertManager', () => {
     expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual(account);
   });
 
-  it("obeys a rate limit across a restart, lets no bad name delay another, and shows the CA's words", async () => {
+  it("obeys a rate limit across a restart, lets no bad name delay another, and shows the CA's error", async () => {
     relay.intercept = ({ payload }) =>
       JSON.stringify(payload).includes('limited.test') ? problem('rateLimited', 429, { 'Retry-After': '3600' }) : null;
     await using gateway = await start([manager(), ...site('away.test', 'limited.test', 'good.test')]);

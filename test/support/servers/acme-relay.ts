@@ -1,4 +1,4 @@
-// Stands before Pebble, records what a client asks, and can answer or delay in its place.
+// A proxy in front of Pebble, the test CA. It records ACME requests, and can delay them or answer them itself.
 
 import { once } from 'node:events';
 import { createServer, request } from 'node:https';

@@ -34,7 +34,7 @@ it("serves the shared manager's certificate until the namespace's own manager ha
   expect(compiled({}).served).toEqual([host]);
 });
 
-it('does not serve it for a host that the shared manager refuses', () => {
+it('serves no certificate of the shared manager for a host that it refuses', () => {
   expect(compiled({ shared: 'domains: [{ name: other.example.com }]' }).served).toEqual([]);
 });
 

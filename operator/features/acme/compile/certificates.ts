@@ -1,4 +1,5 @@
-// The certificate units of an object that asks for them, and for each name the request to the keeper and its challenge unit.
+// Compiles the ACME certificates that an Ingress, Gateway or HTTPServer asks for. Each DNS name gets a certificate
+// unit, a `WantedCertificate` that the renewer orders, and a challenge unit while the CA validates it.
 
 import { type Diagnostic, diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { type ChallengeContent, autoCertLabel } from '#proxy/common/contract/units/challenge-unit.ts';
@@ -19,25 +20,26 @@ import { managerCell, managerFor, sharedManager } from './managers.ts';
 export type ChallengeType = ChallengeContent['type'] | 'dns-01';
 
 /** A certificate to keep valid. */
-export interface Wanted {
+export interface WantedCertificate {
   readonly id: string;
-  /** The object key. */
+  /** The object key of the AutoCertManager. */
   readonly manager: string;
   readonly name: string;
   /** In order of preference. */
   readonly challenges: readonly ChallengeType[];
-  /** As in a challenge unit. */
+  /** The Gateway whose listeners answer the challenge; `` for the shared ports. */
   readonly gateway: string;
+  /** The group of proxies that gets the challenge unit. */
   readonly audience: string;
 }
 
-// The keeper's inputs. Key: the object key, with an empty namespace and the id of the certificate. The certificate
-// itself arrives as a Secret, so that debug pages redact its key.
+// Compiler inputs that inventory.ts derives from the stored records. Their keys are `<kind>//<certificate ID>`. The
+// certificate itself arrives as a Secret, so that debug pages redact its private key.
 
 /** The challenge that proxies must answer. */
-export type Progress = Pick<ChallengeContent, 'type' | 'token' | 'keyAuthorization'>;
-export const progressKind = 'AutoCertProgress';
-export const progress: InputKind<Progress | null> = { name: 'auto-cert-progress', level: 0, absent: null };
+export type PendingChallenge = Pick<ChallengeContent, 'type' | 'token' | 'keyAuthorization'>;
+export const challengeKind = 'AutoCertProgress';
+export const pendingChallenges: InputKind<PendingChallenge | null> = { name: 'auto-cert-progress', level: 0, absent: null };
 /** The last error and the next attempt. */
 export const problemKind = 'AutoCertProblem';
 export const problems: InputKind<Mapping | null> = { name: 'auto-cert-problem', level: 0, absent: null };
@@ -45,15 +47,18 @@ export const problems: InputKind<Mapping | null> = { name: 'auto-cert-problem', 
 export const wantedPrefix = 'acme/';
 export const maxNamesPerObject = 1000;
 
-/** Key: `wantedPrefix` and the JSON of a Wanted. */
+/**
+ * Publishes a wanted certificate as a fact, and emits its challenge. Key: `wantedPrefix` and the JSON of a
+ * WantedCertificate.
+ */
 const wantedCell: CellKind<Output> = {
   name: 'auto-cert-wanted',
   level: levels.lookups,
   same: sameOutput,
   compute(key, read) {
-    const facts = JSON.parse(key.slice(wantedPrefix.length)) as Wanted;
+    const facts = JSON.parse(key.slice(wantedPrefix.length)) as WantedCertificate;
     const { id, manager, name: host, gateway, audience } = facts;
-    const challenge = read.get(progress, `${progressKind}//${id}`);
+    const challenge = read.get(pendingChallenges, `${challengeKind}//${id}`);
     if (challenge === null) return { units: [], diagnostics: [], facts };
     const [kind = '', namespace = '', name = ''] = manager.split('/');
     const source = { origin: { kind, namespace, name }, inputs: digest(challenge) };
@@ -101,11 +106,11 @@ export function certificatesFor(read: Reader, request: AutoCertRequest): AutoCer
     const message = `${titleOf(manager)} has errors, so nothing is ordered or renewed; correct them`;
     diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, message));
   }
-  const names = namesOf(read, request, manager, refuse);
+  const names = hostsByCertificate(read, request, manager, refuse);
   const certificates = [...names].slice(0, maxNamesPerObject).flatMap(([name, hosts]) => {
     const challenges = challengesOf(manager.spec, name);
     const candidate = { manager, name, challenges, hosts };
-    const obstacle = obstacleOf(read, request, candidate);
+    const obstacle = findObstacle(read, request, candidate);
     if (obstacle !== null) return refuse(`${name} ${obstacle}`, hosts[0]);
     const wanted = wantedOf(request, candidate);
     const { id } = wanted;
@@ -114,7 +119,7 @@ export function certificatesFor(read: Reader, request: AutoCertRequest): AutoCer
     if (typeof problem === 'string')
       diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, `${name}: ${problem}`));
     const unit = `${prefix}/${autoCertLabel}/${name}`;
-    const ids = manager === sharedManager(read) ? [id] : [id, ...sharedId(read, request, hosts)];
+    const ids = manager === sharedManager(read) ? [id] : [id, ...sharedCertificateId(read, request, hosts)];
     read.hold(unitCell, JSON.stringify({ unit, source, hosts, ids } satisfies CertificateUse));
     return [unit];
   });
@@ -131,13 +136,13 @@ export function certificatesFor(read: Reader, request: AutoCertRequest): AutoCer
 type Manager = TypedObject<'AutoCertManager'>;
 
 /** The hosts of the object, by the name of the certificate that serves them. */
-function namesOf(
+function hostsByCertificate(
   read: Reader,
   request: AutoCertRequest,
   manager: Manager,
   refuse: (message: string, host: string) => void,
 ): Map<string, string[]> {
-  const listed = domainsOf(manager.spec);
+  const listed = domainsByName(manager.spec);
   const isOwn = !isStrict(read) || manager.namespace === request.source.origin.namespace;
   const names = new Map<string, string[]>();
   for (const host of new Set([
@@ -157,15 +162,15 @@ function namesOf(
 
 const knownDomains = new WeakMap<ManagerSpec, Map<string, ManagerSpec['domains'][number][]>>();
 
-/** By name. Computed once, because each host looks itself up. */
-function domainsOf(spec: ManagerSpec) {
+/** The manager's `domains` by name. Cached, because there is one lookup for every host. */
+function domainsByName(spec: ManagerSpec) {
   return getOrInsert(knownDomains, spec, () => Map.groupBy(spec.domains, ({ name }) => name));
 }
 
 function challengesOf(spec: ManagerSpec, name: string): ChallengeType[] {
   if (
     spec.enableDNS01 &&
-    domainsOf(spec)
+    domainsByName(spec)
       .get(name)
       ?.some((each) => each.dnsProvider !== undefined) === true
   )
@@ -177,31 +182,34 @@ function challengesOf(spec: ManagerSpec, name: string): ChallengeType[] {
   ];
 }
 
-interface Candidate extends Pick<Wanted, 'name' | 'challenges'> {
+interface Candidate extends Pick<WantedCertificate, 'name' | 'challenges'> {
   readonly manager: Manager;
   readonly hosts: readonly string[];
 }
 
-function wantedOf({ gateway }: AutoCertRequest, { manager, name, challenges }: Candidate): Wanted {
+function wantedOf({ gateway }: AutoCertRequest, { manager, name, challenges }: Candidate): WantedCertificate {
   // A Gateway with its own address must prove that the name leads to it, and not to another tenant.
   const { name: scope = '', audience = 'default' } = challenges[0] === 'dns-01' ? {} : (gateway ?? {});
   const id = digest([keyOf(manager), name, scope]);
   return { id, manager: keyOf(manager), name, challenges, gateway: scope, audience };
 }
 
-/** The first manager of a namespace takes over from the shared one, whose certificate must last until it has a new one. */
-function sharedId(read: Reader, request: AutoCertRequest, hosts: readonly string[]): string[] {
+/**
+ * The ID of the certificate that the operator's shared manager would hold for these hosts, if any. When a namespace
+ * creates its own manager, that certificate is served until the new manager has obtained one.
+ */
+function sharedCertificateId(read: Reader, request: AutoCertRequest, hosts: readonly string[]): string[] {
   const manager = sharedManager(read);
   if (manager === null) return [];
   const { takesDomains: _domains, aliases: _aliases, ...rest } = request;
-  const [[name, served] = ['', []]] = namesOf(read, { ...rest, hosts }, manager, () => undefined);
+  const [[name, served] = ['', []]] = hostsByCertificate(read, { ...rest, hosts }, manager, () => undefined);
   const candidate = { manager, name, challenges: challengesOf(manager.spec, name), hosts };
-  if (served.length < hosts.length || obstacleOf(read, request, candidate) !== null) return [];
+  if (served.length < hosts.length || findObstacle(read, request, candidate) !== null) return [];
   return [wantedOf(request, candidate).id];
 }
 
 /** Why the object does not get the certificate; null if it does. */
-function obstacleOf(
+function findObstacle(
   read: Reader,
   { source, gateway }: AutoCertRequest,
   { manager, name, challenges, hosts }: Candidate,

@@ -20,8 +20,8 @@ import type { DnsProvider, ManagerSpec } from '../resources/manager.ts';
 /** Names of the valid managers, oldest first. Key: the namespace. */
 export const managers: InputKind<Group<string> | null> = { name: 'auto-cert-managers', level: 0, absent: null };
 
-/** A manager whose references are resolved. */
-export interface ManagerAccess {
+/** An AutoCertManager with the values of its `valueFrom` references. */
+export interface ResolvedManager {
   readonly spec: ManagerSpec;
   readonly ca: string;
   readonly hmacKey: string;
@@ -36,7 +36,7 @@ export function serverOf({ nsAddress }: Pick<DnsProvider, 'nsAddress'>): { host:
   return { host: unbracketed(hostname).toLowerCase(), port: Number(port) || 53 };
 }
 
-/** Key: the object key. */
+/** Resolves a manager, and publishes it as a fact unless it has errors. Key: the object key. */
 export const managerCell: CellKind<Output> = {
   name: 'auto-cert-manager',
   level: levels.objects,
@@ -62,7 +62,7 @@ export const managerCell: CellKind<Output> = {
       if ('refused' in reach) faults.push(reach.refused);
       return !('refused' in reach) && reach.outside !== true;
     };
-    const access: ManagerAccess = {
+    const access: ResolvedManager = {
       spec,
       ca: resolved(spec.ca, 'ca'),
       hmacKey: resolved(spec.externalAccount?.hmacKey, 'externalAccount.hmacKey'),

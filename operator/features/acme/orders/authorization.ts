@@ -2,8 +2,8 @@
 
 import { z } from 'zod';
 import type { ChallengeType } from '../compile/certificates.ts';
-import { AcmeError, type Answer, parsed, poll } from './client.ts';
-import { Verdict } from './failures.ts';
+import { AcmeError, type AcmeResponse, parseResponse, poll } from './client.ts';
+import { OrderRefusedError } from './failures.ts';
 
 const challengeSchema = z.object({
   type: z.string(),
@@ -15,27 +15,27 @@ const challengeSchema = z.object({
 const authorizationSchema = z.object({ status: z.string(), challenges: z.array(challengeSchema).default([]) });
 type Authorization = z.infer<typeof authorizationSchema>;
 
-interface Prover {
-  readonly post: (url: string, payload?: object) => Promise<Answer>;
+interface Solver {
+  readonly post: (url: string, payload?: object) => Promise<AcmeResponse>;
   readonly signal: AbortSignal;
-  /** The types that the manager allows now, in order of preference. */
+  /** The challenge types that the AutoCertManager allows, in order of preference. */
   readonly types: readonly ChallengeType[];
-  /** The type of the previous attempt at this order. */
-  readonly begun: ChallengeType | undefined;
+  /** The challenge type that the previous attempt at this order used. */
+  readonly previousType: ChallengeType | undefined;
   /** Resolves when the CA can find the response to the challenge. */
   readonly present: (type: ChallengeType, token: string) => Promise<void>;
 }
 
-/** An error on a challenge may be that of an earlier validation, so a new validation gets this long. */
+/** When a challenge is retried, it may still show the previous error. Errors are ignored for this long. */
 const revalidationMs = 5000;
 
 /** Resolves when the authorization is valid. */
-export async function authorize(url: string, prover: Prover): Promise<void> {
-  const { post, signal } = prover;
-  const first = parsed(authorizationSchema, await post(url));
+export async function authorize(url: string, solver: Solver): Promise<void> {
+  const { post, signal } = solver;
+  const first = parseResponse(authorizationSchema, await post(url));
   if (isValid(first)) return;
-  const chosen = choose(first, prover);
-  await prover.present(chosen.type, chosen.token);
+  const chosen = chooseChallenge(first, solver);
+  await solver.present(chosen.type, chosen.token);
   const isRetry = chosen.error !== undefined;
   if (chosen.status === 'pending' || isRetry) await post(chosen.url, {});
   const trustErrorAt = isRetry ? Date.now() + revalidationMs : 0;
@@ -48,30 +48,33 @@ export async function authorize(url: string, prover: Prover): Promise<void> {
 }
 
 /** The CA's reason for an invalid order is usually on a challenge. */
-export function challengeError(authorization: Answer): object | undefined {
-  return parsed(authorizationSchema, authorization).challenges.find(({ error }) => error !== undefined)?.error;
+export function challengeError(authorization: AcmeResponse): object | undefined {
+  return parseResponse(authorizationSchema, authorization).challenges.find(({ error }) => error !== undefined)?.error;
 }
 
-/** False while it is open. step-ca leaves an authorization pending even if its challenge is invalid. */
+/**
+ * Returns false while the authorization is pending, and throws if it has failed. step-ca leaves an authorization
+ * pending even if its challenge is invalid.
+ */
 function isValid({ status, challenges }: Authorization): boolean {
   if (status === 'valid') return true;
   const failed = challenges.find((each) => each.status === 'invalid');
   if (failed === undefined && (status === 'pending' || status === 'processing')) return false;
   const error = failed?.error ?? challenges.find((each) => each.error !== undefined)?.error;
-  throw new Verdict(error ?? { detail: `the authorization is ${failed?.status ?? status}` });
+  throw new OrderRefusedError(error ?? { detail: `the authorization is ${failed?.status ?? status}` });
 }
 
-/** Stays with the challenge that has begun, unless it has failed and the CA no longer works on it. */
-function choose({ challenges }: Authorization, { types, begun }: Prover) {
+/** Keeps the challenge of the previous attempt, unless it has failed and the CA is no longer validating it. */
+function chooseChallenge({ challenges }: Authorization, { types, previousType }: Solver) {
   const usable = types.flatMap((type) =>
     challenges.flatMap(({ token = '', ...each }) =>
       each.type === type && /^[\w-]{1,512}$/.test(token) ? [{ ...each, type, token }] : [],
     ),
   );
-  const index = usable.findIndex(({ type }) => type === begun);
+  const index = usable.findIndex(({ type }) => type === previousType);
   const former = usable[index];
   const hasFailed = former?.status === 'pending' && former.error !== undefined;
   const chosen = (hasFailed ? usable[index + 1] : former) ?? usable[0];
   if (chosen !== undefined) return chosen;
-  throw new Verdict({ detail: `use ${challenges.map(({ type }) => type).join(' or ')} for this name` });
+  throw new OrderRefusedError({ detail: `use ${challenges.map(({ type }) => type).join(' or ')} for this name` });
 }

@@ -1,4 +1,5 @@
-// The requests of ACME (RFC 8555 6 and 7) for one account: signatures, nonces, and errors with the CA's own words.
+// The HTTP client for ACME (RFC 8555 6 and 7). It signs requests, tracks nonces, and turns problem documents into
+// errors.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +9,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { build } from '#proxy/common/process/build.ts';
 import { Outbound, readAtMost, responseTo } from '#proxy/common/process/outbound.ts';
-import type { ManagerAccess } from '../compile/managers.ts';
+import type { ResolvedManager } from '../compile/managers.ts';
 
 /** A problem document of the CA. */
 export class AcmeError extends Error {
@@ -43,7 +44,7 @@ const directorySchema = z.object({
 });
 type Directory = z.infer<typeof directorySchema>;
 
-export interface Answer {
+export interface AcmeResponse {
   readonly text: string;
   readonly location: string;
   readonly retryAfter: number | null;
@@ -55,19 +56,19 @@ const maxBadNonces = 10;
 const directoryMs = 3_600_000;
 
 export class AcmeClient {
-  private readonly access: ManagerAccess;
+  private readonly resolved: ResolvedManager;
   private readonly outbound: Outbound;
   private known: { readonly directory: Directory; readonly until: number } | null = null;
   private nonce: string | undefined;
 
-  constructor(access: ManagerAccess, outbound: Outbound) {
-    this.access = access;
+  constructor(resolved: ResolvedManager, outbound: Outbound) {
+    this.resolved = resolved;
     this.outbound = outbound;
   }
 
   async directory(signal: AbortSignal): Promise<Directory> {
     if (this.known === null || this.known.until < Date.now()) {
-      const directory = parsed(directorySchema, await this.send(this.access.spec.directoryURL, signal));
+      const directory = parseResponse(directorySchema, await this.send(this.resolved.spec.directoryURL, signal));
       this.known = { directory, until: Date.now() + directoryMs };
     }
     return this.known.directory;
@@ -75,15 +76,15 @@ export class AcmeClient {
 
   /** Creates the account of the key, or finds it. Returns its URL. */
   async register(key: string, signal: AbortSignal): Promise<string> {
-    const { email, externalAccount } = this.access.spec;
+    const { email, externalAccount } = this.resolved.spec;
     const { newAccount: url } = await this.directory(signal);
     const contact = email === undefined ? [] : [`mailto:${email}`];
     const externalAccountBinding =
       externalAccount &&
-      (await signed(
+      (await signJws(
         jwkOf(key),
         { alg: 'HS256', kid: externalAccount.keyID, url },
-        Buffer.from(this.access.hmacKey, 'base64url'),
+        Buffer.from(this.resolved.hmacKey, 'base64url'),
       ));
     const answer = await this.post(
       { key },
@@ -92,24 +93,24 @@ export class AcmeClient {
       signal,
     );
     const location = locationOf(answer, url);
-    // An account that exists keeps its former contact.
-    const known = parsed(z.object({ contact: z.array(z.string()).optional() }), answer).contact;
+    // For an existing account, the CA ignores the contact in the registration, so it needs an update.
+    const known = parseResponse(z.object({ contact: z.array(z.string()).optional() }), answer).contact;
     if (known !== undefined && known.join() !== contact.join())
       await this.post({ key, url: location }, location, { contact }, signal);
     return location;
   }
 
-  /** Without a payload, this reads the resource. */
+  /** Sends a signed request. A null payload makes it a POST-as-GET, which reads the resource. */
   async post(
     account: { readonly key: string; readonly url?: string | undefined },
     url: string,
     payload: object | null,
     signal: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<AcmeResponse> {
     const identity = account.url === undefined ? { jwk: jwkOf(account.key) } : { kid: account.url };
     for (let attempt = 1; ; attempt++) {
       const nonce = this.takeNonce() ?? (await this.newNonce(signal));
-      const body = await signed(payload, { alg: 'ES256', nonce, url, ...identity }, createPrivateKey(account.key));
+      const body = await signJws(payload, { alg: 'ES256', nonce, url, ...identity }, createPrivateKey(account.key));
       try {
         return await this.send(url, signal, 'POST', JSON.stringify(body));
       } catch (error) {
@@ -118,10 +119,10 @@ export class AcmeClient {
     }
   }
 
-  async send(url: string, stop: AbortSignal, method = 'GET', body?: string): Promise<Answer> {
+  async send(url: string, stop: AbortSignal, method = 'GET', body?: string): Promise<AcmeResponse> {
     const target = new URL(url);
     if (target.protocol !== 'https:') throw new Error(`the CA names ${target.origin}, which has no TLS`);
-    const { ca } = this.access;
+    const { ca } = this.resolved;
     const signal = AbortSignal.any([stop, AbortSignal.timeout(timeoutMs)]);
     const headers = {
       'User-Agent': `easegress/${build}`,
@@ -153,7 +154,7 @@ export class AcmeClient {
   }
 }
 
-export function parsed<T>(schema: z.ZodType<T>, { text }: Answer): T {
+export function parseResponse<T>(schema: z.ZodType<T>, { text }: AcmeResponse): T {
   const { data } = schema.safeParse(tryJson(text));
   if (data === undefined) throw new Error('the response of the CA is not ACME; check `directoryURL`');
   return data;
@@ -161,19 +162,19 @@ export function parsed<T>(schema: z.ZodType<T>, { text }: Answer): T {
 
 /** Reads a resource again and again, at the pace that the CA asks for, until the signal aborts. */
 export async function* poll<T>(
-  read: () => Promise<Answer>,
+  read: () => Promise<AcmeResponse>,
   schema: z.ZodType<T>,
   signal: AbortSignal,
 ): AsyncGenerator<T> {
   for (let wait = 250; ; wait = Math.min(2 * wait, 10_000)) {
     const answer = await read();
-    yield parsed(schema, answer);
+    yield parseResponse(schema, answer);
     await sleep(Math.min(Math.max(answer.retryAfter ?? 0, wait), 60_000), undefined, { signal });
   }
 }
 
 /** The URL of what a request to `url` has created. It is stored, so an unusable one would fail every later attempt. */
-export function locationOf({ location }: Answer, url: string): string {
+export function locationOf({ location }: AcmeResponse, url: string): string {
   if (location === '') throw new Error('the response of the CA has no `Location`; check `directoryURL`');
   // The CA compares URLs as text, so an absolute one stays as it is.
   return URL.canParse(location) ? location : new URL(location, url).href;
@@ -187,7 +188,7 @@ function jwkOf(key: string): JWK {
   return createPublicKey(key).export({ format: 'jwk' }) as JWK;
 }
 
-function signed(payload: object | null, header: { alg: string; [name: string]: unknown }, key: KeyObject | Uint8Array) {
+function signJws(payload: object | null, header: { alg: string; [name: string]: unknown }, key: KeyObject | Uint8Array) {
   return new FlattenedSign(Buffer.from(payload === null ? '' : JSON.stringify(payload)))
     .setProtectedHeader(header)
     .sign(key);

@@ -11,12 +11,12 @@ import { serverOf } from '../compile/managers.ts';
 import type { DnsProvider } from '../resources/manager.ts';
 
 interface Zone extends Omit<DnsProvider, 'secret'> {
-  /** In base64. */
+  /** The TSIG key, in base64. */
   readonly secret: string;
   readonly outbound: Outbound;
 }
 
-export interface TextRecord {
+export interface TxtRecord {
   readonly zone: Zone;
   readonly name: string;
   readonly value: string;
@@ -33,13 +33,16 @@ const timeoutMs = 10_000;
 const propagationMs = 120_000;
 const maxAliases = 8;
 
-/** Resolves once the zone's servers have the record. Other values of the name stay, as for a host and its wildcard. */
-export async function publishText(record: TextRecord, signal: AbortSignal): Promise<void> {
+/**
+ * Adds the record, and waits up to `propagationMs` until the zone's name servers return it. Other TXT values of the
+ * name are kept, because a host and its wildcard are validated under the same name.
+ */
+export async function publishTxtRecord(record: TxtRecord, signal: AbortSignal): Promise<void> {
   const { zone, value } = record;
   const { name, address, primary } = await update(record, true);
   const servers = await primary.resolveNs(zone.zone).catch(() => []);
   const until = Date.now() + propagationMs;
-  const arrival = async (server: string): Promise<void> => {
+  const waitForPropagation = async (server: string): Promise<void> => {
     const [known = server] = await primary.resolve4(server).catch(() => []);
     const found = await allowedAddress(zone, known);
     const resolver = found === address ? primary : resolverAt(found, 53);
@@ -50,21 +53,21 @@ export async function publishText(record: TextRecord, signal: AbortSignal): Prom
         .catch((error: unknown) => (/NOTFOUND|NODATA/.test(codeOf(error)) ? [] : Promise.reject(error)));
     while (Date.now() < until && !(await texts()).flat().includes(value)) await sleep(1000, undefined, { signal });
   };
-  await Promise.allSettled(servers.slice(0, 16).map(arrival));
+  await Promise.allSettled(servers.slice(0, 16).map(waitForPropagation));
 }
 
-export async function removeText(record: TextRecord): Promise<void> {
+export async function removeTxtRecord(record: TxtRecord): Promise<void> {
   await update(record, false);
 }
 
-/** Updates the first of the record's places that the server accepts. */
-async function update(record: TextRecord, isAdding: boolean) {
+/** Tries each name under which the record may be stored, until the server accepts an update. */
+async function update(record: TxtRecord, isAdding: boolean) {
   const { zone, value } = record;
   const { host, port } = serverOf(zone);
   const address = await allowedAddress(zone, host);
   const primary = resolverAt(address, port);
   let refusal: unknown;
-  for (const name of await placesOf(record, primary)) {
+  for (const name of await candidateNames(record, primary)) {
     try {
       await send(address, port, updateMessage(zone, name, value, isAdding));
       return { name, address, primary };
@@ -79,7 +82,7 @@ async function update(record: TextRecord, isAdding: boolean) {
  * The names in the zone at which the CA would find the record: the end of the CNAMEs, and any name on the way whose CNAME
  * comes from a wildcard. A wildcard no longer answers for a name that has a record of its own (RFC 4592 2.2).
  */
-async function placesOf({ zone: { zone }, name: challenged }: TextRecord, primary: Resolver): Promise<string[]> {
+async function candidateNames({ zone: { zone }, name: challenged }: TxtRecord, primary: Resolver): Promise<string[]> {
   const isInZone = (name: string): boolean => `.${name}`.endsWith(`.${zone}`);
   const targetOf = async (name: string): Promise<string | undefined> =>
     (await (isInZone(name) ? primary.resolveCname(name) : resolveCname(name)).catch(() => []))[0]?.toLowerCase();
@@ -124,29 +127,29 @@ function updateMessage(
   const updateOpcode = 5 << 11;
   const text = Buffer.concat([Buffer.from([value.length]), Buffer.from(value)]);
   const record = [
-    encoded(name),
-    words(types.txt, isAdding ? classes.internet : classes.none, 0, isAdding ? 30 : 0, text.length),
+    encodeName(name),
+    uint16s(types.txt, isAdding ? classes.internet : classes.none, 0, isAdding ? 30 : 0, text.length),
     text,
   ];
   const message = (additional: number): Buffer[] => [
-    words(id, updateOpcode, 1, 0, 1, additional),
-    encoded(zone),
-    words(types.soa, classes.internet),
+    uint16s(id, updateOpcode, 1, 0, 1, additional),
+    encodeName(zone),
+    uint16s(types.soa, classes.internet),
     ...record,
   ];
   const seconds = Math.floor(Date.now() / 1000);
   const fudge = 300;
   const signing = [
-    encoded(algorithm),
-    words(Math.floor(seconds / 2 ** 32), (seconds >>> 16) & 0xffff, seconds & 0xffff, fudge),
+    encodeName(algorithm),
+    uint16s(Math.floor(seconds / 2 ** 32), (seconds >>> 16) & 0xffff, seconds & 0xffff, fudge),
   ];
-  const covered = Buffer.concat([...message(0), encoded(keyName), words(classes.any, 0, 0), ...signing, words(0, 0)]);
+  const covered = Buffer.concat([...message(0), encodeName(keyName), uint16s(classes.any, 0, 0), ...signing, uint16s(0, 0)]);
   const mac = createHmac(algorithm.slice('hmac-'.length), Buffer.from(secret, 'base64')).update(covered).digest();
-  const signature = Buffer.concat([...signing, words(mac.length), mac, words(id, 0, 0)]);
+  const signature = Buffer.concat([...signing, uint16s(mac.length), mac, uint16s(id, 0, 0)]);
   return Buffer.concat([
     ...message(1),
-    encoded(keyName),
-    words(types.tsig, classes.any, 0, 0, signature.length),
+    encodeName(keyName),
+    uint16s(types.tsig, classes.any, 0, 0, signature.length),
     signature,
   ]);
 }
@@ -154,10 +157,10 @@ function updateMessage(
 async function send(host: string, port: number, message: Buffer): Promise<void> {
   const title = `the DNS server ${joinHostPort(host, port)}`;
   const socket = connect({ host, port, signal: AbortSignal.timeout(timeoutMs) });
-  socket.write(Buffer.concat([words(message.length), message]));
+  socket.write(Buffer.concat([uint16s(message.length), message]));
   let head = Buffer.alloc(0);
   try {
-    // The length, the ID and the flags. Queries show afterwards whether the record exists.
+    // Only the length, the ID and the flags with the response code are read. The response's signature is not checked.
     for await (const chunk of socket) if ((head = Buffer.concat([head, chunk as Buffer])).length >= 6) break;
   } catch (cause) {
     throw new Error(`cannot reach ${title}: ${messageOf(cause)}`, { cause });
@@ -167,11 +170,11 @@ async function send(host: string, port: number, message: Buffer): Promise<void> 
   if (code !== 0) throw new Error(`${title} answers the update with ${refusals[code] ?? `code ${code}`}`);
 }
 
-function words(...values: number[]): Buffer {
+function uint16s(...values: number[]): Buffer {
   return Buffer.from(values.flatMap((value) => [value >> 8, value & 0xff]));
 }
 
-function encoded(name: string): Buffer {
+function encodeName(name: string): Buffer {
   return Buffer.from(
     [...name.split('.'), ''].map((label) => String.fromCharCode(label.length) + label).join(''),
     'latin1',

@@ -1,24 +1,24 @@
 import { expect, it } from 'vitest';
 import { AcmeError } from './client.ts';
-import { judge, limitScope, Verdict } from './failures.ts';
+import { classifyFailure, limitScope, OrderRefusedError } from './failures.ts';
 
 const problem = (type: string, status: number, detail = '') => new AcmeError({ type, detail }, status);
 const placed = { url: 'https://ca.test/order' };
 
 it.each([
   ['a connection error', 'keeps', new Error('reset'), placed],
-  ["a firewall's page", 'keeps', problem('', 403), {}],
+  ["the error page of a firewall", 'keeps', problem('', 403), {}],
   ['many bad nonces', 'keeps', problem('badNonce', 400), {}],
-  ['a replica without the order', 'keeps', problem('malformed', 404), placed],
-  ['a replica without the authorization', 'keeps', problem('orderNotReady', 403), placed],
+  ['a lagging CA replica without the order', 'keeps', problem('malformed', 404), placed],
+  ['a lagging CA replica without the authorization', 'keeps', problem('orderNotReady', 403), placed],
   ['an error on an open challenge', 'keeps', problem('connection', 0), placed],
-  ['the eighth denial', 'ends', problem('malformed', 404), { ...placed, denials: 7 }],
+  ['the eighth 404 in a row', 'ends', problem('malformed', 404), { ...placed, denials: 7 }],
   ['an error after the expiry', 'ends', problem('serverInternal', 500), { ...placed, expiresAt: 0 }],
   ['a refusal to place it', 'ends', problem('malformed', 400), {}],
   ['a refused key', 'ends', problem('badCSR', 400), placed],
-  ['a verdict', 'ends', new Verdict({}), placed],
+  ['an order that the CA declares invalid', 'ends', new OrderRefusedError({}), placed],
 ])('%s %s the order', (_, expected, error, more) => {
-  const { order } = judge(error, { version: 1, name: 'a.test', order: { issuer: '', key: '', ...more } }, 1);
+  const { order } = classifyFailure(error, { version: 1, name: 'a.test', order: { issuer: '', key: '', ...more } }, 1);
   expect(order === undefined ? 'ends' : 'keeps').toBe(expected);
 });
 

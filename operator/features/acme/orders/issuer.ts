@@ -9,31 +9,31 @@ import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { digest } from '#operator/compile/engine/emit.ts';
 import { validateKeyPair } from '#operator/resources/http-server/read-certificates.ts';
-import type { ChallengeType, Wanted } from '../compile/certificates.ts';
-import type { ManagerAccess } from '../compile/managers.ts';
-import { issuerOf, type Setback } from '../schedule.ts';
+import type { ChallengeType, WantedCertificate } from '../compile/certificates.ts';
+import type { ResolvedManager } from '../compile/managers.ts';
+import { issuerOf, type FailedAttempt } from '../schedule.ts';
 import { type Storage, type CertificateRecord, type Issued, accountRecord, readRecord } from '../storage/storage.ts';
 import { X509Certificate } from 'node:crypto';
-import { AcmeClient, AcmeError, type Answer, keyAuthorizationOf, locationOf, parsed, poll } from './client.ts';
-import { publishText, removeText, type TextRecord } from './dns-update.ts';
+import { AcmeClient, AcmeError, type AcmeResponse, keyAuthorizationOf, locationOf, parseResponse, poll } from './client.ts';
+import { publishTxtRecord, removeTxtRecord, type TxtRecord } from './dns-update.ts';
 import { authorize, challengeError } from './authorization.ts';
-import { isRejection, judge, limitScope, Verdict } from './failures.ts';
+import { isRejection, classifyFailure, limitScope, OrderRefusedError } from './failures.ts';
 
 /** The work on one certificate. */
 export interface Job {
-  readonly wanted: Wanted;
+  readonly wanted: WantedCertificate;
   readonly signal: AbortSignal;
   readonly record: CertificateRecord;
   /** In order of preference. */
   readonly challenges: readonly ChallengeType[];
   save(change: Partial<CertificateRecord>): Promise<void>;
   /** Resolves when all proxies answer the stored challenge. */
-  served(): Promise<void>;
+  waitForProxies(): Promise<void>;
 }
 
 type Account = z.infer<typeof accountRecord>;
 type Order = NonNullable<CertificateRecord['order']>;
-type Post = (url: string, payload?: object) => Promise<Answer>;
+type Post = (url: string, payload?: object) => Promise<AcmeResponse>;
 
 interface PlacedOrder {
   readonly post: Post;
@@ -59,13 +59,13 @@ const expirySchema = z.object({ expires: time.optional() }).catch({});
 const hour = 3_600_000;
 /** For a CA that does not say when an order expires. */
 const orderLifetimeMs = 7 * 24 * hour;
-/** A limit of unknown scope counts for the account once this many names have met it, with no accepted order between. */
-const namesOfSharedLimit = 3;
-/** The account waits this long if the CA names no time, and at most this long if the scope is only inferred. */
-const probeMs = 60_000;
+/** A rate limit of unknown scope is taken to cover the account once this many names in a row have hit it. */
+const accountLimitThreshold = 3;
+/** How long a rate-limited account waits without `Retry-After`. Also the longest wait if the limit's scope is a guess. */
+const accountBackoffMs = 60_000;
 
 export class Issuer {
-  private readonly access: ManagerAccess;
+  private readonly resolved: ResolvedManager;
   private readonly storage: Storage;
   private readonly outbound: Outbound;
   private readonly client: AcmeClient;
@@ -75,13 +75,13 @@ export class Issuer {
   private lostUrl: string | undefined;
   private readonly limitedNames = new Set<string>();
 
-  constructor(manager: string, access: ManagerAccess, storage: Storage, policy: ConnectPolicy) {
-    this.access = access;
+  constructor(manager: string, resolved: ResolvedManager, storage: Storage, policy: ConnectPolicy) {
+    this.resolved = resolved;
     this.storage = storage;
     // Without idle connections, a request never meets one that the CA has just closed.
-    this.outbound = new Outbound(policy, access.inside && new Set(access.inside), {});
-    this.client = new AcmeClient(access, this.outbound);
-    this.accountName = `account-${digest([manager, access.spec.directoryURL, access.spec.externalAccount?.keyID ?? ''])}`;
+    this.outbound = new Outbound(policy, resolved.inside && new Set(resolved.inside), {});
+    this.client = new AcmeClient(resolved, this.outbound);
+    this.accountName = `account-${digest([manager, resolved.spec.directoryURL, resolved.spec.externalAccount?.keyID ?? ''])}`;
   }
 
   async order(job: Job): Promise<void> {
@@ -93,34 +93,34 @@ export class Issuer {
     }
   }
 
-  /** Judges the error of order(), and removes the DNS record of an order that has ended. */
-  async setbackOf(job: Job, error: unknown): Promise<Setback & Pick<CertificateRecord, 'order'>> {
+  /** Classifies an error that `order()` threw. If it ends the order, this also removes the challenge's DNS record. */
+  async handleFailure(job: Job, error: unknown): Promise<FailedAttempt & Pick<CertificateRecord, 'order'>> {
     const { record, wanted, challenges } = job;
-    const judged = judge(error, record, Date.now());
-    if (judged.order === undefined) await this.withdraw(job);
+    const classified = classifyFailure(error, record, Date.now());
+    if (classified.order === undefined) await this.removeDnsRecord(job);
     const scope = record.order?.url === undefined ? limitScope(error, wanted.name) : null;
     if (scope === 'unknown') this.limitedNames.add(wanted.name);
-    const wait = judged.retryAfter ?? probeMs;
-    const isShared = scope === 'unknown' && this.limitedNames.size >= namesOfSharedLimit;
+    const wait = classified.retryAfter ?? accountBackoffMs;
+    const isShared = scope === 'unknown' && this.limitedNames.size >= accountLimitThreshold;
     return {
-      ...judged,
-      hasAlternative: error instanceof Verdict && challenges.length > 1,
+      ...classified,
+      hasAlternative: error instanceof OrderRefusedError && challenges.length > 1,
       ...(scope === 'account' && { accountWait: wait }),
-      ...(isShared && { accountWait: Math.min(wait, probeMs) }),
+      ...(isShared && { accountWait: Math.min(wait, accountBackoffMs) }),
     };
   }
 
   /** Removes the DNS record of the stored challenge, if there is one. A record that stays behind does no harm. */
-  async withdraw(job: Job): Promise<void> {
-    const record = this.textRecordOf(job);
-    if (record !== null) await removeText(record).catch(() => undefined);
+  async removeDnsRecord(job: Job): Promise<void> {
+    const record = this.challengeTxtRecord(job);
+    if (record !== null) await removeTxtRecord(record).catch(() => undefined);
   }
 
   private async attempt(job: Job): Promise<void> {
-    const issuer = issuerOf(this.access.spec);
-    if (job.record.order?.issuer !== issuer) await this.withdraw(job);
+    const issuer = issuerOf(this.resolved.spec);
+    if (job.record.order?.issuer !== issuer) await this.removeDnsRecord(job);
     let order: Order = job.record.order?.issuer === issuer ? job.record.order : { issuer, key: newPrivateKey() };
-    // This also shows that the result can be stored, and that no other leader is at work.
+    // Saving first proves that the storage works and that no other leader has the record, before the CA is contacted.
     await job.save({ order });
     const account = await (this.registering ??= this.account(job.signal).finally(() => (this.registering = null)));
     const post: Post = async (url, payload) => {
@@ -133,32 +133,32 @@ export class Issuer {
     };
     // Only the account that has placed an order can continue it.
     if (order.account !== undefined && order.account !== account.url) {
-      await this.withdraw(job);
+      await this.removeDnsRecord(job);
       await job.save({ order: (order = { issuer, key: order.key }) });
     }
-    const { url, expiresAt } = order.url === undefined ? await this.place(job, post) : { ...order, url: order.url };
+    const { url, expiresAt } = order.url === undefined ? await this.placeOrder(job, post) : { ...order, url: order.url };
     if (order.url === undefined)
       await job.save({ order: (order = { issuer, key: order.key, url, expiresAt, account: account.url }) });
     const chain = await this.complete(job, { post, url, order, accountKey: account.key });
     const pair = validateKeyPair(chain, order.key);
     if ('part' in pair && pair.part === 'certificate') throw new Error(`the CA's certificate ${pair.message}`);
     if ('part' in pair || !pair.names.includes(job.wanted.name))
-      throw new Verdict({ detail: 'here is a certificate that does not fit the order' });
-    await this.withdraw(job);
+      throw new OrderRefusedError({ detail: 'here is a certificate that does not fit the order' });
+    await this.removeDnsRecord(job);
     const { certificate, notBefore, notAfter } = pair;
     const issued = { certificate, key: order.key, issuer, at: Date.now(), notBefore, notAfter, askAt: 0 };
     await job.save({ issued, order: undefined, failure: undefined });
   }
 
-  /** Asks when to renew (RFC 9773). Without an answer, the former time stays. */
-  async askForRenewal(job: Job, issued: Issued): Promise<void> {
+  /** Asks the CA when to renew (ARI, RFC 9773). If it does not answer, the previous suggestion is kept. */
+  async updateRenewalInfo(job: Job, issued: Issued): Promise<void> {
     let change: Partial<Issued> = { askAt: Date.now() + 6 * hour };
     try {
       const { renewalInfo } = await this.client.directory(job.signal);
       const id = renewalIdOf(issued.certificate);
       if (renewalInfo !== undefined && id !== undefined) {
         const answer = await this.client.send(`${renewalInfo.replace(/\/$/, '')}/${id}`, job.signal);
-        const { start, end } = parsed(windowSchema, answer).suggestedWindow;
+        const { start, end } = parseResponse(windowSchema, answer).suggestedWindow;
         const { suggestedAt: former = 0 } = issued;
         const suggestedAt =
           former >= start && former <= end ? former : Math.round(start + Math.random() * (end - start));
@@ -175,7 +175,7 @@ export class Issuer {
 
   private async account(signal: AbortSignal): Promise<Account> {
     const { storage, accountName } = this;
-    const { email } = this.access.spec;
+    const { email } = this.resolved.spec;
     const stored = readRecord(storage, accountName, accountRecord);
     if (stored?.url !== undefined && stored.url !== this.lostUrl && stored.email === email) return stored;
     const { key = newPrivateKey() } = stored ?? {};
@@ -187,24 +187,27 @@ export class Issuer {
     return account;
   }
 
-  private async place({ wanted, record: { issued }, signal }: Job, post: Post) {
-    const { spec } = this.access;
+  private async placeOrder({ wanted, record: { issued }, signal }: Job, post: Post) {
+    const { spec } = this.resolved;
     const { newOrder, renewalInfo } = await this.client.directory(signal);
     const request = { identifiers: [{ type: 'dns', value: wanted.name }], profile: spec.profile };
     const replaces =
       renewalInfo !== undefined && issued?.issuer === issuerOf(spec) ? renewalIdOf(issued.certificate) : undefined;
     const answer = await post(newOrder, { ...request, replaces }).catch((error: unknown) => {
-      // After a replacement that broke off, the CA refuses further ones until the certificate expires.
+      // If an earlier order with `replaces` was abandoned, the CA refuses that field until the certificate expires.
       const isConflict = error instanceof AcmeError && error.status === 409;
       if (replaces === undefined || !(isConflict || isRejection(error))) throw error;
       return post(newOrder, request);
     });
     this.limitedNames.clear();
-    const { expires = Date.now() + orderLifetimeMs } = parsed(expirySchema, answer);
+    const { expires = Date.now() + orderLifetimeMs } = parseResponse(expirySchema, answer);
     return { url: locationOf(answer, newOrder), expiresAt: expires };
   }
 
-  /** Resolves with the chain. A status that the order has already passed is an outdated answer, and is read again. */
+  /**
+   * Drives the order to its end, and returns the certificate chain. A status that was already handled comes from a
+   * lagging replica of the CA, so polling continues.
+   */
   private async complete(job: Job, placed: PlacedOrder): Promise<string> {
     const { post, url, order } = placed;
     const { signal, challenges: types, wanted } = job;
@@ -221,7 +224,7 @@ export class Issuer {
         passed.add('pending').add(status);
         if (status === 'pending') {
           for (const each of authorizations)
-            await authorize(each, { post, signal, types, begun: order.challenge?.type, present });
+            await authorize(each, { post, signal, types, previousType: order.challenge?.type, present });
         } else if (status === 'ready') {
           await post(finalize, { csr: signingRequest(wanted.name, order.key).toString('base64url') });
         } else {
@@ -230,9 +233,9 @@ export class Issuer {
             (await post(authorizations[0] ?? url)
               .then(challengeError)
               .catch(() => undefined));
-          throw new Verdict(reason ?? { detail: `the order is ${status}` });
+          throw new OrderRefusedError(reason ?? { detail: `the order is ${status}` });
         }
-        // After a step of ours, polling starts again without a delay.
+        // The order has just advanced, so polling restarts with its shortest interval.
         break;
       }
     }
@@ -244,15 +247,15 @@ export class Issuer {
     { type, token }: { type: ChallengeType; token: string },
   ): Promise<void> {
     const keyAuthorization = await keyAuthorizationOf(token, accountKey);
-    if (type !== 'dns-01') await this.withdraw(job);
+    if (type !== 'dns-01') await this.removeDnsRecord(job);
     await job.save({ order: { ...order, challenge: { type, token, keyAuthorization } } });
-    const record = this.textRecordOf(job);
-    await (record === null ? job.served() : publishText(record, job.signal));
+    const record = this.challengeTxtRecord(job);
+    await (record === null ? job.waitForProxies() : publishTxtRecord(record, job.signal));
   }
 
-  private textRecordOf({ wanted: { name }, record: { order } }: Job): TextRecord | null {
+  private challengeTxtRecord({ wanted: { name }, record: { order } }: Job): TxtRecord | null {
     if (order?.challenge?.type !== 'dns-01') return null;
-    const { spec, secrets } = this.access;
+    const { spec, secrets } = this.resolved;
     const index = spec.domains.findIndex((each) => each.name === name && each.dnsProvider !== undefined);
     const provider = spec.domains[index]?.dnsProvider;
     if (provider === undefined) return null;

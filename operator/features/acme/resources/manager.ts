@@ -25,8 +25,8 @@ export function isCertifiable(name: string): boolean {
   );
 }
 
-/** Easegress has these. Each needs the client of a cloud's API. */
-const foreignProviders = [
+/** DNS providers of Easegress that are refused here, because each needs the client of a vendor's API. */
+const unsupportedProviders = [
   'alidns',
   'azure',
   'cloudflare',
@@ -134,7 +134,7 @@ export const managerKind = {
 
 export function readManager(stated: Mapping): Reading<ManagerSpec> {
   const foreign = entries(stated['domains']).flatMap(({ dnsProvider }, index) => {
-    const name = foreignProviders.find((known) => known === mappingOf(dnsProvider)['name']);
+    const name = unsupportedProviders.find((known) => known === mappingOf(dnsProvider)['name']);
     const message = `the DNS provider ${name} is not supported; use \`rfc2136\`, or let cert-manager get this certificate and name its Secret in \`certificateRefs\``;
     return name === undefined ? [] : [invalidField(['spec', 'domains', index, 'dnsProvider', 'name'], message)];
   });

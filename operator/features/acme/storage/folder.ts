@@ -8,7 +8,7 @@ import { replaceFile } from '#proxy/common/process/atomic-file.ts';
 
 export async function openFolderStorage(stateDir: string, changed: StorageListener): Promise<Storage> {
   const folder = join(stateDir, 'acme');
-  const placeOf = (name: string): string => join(folder, `${name}.json`);
+  const describeLocation = (name: string): string => join(folder, `${name}.json`);
   const texts = new Map<string, string>();
   let trouble = stateDir === '' ? 'there is no folder to keep certificates in; start with --state-dir' : null;
   try {
@@ -20,11 +20,11 @@ export async function openFolderStorage(stateDir: string, changed: StorageListen
       trouble = `cannot read ${folder} (${codeOf(error)}); correct its permissions and restart`;
   }
   return {
-    placeOf,
+    describeLocation,
     texts,
     trouble,
     async write(name, text) {
-      const file = placeOf(name);
+      const file = describeLocation(name);
       if (text === null) {
         await rm(file, { force: true });
         texts.delete(name);

@@ -1,4 +1,5 @@
-// Records as Secrets in the operator's namespace. A write names the version that it replaces, so of two leaders one fails.
+// Stores ACME records as Secrets in the operator's namespace. Each write carries the resourceVersion that it replaces,
+// so if two replicas both act as the leader, one of them gets a conflict.
 
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { isBefore } from '#proxy/common/primitives/resource-versions.ts';
@@ -8,7 +9,7 @@ import { ListWatch } from '#operator/kubernetes/watch/list-watch.ts';
 import { type ApiObject, readApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import type { Storage, StorageListener } from './storage.ts';
 
-/** Its value is the release. */
+/** Marks the Secrets of one installation. Its value is the name of the Helm release. */
 const label = 'easegress.megaease.com/acme-of';
 const field = 'record.json';
 
@@ -52,7 +53,7 @@ export class SecretStorage implements Storage, Disposable {
       keep: (object) => object,
       tell: (changes) => {
         for (const each of changes) if (each.type === 'upsert') labelForBackup(each.value, this.path, deps);
-        changed(changes.map((each) => (each.type === 'upsert' ? this.take(each.value) : this.drop(each.key))));
+        changed(changes.map((each) => (each.type === 'upsert' ? this.cacheSecret(each.value) : this.forgetSecret(each.key))));
       },
       listed: () => settle(null),
       restored: () => this.versions.clear(),
@@ -63,7 +64,7 @@ export class SecretStorage implements Storage, Disposable {
     void this.watch.run();
   }
 
-  readonly placeOf = (name: string): string => `Secret ${this.deps.namespace}/${this.prefix}${name}`;
+  readonly describeLocation = (name: string): string => `Secret ${this.deps.namespace}/${this.prefix}${name}`;
 
   async write(name: string, text: string | null): Promise<void> {
     const { client, release } = this.deps;
@@ -82,15 +83,15 @@ export class SecretStorage implements Storage, Disposable {
       resourceVersion === undefined
         ? ({ method: 'POST', path: this.path } as const)
         : ({ method: 'PUT', path } as const);
-    this.changed([this.take(readApiObject(await client.request({ ...target, body })))]);
+    this.changed([this.cacheSecret(readApiObject(await client.request({ ...target, body })))]);
   }
 
   [Symbol.dispose](): void {
     this.watch[Symbol.dispose]();
   }
 
-  /** The watch may lag behind the response to our own write. */
-  private take({ metadata, data }: ApiObject): string {
+  /** Caches a Secret and returns its record's name. Older versions are ignored, because the watch may lag behind our writes. */
+  private cacheSecret({ metadata, data }: ApiObject): string {
     const name = metadata.name.slice(this.prefix.length);
     const encoded = mappingOf(data)[field];
     if (isBefore(metadata.resourceVersion, this.versions.get(name) ?? '')) return name;
@@ -99,7 +100,7 @@ export class SecretStorage implements Storage, Disposable {
     return name;
   }
 
-  private drop(key: string): string {
+  private forgetSecret(key: string): string {
     const name = key.slice(key.indexOf('/') + 1 + this.prefix.length);
     this.versions.delete(name);
     this.texts.delete(name);

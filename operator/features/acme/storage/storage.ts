@@ -3,10 +3,10 @@
 import { z } from 'zod';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 
-/** Texts by name. All replicas read them, and the leader writes. */
+/** The JSON texts of the records, by name. All replicas read them, and only the leader writes. */
 export interface Storage {
-  /** For messages. */
-  readonly placeOf: (name: string) => string;
+  /** The file or Secret that holds a record, for error messages. */
+  readonly describeLocation: (name: string) => string;
   readonly texts: ReadonlyMap<string, string>;
   /** Why nothing can be stored now; null if it can. */
   readonly trouble: string | null;
@@ -40,7 +40,7 @@ export const certificateRecord = z.object({
     .object({
       certificate: z.string(),
       key: z.string(),
-      /** The directory and the profile. */
+      /** The CA's directory URL and the profile, from `issuerOf`. */
       issuer: z.string(),
       at: z.number(),
       notBefore: z.number(),
@@ -50,7 +50,7 @@ export const certificateRecord = z.object({
       askAt: z.number(),
     })
     .optional(),
-  /** The key is stored before the CA learns of it. */
+  /** The open order. Its private key is stored before the order is placed, so that a restart cannot lose it. */
   order: z
     .object({
       issuer: z.string(),
@@ -67,13 +67,13 @@ export const certificateRecord = z.object({
   failure: z
     .object({
       message: z.string(),
-      /** Orders that the CA has refused in a row, and attempts in a row that got no answer. */
+      /** `refusals` counts consecutive orders that the CA refused, and `outages` consecutive attempts with other errors. */
       refusals: z.number(),
       outages: z.number(),
       retryAt: z.number(),
-      /** A digest of the manager, whose change ends the wait. Absent if the CA has set the time. */
+      /** A digest of the manager's configuration. If that changes, `retryAt` is void. Absent after a `Retry-After`. */
       settings: z.string().optional(),
-      /** If the CA has set the time: its directory and the external account. Only their change ends the wait. */
+      /** Set after a `Retry-After`: the directory URL and the external account. `retryAt` holds until one of them changes. */
       account: z.string().optional(),
       /** Until then, the account places no order for any name. */
       accountRetryAt: z.number().optional(),
@@ -89,6 +89,6 @@ export function readRecord<T>(storage: Storage, name: string, schema: z.ZodType<
   if (text === undefined) return undefined;
   const { data } = schema.safeParse(tryJson(text));
   if (data === undefined)
-    throw new Error(`${storage.placeOf(name)} is damaged or from a newer version; restore or delete it, and restart`);
+    throw new Error(`${storage.describeLocation(name)} is damaged or from a newer version; restore or delete it, and restart`);
   return data;
 }

@@ -21,7 +21,7 @@ const user = (more: Fields = {}) => ({
 const compiled = (...objects: Fields[]) => runCommand(compileCommand, ['-'], manifest(...objects));
 const foreign = [controller({ namespace: 'ai' }), user({ controller: 'ai/a' })];
 
-it("takes Easegress's form, verifies providers, and shows no key", async () => {
+it("accepts Easegress's manifest format, verifies the TLS of providers, and redacts their keys", async () => {
   const { out, err } = await compiled(controller(), user());
   expect(err).toBe('');
   expect(out).toMatch(/- ada[^]*host: api.openai.com[^]*verify: true/);

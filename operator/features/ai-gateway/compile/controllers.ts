@@ -1,4 +1,5 @@
-// A controller has no units of its own. Each AIGatewayProxy that uses it gets its fields, and a pool for each provider.
+// Compiles AIGatewayControllers. A controller has no units of its own: its fields are copied into each AIGatewayProxy
+// filter that uses it, together with a pool for each provider.
 
 import { type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type InputKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
@@ -21,7 +22,7 @@ import { providerFault } from '../resources/controller.ts';
 
 const kind = 'AIGatewayController';
 
-/** Names, oldest first. Key: the namespace. */
+/** The names of a namespace's controllers, oldest first. Key: the namespace. */
 export const controllers: InputKind<Group<string> | null> = { name: 'ai-controllers', level: 0, absent: null };
 
 export interface BudgetFacts {
@@ -29,7 +30,7 @@ export interface BudgetFacts {
   readonly budgets?: readonly Pick<ConsumerContent, 'name' | 'tokens' | 'usd'>[];
 }
 
-/** Only findings and facts. Key: the object key. */
+/** Validates a controller, and publishes its budgets as facts. Key: the object key. */
 export const controllerCell: CellKind<Output> = {
   name: 'ai-controller',
   level: levels.pipelines,
@@ -58,22 +59,22 @@ export const controllerCell: CellKind<Output> = {
       budget ? { name, ...budgetLimits(budget) } : [],
     );
     const facts: BudgetFacts = { budgets };
-    const shared = sharedKeys(spec.consumers ?? [], values ?? {}, source.origin);
+    const shared = findDuplicateKeys(spec.consumers ?? [], values ?? {}, source.origin);
     return {
       units: [],
-      diagnostics: [...parsed.diagnostics, ...missing.map(withEffect), ...pools.diagnostics, ...shared],
+      diagnostics: [...parsed.diagnostics, ...missing.map(rewordMissingKey), ...pools.diagnostics, ...shared],
       facts,
     };
   },
 };
 
-/** A consumer's key that is missing closes nothing else. */
-function withEffect(found: Diagnostic): Diagnostic {
+/** Corrects the message for a missing consumer key: only that key stops working, and the pipeline keeps serving. */
+function rewordMissingKey(found: Diagnostic): Diagnostic {
   if (!found.path.startsWith('spec.consumers')) return found;
   return { ...found, message: found.message.replace('the pipeline answers 503', 'this key does not work') };
 }
 
-function sharedKeys(
+function findDuplicateKeys(
   consumers: readonly { readonly name: string; readonly keys: readonly SourcedText[] }[],
   values: FilterValues,
   object: Place['object'],

@@ -47,10 +47,10 @@ export const controllerKind = {
 } as const satisfies ResourceKind;
 
 /**
- * What an invalid controller is read as. It keeps its place, or its pipelines would move on to another controller, with
- * other consumers.
+ * Stands in for an invalid controller, so that its pipelines answer 503. If it were dropped instead, they would fall
+ * back to another controller, which admits other consumers.
  */
-const closed: ControllerSpec = {
+const invalidController: ControllerSpec = {
   className: '',
   providers: [],
   models: [],
@@ -62,7 +62,7 @@ const closed: ControllerSpec = {
 export function readController(stated: Mapping): Reading<ControllerSpec> {
   const { value, findings: found } = readFields(controllerSchema, stated, { at: ['spec'] });
   const findings = [...found, ...(value === null ? [] : faultsOf(value))];
-  return { value: findings.some(isError) ? closed : value, findings };
+  return { value: findings.some(isError) ? invalidController : value, findings };
 }
 
 export function providerFault({ providers }: ControllerSpec, name: string): string {

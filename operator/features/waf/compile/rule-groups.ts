@@ -14,10 +14,13 @@ import { ruleFindings, wafSchema } from '#proxy/filters/schemas.ts';
 
 const kind = 'WAFController';
 
-/** Names, oldest first. Key: `namespace/group`, or the namespace for invalid controllers, whose groups are unknown. */
+/**
+ * The names of the controllers that define a rule group, oldest first. Key: `namespace/group`. Invalid controllers,
+ * whose groups are unknown, are listed under their namespace alone.
+ */
 export const controllers: InputKind<Group<string> | null> = { name: 'waf-controllers', level: 0, absent: null };
 
-/** Only findings. Key: the object key. */
+/** Validates a controller's rules; it emits no units. Key: the object key. */
 export const controllerCell: CellKind<Output> = {
   name: 'waf-controller',
   level: levels.pipelines,

@@ -38,7 +38,10 @@ export const controllerKind = {
   columns: [],
 } as const satisfies ResourceKind;
 
-/** An invalid controller is read without groups. It keeps its place, so that filters do not move on to other rules. */
+/**
+ * An invalid controller is kept, without groups, so that its filters answer 503 instead of using another controller's
+ * rules.
+ */
 export function readController(stated: Mapping): Reading<ControllerSpec> {
   const { value, findings: found } = readFields(controllerSchema, stated, { at: ['spec'] });
   const faults = (value?.ruleGroups ?? []).flatMap(({ name }, index, all) =>

@@ -1,12 +1,12 @@
-// What calls of language models have used. Data threads send their additions to the main thread, which keeps the totals for
-// /metrics and for the question `aiUsage`. The question `aiProviders` has a proxy check providers.
+// The usage statistics of the AI gateway. Data threads send increments to the main thread, which keeps the totals for
+// /metrics and for the operator's question `aiUsage`. With the question `aiProviders`, a proxy health-checks providers.
 
 import { z } from 'zod';
 
 /** A row is one combination of labels. */
 export const usageLimits = { rows: 5_000, rowsOfController: 2_000, idleDays: 7 } as const;
 
-/** Their values come from the configuration or from closed sets. `target` is the provider's name for the model. */
+/** Label values come from the configuration or from fixed sets. `target` is the provider's name for the model. */
 const label = z.enum([
   'controller',
   'consumer',
@@ -20,7 +20,10 @@ const label = z.enum([
 ]);
 export type UsageLabel = z.infer<typeof label>;
 
-/** `cost` is in US dollars, of the `priced` calls. A call without tokens is neither priced nor `unpriced`. */
+/**
+ * The index of each counter in a row's `cells`. `cost` is in US dollars, and covers the `priced` calls. A call without
+ * tokens is neither `priced` nor `unpriced`.
+ */
 export const usageCell = {
   calls: 0,
   failed: 1,
@@ -34,7 +37,10 @@ export const usageCell = {
   estimated: 9,
 } as const;
 
-/** Each has a cell for each bound, one for larger values, and the sum. The last has Easegress's buckets. */
+/**
+ * From index `first`, a histogram has one cell per bound, one for larger values, and the sum. `successMs` has
+ * Easegress's buckets.
+ */
 export const usageHistograms = {
   firstToken: { first: 10, bounds: [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60] },
   duration: { first: 22, bounds: [0.1, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300] },
@@ -51,14 +57,14 @@ export const usageAnswer = z.object({ rows: z.array(row), isCut: z.boolean() });
 export const providerCheckMs = 5_000;
 /** The names of the providers' upstream units. */
 export const providersQuestion = z.array(z.string());
-/** For each, the error or ``. Null while its check runs, which can take longer than a question may. */
+/** For each provider, its error or `` if it is healthy. Null while its check runs; the operator then asks again. */
 export const providersAnswer = z.array(z.string().nullable());
 
 export function addCells(sum: number[], cells: readonly number[]): void {
   for (let at = 0; at < cells.length; at++) sum[at] = (sum[at] ?? 0) + (cells[at] ?? 0);
 }
 
-/** The sums only have the labels in `by`. */
+/** Adds up the rows that agree in the labels `by`, and drops their other labels. */
 export function sumUsage(rows: readonly UsageRow[], by: readonly UsageLabel[]): UsageRow[] {
   const groups = Map.groupBy(rows, ({ labels }) => JSON.stringify(by.map((name) => labels[name] ?? '')));
   return Array.from(groups.values(), (group) => {

@@ -18,7 +18,7 @@ export const wafLimits = {
 } as const;
 
 export interface ReportedHit {
-  /** 0 if the filter itself objects. */
+  /** The rule's ID; 0 if the filter refused without a rule, as for a blocked address or an oversized body. */
   readonly rule: number;
   readonly variable: string;
   readonly message: string;
@@ -42,7 +42,7 @@ export interface HitReport {
   readonly client: string;
 }
 
-/** The hits of one rule in one variable. Outcome, score and exclusion are those of the last. */
+/** The hits of one rule in one variable. Outcome, score and exclusion describe the most recent hit. */
 const hitGroup = z.object({
   filter: z.string(),
   rule: z.number(),
@@ -57,7 +57,7 @@ const hitGroup = z.object({
 });
 export type HitGroup = z.infer<typeof hitGroup>;
 
-/** The namespaces of the pipelines. */
+/** The operator asks for the hits of the pipelines in these namespaces. */
 export const hitsQuestion = z.array(z.string());
 export const hitsAnswer = z.object({ groups: z.array(hitGroup), isCut: z.boolean() });
 

@@ -30,7 +30,7 @@ export interface Failure {
   readonly error: ApiError;
   /** If the connection failed. */
   readonly cause?: ProxyError;
-  /** The provider's own response, if the client can read it. */
+  /** The provider's error response, if it can be passed on: it is JSON, and the client uses the same API. */
   readonly response?: { readonly headers: HeaderList; readonly body: Buffer };
 }
 
@@ -43,6 +43,7 @@ export interface AttemptPlan {
   readonly clientApi: Api;
   readonly translates: boolean;
   readonly isStream: boolean;
+  /** The gateway added `include_usage` to the request, so the client must not get the event with the usage. */
   readonly hidesUsage: boolean;
   readonly estimatedInput: number;
 }
@@ -55,8 +56,9 @@ export interface AttemptListener {
   failed(failure: Failure): void;
 }
 
-/** Others would tell of the provider's account. */
+/** The response headers that reach the client. Others could reveal details of the account at the provider. */
 const passedHeaders = ['content-type', 'retry-after', 'retry-after-ms', 'request-id', 'x-request-id'];
+/** Of a JSON response that is too large to buffer, this much of its start and end is kept to find the usage. */
 const edgeBytes = 4096;
 
 export class Attempt implements UpstreamCallbacks, BodySink {
@@ -108,14 +110,14 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     this.close();
     if (this.status !== 0) return this.body.cancel(cause);
     const reason = cause ?? new ProxyError('ClientAbort', 'the client has left');
-    this.note(0, reason);
+    this.recordUpstream(0, reason);
     this.call?.cancel(reason);
   }
 
   inform(): void {}
 
   repeated({ endpoint, status, error, wait }: FailedAttempt): void {
-    this.note(status, error, { endpoint, spanId: '' });
+    this.recordUpstream(status, error, { endpoint, spanId: '' });
     this.startedAt = performance.now() + wait;
   }
 
@@ -123,7 +125,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     const { api, translates, isStream, hidesUsage } = this.plan;
     const response = { status: head.status, reason: '', headers: head.headers, body };
     this.status = head.status;
-    this.note(head.status, null);
+    this.recordUpstream(head.status, null);
     this.call = null;
     if (head.headers.has('content-encoding')) decompressResponse(response);
     for (const name of passedHeaders)
@@ -134,7 +136,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
         format: api.format,
         tokens: this.tokens,
         hidesUsage,
-        redact: (text) => this.plan.target.provider.withoutKey(text),
+        redact: (text) => this.plan.target.provider.redactKey(text),
         translate: this.translation?.translate,
       });
     }
@@ -147,7 +149,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     if (this.isOver) return;
     try {
       if (this.events === null) this.collect(data);
-      else this.pass(this.events.read(data));
+      else this.forward(this.events.read(data));
     } catch (error) {
       this.failWith(error);
     }
@@ -163,11 +165,11 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     }
   }
 
-  /** Of the call, or later of its body. */
+  /** Called if the request fails, and also if the response body breaks off. */
   error(cause: ProxyError): void {
     if (this.isOver) return;
     if (this.events?.hasEnded === true) return this.end();
-    if (this.status === 0) this.note(0, cause);
+    if (this.status === 0) this.recordUpstream(0, cause);
     this.close();
     const what = this.status === 0 ? 'did not answer' : 'broke off its answer';
     this.fail({
@@ -176,7 +178,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     });
   }
 
-  private pass(data: Buffer): void {
+  private forward(data: Buffer): void {
     if (this.firstTokenAt === 0 && this.events !== null && this.tokens.estimatedOutput > 0)
       this.firstTokenAt = performance.now();
     if (data.length > 0 && !this.isCommitted) {
@@ -193,7 +195,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     if (api.name !== 'embeddings') this.tokens.estimatedOutput += data.length / 4;
     if (this.isCommitted) {
       this.chunks[1] = Buffer.concat([...this.chunks.slice(1), data.subarray(-edgeBytes)]).subarray(-edgeBytes);
-      return this.pass(data);
+      return this.forward(data);
     }
     if (this.chunks.length === 0) this.chunks.push(data);
     else this.pieces.add(this.chunks, data);
@@ -204,14 +206,14 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     const start = Buffer.concat(this.chunks);
     this.chunks = [Buffer.from(start.subarray(0, edgeBytes)), start.subarray(-edgeBytes)];
     this.held.release();
-    this.pass(start);
+    this.forward(start);
   }
 
   private endEvents(events: EventReader): void {
-    this.pass(events.end());
+    this.forward(events.end());
     if (!events.isFinished) throw new ApiError(502, 'provider_unavailable', 'the provider broke off its answer');
     this.tokens.complete(this.plan.estimatedInput, true);
-    this.pass(Buffer.from(this.translation?.end() ?? ''));
+    this.forward(Buffer.from(this.translation?.end() ?? ''));
     this.succeed(this.outcome ?? '');
     this.plan.reply.push(null);
   }
@@ -219,12 +221,12 @@ export class Attempt implements UpstreamCallbacks, BodySink {
   private endJson(): void {
     const { api, translates, isStream, reply, estimatedInput } = this.plan;
     const bytes = (this.chunks.length === 1 ? this.chunks[0] : undefined) ?? Buffer.concat(this.chunks);
-    if (this.status >= 400) return this.refused(bytes);
+    if (this.status >= 400) return this.failWithResponse(bytes);
     const start = bytes.toString('latin1', 0, 64);
     const isError =
       /^\s*\{\s*(?:"error":\s*[{"]|"type":\s*"error")/.test(start) ||
       (api.name === 'responses' && isMapping(valueAt(bytes, memberNamed(bytes, 'error'))));
-    if (isError) throw providerError(tryJson(this.plan.target.provider.withoutKey(bytes.toString())));
+    if (isError) throw providerError(tryJson(this.plan.target.provider.redactKey(bytes.toString())));
     if (this.status !== 200 || isStream || !/^\s*(?:\{|\s$)/.test(start)) {
       const wanted = isStream ? 'events' : 'JSON';
       throw new ApiError(
@@ -233,16 +235,16 @@ export class Attempt implements UpstreamCallbacks, BodySink {
         `the provider sent status ${this.status} without ${wanted}; check its \`baseURL\``,
       );
     }
-    this.tokens.takeFrom(bytes, api.format, !this.isCommitted);
+    this.tokens.readFromBody(bytes, api.format, !this.isCommitted);
     this.tokens.complete(estimatedInput, true);
     const body = translates ? Buffer.from(messageText(mappingOf(tryJson(bytes.toString())), this.tokens)) : bytes;
     this.succeed('');
     if (this.isCommitted) reply.push(null);
-    else reply.whole(200, this.headers, body);
+    else reply.sendWhole(200, this.headers, body);
   }
 
-  private refused(bytes: Buffer): void {
-    const text = this.plan.target.provider.withoutKey(bytes.toString());
+  private failWithResponse(bytes: Buffer): void {
+    const text = this.plan.target.provider.redactKey(bytes.toString());
     const json = tryJson(text);
     const error = providerError(json, this.status);
     error.retryAfterMs = Number(this.headers.get('retry-after')) * 1000 || 0;
@@ -271,7 +273,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
   }
 
   private fail(failure: Failure): void {
-    failure.error.events = this.events?.ending(this.plan.clientApi, failure.error) ?? '';
+    failure.error.events = this.events?.finalErrorEvents(this.plan.clientApi, failure.error) ?? '';
     this.listener.failed(failure);
   }
 
@@ -281,7 +283,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     this.held.release();
   }
 
-  private note(
+  private recordUpstream(
     status: number,
     error: ProxyError | null,
     { endpoint = this.call?.endpoint ?? '', spanId = this.spanId } = {},

@@ -23,7 +23,7 @@ import { ClientRequest, maxRequestBytes } from '../formats/client-request.ts';
 import { withMembers } from '../formats/json-members.ts';
 import { modelList } from '../formats/model-list.ts';
 import { Tokens } from '../formats/tokens.ts';
-import { inOrder, type Model, type Models, type Target } from '../providers/models.ts';
+import { orderTargets, type Model, type Models, type Target } from '../providers/models.ts';
 import { chatRequest } from '../translation/request.ts';
 import type { Recorder } from '../usage/recorder.ts';
 import { Attempt, type AttemptListener, type Failure } from './attempt.ts';
@@ -48,13 +48,13 @@ export class ModelCall implements AttemptListener {
   private readonly held: HeldBytes;
   private consumer: Consumer | null = null;
   private model: Model | undefined;
-  private askedModel = '';
-  /** What the current attempt sends. */
-  private sent: Buffer[] = [];
+  private requestedModel = '';
+  /** The request body of the current attempt. */
+  private sentBody: Buffer[] = [];
   /** Null for the list of models, and once the answer has begun. */
-  private asked: ClientRequest | null = null;
+  private clientRequest: ClientRequest | null = null;
   private estimatedInput = 0;
-  /** Those that have not been tried yet. */
+  /** The targets that have not been tried yet. */
   private targets: Target[] = [];
   private attempt: Attempt | null = null;
   private readonly failures: Failure[] = [];
@@ -134,39 +134,39 @@ export class ModelCall implements AttemptListener {
     this.held.add(data.length);
     // Azure's clients name the model in the path. In the body they send none, or one that Azure ignores.
     const deployment = /\/deployments\/([^/]+)\//.exec(this.path)?.[1];
-    const asked = new ClientRequest(this.api, data, deployment);
-    this.asked = asked;
-    this.askedModel = deployment === undefined || this.gateway.models.find(asked.model) ? asked.model : deployment;
-    this.model = this.modelNamed(this.askedModel);
-    for (const { model } of asked.furtherModels) this.modelNamed(model);
-    this.estimatedInput = asked.estimateInput();
+    const clientRequest = new ClientRequest(this.api, data, deployment);
+    this.clientRequest = clientRequest;
+    this.requestedModel = deployment === undefined || this.gateway.models.find(clientRequest.model) ? clientRequest.model : deployment;
+    this.model = this.modelNamed(this.requestedModel);
+    for (const { model } of clientRequest.furtherModels) this.modelNamed(model);
+    this.estimatedInput = clientRequest.estimateInput();
     // The turns of a conversation must meet the same provider, on every proxy.
     const session =
       this.api.name === 'responses'
-        ? textOf(asked.field('prompt_cache_key')) || (this.consumer?.content.name ?? this.ctx.realIp)
+        ? textOf(clientRequest.field('prompt_cache_key')) || (this.consumer?.content.name ?? this.ctx.realIp)
         : null;
-    this.targets = inOrder(this.model, (index) =>
+    this.targets = orderTargets(this.model, (index) =>
       session === null ? scope.random() : sha256(`${index} ${session}`).readUInt32BE() / 2 ** 32,
     );
-    this.reserveAndCall(asked, scope.now() + maxTotalsWaitMs);
+    this.reserveAndCall(clientRequest, scope.now() + maxTotalsWaitMs);
   }
 
-  private reserveAndCall(asked: ClientRequest, deadline: number): void {
+  private reserveAndCall(clientRequest: ClientRequest, deadline: number): void {
     const { scope, keepAliveMs, budgets } = this.gateway;
     if (this.usesTokens && this.consumer !== null) {
-      const estimate = Object.assign(new Tokens(), { input: this.estimatedInput, output: asked.maxOutput() });
+      const estimate = Object.assign(new Tokens(), { input: this.estimatedInput, output: clientRequest.maxOutput() });
       const outcome = budgets.reserve(this.ctx, this.consumer, {
         targets: this.targets,
-        askedModel: this.askedModel,
+        requestedModel: this.requestedModel,
         estimate,
       });
       if (outcome === unknownBudget && scope.now() < deadline)
-        return void scope.timer(50, () => this.guarded(() => this.reserveAndCall(asked, deadline)));
+        return void scope.timer(50, () => this.guarded(() => this.reserveAndCall(clientRequest, deadline)));
       if (outcome instanceof ApiError) throw outcome;
       this.reservation = outcome;
       this.targets = outcome?.targets ?? this.targets;
     }
-    if (asked.isStream && keepAliveMs > 0) this.reply.keepAlive(scope, keepAliveMs);
+    if (clientRequest.isStream && keepAliveMs > 0) this.reply.keepAlive(scope, keepAliveMs);
     this.tryNext();
   }
 
@@ -179,7 +179,8 @@ export class ModelCall implements AttemptListener {
         this.failures.push({ error });
       }
     }
-    // A client should repeat its request if any target may take it later, and as soon as the first one does.
+    // All targets have failed. Report the retryable error with the shortest wait, if there is one, so that the client
+    // retries.
     const rankOf = ({ error: { status, retryAfterMs } }: Failure): number =>
       status === 429 || status >= 500 ? retryAfterMs : Number.MAX_VALUE;
     const [failure] = this.failures.toSorted((a, b) => rankOf(a) - rankOf(b));
@@ -188,27 +189,27 @@ export class ModelCall implements AttemptListener {
 
   /** Throws ApiError if this target cannot take the request. */
   private call(target: Target): void {
-    const { ctx, reply, asked, estimatedInput } = this;
-    const { provider, model = this.askedModel, setFields, removeFields } = target;
+    const { ctx, reply, clientRequest, estimatedInput } = this;
+    const { provider, model = this.requestedModel, setFields, removeFields } = target;
     const translates = !provider.formats.includes(this.api.format);
     if (translates && this.api.name === 'count_tokens') return this.answer({ input_tokens: estimatedInput });
     if (translates && this.api.name !== 'messages')
       throw invalid('model', 'has a provider that only takes /v1/messages');
-    const retryAfterMs = this.gateway.models.restOf(target, model);
+    const retryAfterMs = this.gateway.models.remainingCooldownMs(target, model);
     if (retryAfterMs > 0)
       throw new ApiError(429, 'provider_rate_limited', 'the provider has asked for a pause', { retryAfterMs });
     const quirks = provider.quirks(model);
-    const hidesUsage = asked?.lacksUsage === true && quirks.needsUsageRequest;
+    const hidesUsage = clientRequest?.lacksUsage === true && quirks.needsUsageRequest;
     const rename = (name: string): string => {
       const further = this.gateway.models.targetAt(provider, name);
       this.gateway.budgets.requirePrice(this.consumer, further, name);
       return further.model ?? name;
     };
-    const body = asked && (translates ? chatRequest(asked, model, quirks) : asked.forwarded(model, hidesUsage, rename));
-    this.sent = [body ?? []].flat();
+    const body = clientRequest && (translates ? chatRequest(clientRequest, model, quirks) : clientRequest.forwarded(model, hidesUsage, rename));
+    this.sentBody = [body ?? []].flat();
     const edits = this.usesTokens && (setFields ?? removeFields) !== undefined;
-    if (edits) this.sent = [withMembers(Buffer.concat(this.sent), setFields ?? {}, removeFields ?? [])];
-    if ((translates || edits) && asked !== null) this.held.add(2 * asked.bytes.length - this.held.bytes);
+    if (edits) this.sentBody = [withMembers(Buffer.concat(this.sentBody), setFields ?? {}, removeFields ?? [])];
+    if ((translates || edits) && clientRequest !== null) this.held.add(2 * clientRequest.bytes.length - this.held.bytes);
     const api = translates ? chatApi : this.api;
     if (this.failures.length > 0) this.gateway.scope.count('fallback');
     this.attempt = new Attempt(
@@ -219,21 +220,21 @@ export class ModelCall implements AttemptListener {
         api,
         clientApi: this.api,
         translates,
-        isStream: asked?.isStream === true,
+        isStream: clientRequest?.isStream === true,
         hidesUsage,
         estimatedInput,
       },
       this,
     );
-    this.attempt.send(provider.request(api, body && this.sent, this.request.headers));
+    this.attempt.send(provider.request(api, body && this.sentBody, this.request.headers));
   }
 
   committed(): void {
     this.targets = [];
     this.failures.length = 0;
     // A stream can last for minutes, and must not keep the request in memory.
-    this.sent.length = 0;
-    this.asked = this.request.body = null;
+    this.sentBody.length = 0;
+    this.clientRequest = this.request.body = null;
     this.held.release();
   }
 
@@ -242,21 +243,21 @@ export class ModelCall implements AttemptListener {
   }
 
   failed(failure: Failure): void {
-    const { attempt, asked } = this;
+    const { attempt, clientRequest } = this;
     const { status, fault } = failure.error;
-    if (status === 429 && fault === 'target' && attempt !== null && this.usesTokens && this.shouldRest(attempt)) {
-      this.gateway.models.rest(attempt.plan.target, this.askedModel, attempt.headers);
+    if (status === 429 && fault === 'target' && attempt !== null && this.usesTokens && this.shouldCoolDown(attempt)) {
+      this.gateway.models.startCooldown(attempt.plan.target, this.requestedModel, attempt.headers);
       this.gateway.scope.count('rested');
     }
     this.guarded(() => {
-      if (fault === 'client' && asked?.continues() !== true) return this.fail(failure);
+      if (fault === 'client' && clientRequest?.needsOriginalProvider() !== true) return this.fail(failure);
       this.failures.push(failure);
       this.tryNext();
     });
   }
 
-  /** A pause of a model's only target fails all its consumers, so the provider has to ask for it. */
-  private shouldRest({ headers }: Attempt): boolean {
+  /** A cooldown of a model's only target would fail all of its consumers, so it needs a `Retry-After` from the provider. */
+  private shouldCoolDown({ headers }: Attempt): boolean {
     const { targets = [], fallback = [] } = this.model ?? {};
     return targets.length + fallback.length > 1 || headers.has('retry-after') || headers.has('retry-after-ms');
   }
@@ -267,26 +268,26 @@ export class ModelCall implements AttemptListener {
 
   private answer(value: object): void {
     this.finish('');
-    this.reply.whole(200, jsonHeaders(), Buffer.from(JSON.stringify(value)));
+    this.reply.sendWhole(200, jsonHeaders(), Buffer.from(JSON.stringify(value)));
   }
 
-  /** The results are those of Easegress, apart from `clientError`. */
+  /** Sends the error to the client. The filter results match those of Easegress, apart from `clientError`. */
   private fail({ error, cause, response }: Failure): void {
     const { status, code } = error;
     this.finish(code);
     if (response !== undefined && this.reply.status === 0)
-      return this.reply.whole(status, response.headers, response.body, 'providerError');
+      return this.reply.sendWhole(status, response.headers, response.body, 'providerError');
     if (cause !== undefined) return this.reply.fail(this.api, error, cause, 'internalError');
-    const isOfProvider = status === 502 || code.startsWith('provider_');
+    const isProviderError = status === 502 || code.startsWith('provider_');
     const logged =
-      isOfProvider && status >= 500
+      isProviderError && status >= 500
         ? new ProxyError('UpstreamProtocol', code, { status })
         : rejection(this.gateway.scope, status, code);
     this.reply.fail(
       this.api,
       error,
       logged,
-      isOfProvider ? 'providerError' : status < 500 ? 'clientError' : 'internalError',
+      isProviderError ? 'providerError' : status < 500 ? 'clientError' : 'internalError',
     );
   }
 
@@ -303,7 +304,10 @@ export class ModelCall implements AttemptListener {
     }
   }
 
-  /** `error` is a code, or `` for success. `isWhole`: a provider has answered to the end. */
+  /**
+   * Settles the budget and records the usage. `error` is a code, or `` for success. `isWhole` says that the answer is
+   * complete.
+   */
   private finish(error: string, isWhole = false): void {
     if (this.isFinished) return;
     this.isFinished = true;
@@ -317,13 +321,13 @@ export class ModelCall implements AttemptListener {
     const tokens = isCharged ? attempt.tokens : new Tokens();
     if (isCharged) tokens.complete(this.estimatedInput, isWhole);
     this.reservation?.settle(tokens, attempt?.plan.target);
-    const { ctx, api, model, consumer, askedModel } = this;
+    const { ctx, api, model, consumer, requestedModel } = this;
     this.gateway.record({
       ctx,
       api,
       model,
       consumer: consumer?.content.name ?? '',
-      askedModel,
+      requestedModel,
       attempt,
       tokens,
       error,

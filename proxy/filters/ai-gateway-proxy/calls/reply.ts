@@ -1,4 +1,5 @@
-// The response to the client, which outlives the attempts at providers: comments can open a stream before any of them answers.
+// The response to the client. It outlives the attempts at providers, because keep-alive comments can start an event
+// stream before any provider has answered.
 
 import type { Deferred, FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
@@ -20,21 +21,21 @@ export class Reply implements Body {
   /** The status that was sent; 0 until then. */
   status = 0;
   private readonly ctx: RequestContext;
-  private readonly turn: Deferred;
+  private readonly deferred: Deferred;
   private readonly onCancel: (cause: ProxyError | null) => void;
   private isEventStream = false;
   private sink: BodySink | null = null;
   private source = noBody;
   private paused = false;
-  /** What the sink has yet to get. Null is the end. */
+  /** The chunks, or the error, that wait for the client. Null marks the end of the body. */
   private readonly queue: (Buffer | ProxyError | null)[] = [];
   private wroteAt = 0;
-  private stopComments = (): void => {};
+  private stopKeepAlive = (): void => {};
 
   constructor(ctx: RequestContext, onCancel: (cause: ProxyError | null) => void) {
     this.ctx = ctx;
     this.onCancel = onCancel;
-    this.turn = ctx.defer({
+    this.deferred = ctx.defer({
       aborted: (cause) => {
         this.cancel(cause);
         return 'clientError';
@@ -43,12 +44,12 @@ export class Reply implements Body {
     ctx.onDone(() => this.cancel(null));
   }
 
-  whole(status: number, headers: HeaderList, body: Buffer, result: Result = ''): void {
-    this.stopComments();
+  sendWhole(status: number, headers: HeaderList, body: Buffer, result: Result = ''): void {
+    this.stopKeepAlive();
     this.respond(status, headers, new BufferBody(body), result);
   }
 
-  /** Once a stream is open, an error can only be an event. Another body that has begun is cut. */
+  /** Sends an error response. If the response has begun, an event stream gets an error event, and any other body is aborted. */
   fail(api: Api, error: ApiError, cause: ProxyError, result: Result): void {
     if (error.events !== '') this.openEvents();
     if (this.status !== 0) {
@@ -62,7 +63,7 @@ export class Reply implements Body {
     if (error.status === 401) headers.set('WWW-Authenticate', 'Bearer');
     if (error.status === 405) headers.set('Allow', api.method);
     this.ctx.fail(cause);
-    this.whole(error.status, headers, Buffer.from(JSON.stringify(errorBody(api, error))), result);
+    this.sendWhole(error.status, headers, Buffer.from(JSON.stringify(errorBody(api, error))), result);
   }
 
   /** Starts the response if that has not happened yet. `source` gets the back-pressure. */
@@ -73,8 +74,9 @@ export class Reply implements Body {
     this.respond(200, headers, this, '');
   }
 
+  /** Sends a comment whenever the stream has been idle for `intervalMs`. */
   keepAlive(scope: Pick<FilterScope, 'timer'>, intervalMs: number, inMs = intervalMs): void {
-    this.stopComments = scope.timer(inMs, () => {
+    this.stopKeepAlive = scope.timer(inMs, () => {
       const left = this.wroteAt + intervalMs - performance.now();
       this.keepAlive(scope, intervalMs, left > 0 ? left : intervalMs);
       if (left > 0 || this.queue.length > 0) return;
@@ -85,7 +87,7 @@ export class Reply implements Body {
 
   push(item: Buffer | ProxyError | null): void {
     if (Buffer.isBuffer(item)) this.wroteAt = performance.now();
-    else this.stopComments();
+    else this.stopKeepAlive();
     this.queue.push(item);
     if (!this.flush()) this.source.pause();
   }
@@ -105,7 +107,7 @@ export class Reply implements Body {
   }
 
   cancel(cause: ProxyError | null): void {
-    this.stopComments();
+    this.stopKeepAlive();
     this.sink = null;
     this.onCancel(cause);
   }
@@ -128,10 +130,10 @@ export class Reply implements Body {
 
   private respond(status: number, headers: HeaderList, body: Body, result: Result): void {
     this.status = status;
-    // A cache knows neither the question nor the consumer.
+    // A cache key has neither the prompt nor the consumer, so the response must not be stored.
     headers.appendValid('Cache-Control', 'no-store');
     this.ctx.response = new UpstreamResponse({ status, reason: '', headers }, body, baseOf(this.ctx.response));
-    this.turn.complete(result);
+    this.deferred.complete(result);
   }
 }
 

@@ -28,7 +28,10 @@ const posted: readonly Api[] = [
   { name: 'count_tokens', format: 'anthropic', method: 'POST', path: '/messages/count_tokens' },
 ];
 
-/** By the end of the path, so a route needs no rewrite. Unknown paths get `models`, for the format of their error. */
+/**
+ * Matches the end of the path, so a route needs no rewrite. Unknown paths count as `models`, which sets the format of
+ * their 404.
+ */
 export function apiOf(path: string, headers: HeaderList): Api {
   return (
     posted.find((api) => path.endsWith(api.path)) ??
@@ -37,8 +40,9 @@ export function apiOf(path: string, headers: HeaderList): Api {
 }
 
 /**
- * Who causes an error. `client`: no target would take the request. `target`: its key, credit, model or health. `size`: this
- * request is too large for the target's rate limit, but other requests and other targets may do.
+ * What caused an error. `client`: the request itself, so no target would accept it. `target`: the target's key, credit,
+ * model or health. `size`: the request alone exceeds the target's rate limit, so another target is tried without a
+ * cooldown.
  */
 export type Fault = 'client' | 'target' | 'size';
 

@@ -8,7 +8,7 @@ import { type Member, membersOf, valueAt } from './json-members.ts';
 export const maxRequestBytes = 20 * 1024 * 1024;
 
 /** Reserved for a request that sets no limit. */
-const usualOutputTokens = 1024;
+const defaultOutputTokens = 1024;
 const tokensPerImage = 1600;
 const maxFieldBytes = 1024;
 
@@ -27,7 +27,10 @@ export class ClientRequest {
   readonly isStream: boolean;
   /** The stream only has its usage if the gateway asks for it. */
   readonly lacksUsage: boolean;
-  /** By name in upper case. Parsers in Go ignore the case of names, and all differ in which of two members counts. */
+  /**
+   * The top-level fields by upper-case name, to detect duplicates. Go's parser ignores case, and parsers differ in
+   * which duplicate wins.
+   */
   readonly members = new Map<string, Member>();
 
   /** `defaultModel` applies if the body names none. Throws ApiError. */
@@ -58,7 +61,7 @@ export class ClientRequest {
       stream && api.path.endsWith('/completions') && mappingOf(this.field('stream_options'))['include_usage'] !== true;
   }
 
-  /** A quarter of the bytes. A long run of base64 counts as one image, whatever its size. */
+  /** Estimates the input tokens as a quarter of the bytes. A long run of base64 counts as one image, whatever its size. */
   estimateInput(): number {
     const { bytes } = this;
     let tokens = bytes.length / 4;
@@ -78,26 +81,26 @@ export class ClientRequest {
     if (this.api.name === 'embeddings') return 0;
     const count = (name: string): number => Math.max(0, Math.ceil(Number(this.field(name)) || 0));
     const stated = Math.max(...['max_tokens', 'max_completion_tokens', 'max_output_tokens', 'n_predict'].map(count));
-    return Math.min((stated || usualOutputTokens) * (count('n') || 1), 10_000_000);
+    return Math.min((stated || defaultOutputTokens) * (count('n') || 1), 10_000_000);
   }
 
-  /** Whether it refers to something that only the issuing provider knows. */
-  continues(): boolean {
+  /** Whether the request refers to an earlier response or to signed reasoning, which only the issuing provider accepts. */
+  needsOriginalProvider(): boolean {
     if (this.api.name === 'messages') return this.members.has('THREAD') || this.bytes.includes('"signature"');
     const earlier = this.field('previous_response_id') ?? this.field('conversation') ?? null;
     return this.api.name === 'responses' && (earlier !== null || this.bytes.includes('"encrypted_content"'));
   }
 
   /**
-   * The same bytes, apart from the models and the request for usage. In parts, which saves a copy. `rename` returns the
-   * provider's name for one of `furtherModels`.
+   * The body for the provider: the client's bytes with the model names replaced and, if asked, `include_usage` set. It
+   * is returned in parts to save a copy. `rename` returns the provider's name for one of `furtherModels`.
    */
   forwarded(model: string, asksForUsage: boolean, rename: (model: string) => string): Buffer[] {
     const { bytes } = this;
     const edits: Edit[] = this.furtherModels.map((one) => ({ ...one, text: JSON.stringify(rename(one.model)) }));
-    if (model !== this.field('model')) edits.push(this.setting('model', model));
+    if (model !== this.field('model')) edits.push(this.fieldEdit('model', model));
     if (asksForUsage)
-      edits.push(this.setting('stream_options', { ...mappingOf(this.field('stream_options')), include_usage: true }));
+      edits.push(this.fieldEdit('stream_options', { ...mappingOf(this.field('stream_options')), include_usage: true }));
     const parts: Buffer[] = [];
     let from = 0;
     for (const { start, end, text } of edits.toSorted((a, b) => a.start - b.start)) {
@@ -108,7 +111,7 @@ export class ClientRequest {
   }
 
   /** The edit that replaces the value of a field, or adds the field after the last one. */
-  private setting(name: string, value: unknown): Edit {
+  private fieldEdit(name: string, value: unknown): Edit {
     const [member, text] = [this.members.get(name.toUpperCase()), JSON.stringify(value)];
     if (member !== undefined) return { ...member, text };
     const end = [...this.members.values()].at(-1)?.end;
@@ -116,7 +119,7 @@ export class ClientRequest {
     return { start: end, end, text: `,"${name}":${text}` };
   }
 
-  /** Only for short values. */
+  /** Parses a top-level field. Throws ApiError if its name has the wrong case, or its value exceeds `maxFieldBytes`. */
   field(name: string): unknown {
     const member = this.members.get(name.toUpperCase());
     if (member === undefined) return undefined;

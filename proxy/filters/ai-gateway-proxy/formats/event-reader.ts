@@ -10,11 +10,12 @@ import type { Tokens } from './tokens.ts';
 
 /** An event of the Responses API repeats the whole response, with its images. */
 export const maxEventBytes = 16 * 1024 * 1024;
-/** An opening that is longer than this is passed on, which ends the chance of a fallback. */
+/** Events before the first content are buffered up to this size. Beyond it they are sent, and no fallback is possible. */
 const maxOpeningBytes = 1024 * 1024;
 
 const boundary = /\n\r?\n/g;
-const notable =
+/** Matches the events that must be parsed: those with usage, an error, or the end of the answer. */
+const needsParsing =
   /"usage":\s*\{|"error"|"finish_reason":\s*"|"message_stop"|"response\.(?:completed|incomplete|failed)"|\[DONE\]/;
 const generated = /(?:"(?:content|text|arguments|reasoning|reasoning_content|thinking|partial_json|delta)":\s*")(?!")/g;
 const lastEvents: readonly unknown[] = ['message_stop', 'response.completed', 'response.incomplete', 'response.failed'];
@@ -35,11 +36,12 @@ export class EventReader {
   isFinished = false;
   /** The last event has arrived, so it does not matter how the connection ends. */
   hasEnded = false;
-  /** After content, an event says that the answer failed, and the client gets it as it is. */
+  /** A `response.failed` event came after content, and was passed on unchanged. */
   hasFailed = false;
-  /** Nothing is read after it. */
+  /** The error that ended the stream. Later events are ignored. */
   error: ApiError | null = null;
   private readonly options: ReaderOptions;
+  /** The start of an event whose end has not arrived yet. */
   private pending = '';
   /** The end of `pending`, in which a boundary may begin. */
   private tail = '';
@@ -78,8 +80,8 @@ export class EventReader {
     return this.read(Buffer.from(data === '[DONE]' || (data !== '' && tryJson(data) !== undefined) ? '\n\n' : ''));
   }
 
-  /** The events that the client has yet to get if the stream ends with `error`; `` if a status can report it as well. */
-  ending(api: Api, error: ApiError): string {
+  /** The last events for the client when the stream fails with `error`; `` if an HTTP error response can be sent instead. */
+  finalErrorEvents(api: Api, error: ApiError): string {
     // Codex only acts on the code of an error if it comes in a stream.
     const repeatsOpening = api.name === 'responses' && error === this.error && this.opening !== '';
     if (this.opening !== null && !repeatsOpening) return '';
@@ -93,7 +95,7 @@ export class EventReader {
     // Comments are no content, and the gateway sends its own.
     if (!event.startsWith('data:') && !/(?:\n|^\xef\xbb\xbf)data:/.test(event)) return '';
     tokens.estimatedOutput += estimate(event);
-    if (this.opening === null && translate === undefined && !notable.test(event)) return (this.lastEvent = event);
+    if (this.opening === null && translate === undefined && !needsParsing.test(event)) return (this.lastEvent = event);
     const text = dataOf(event);
     const data = mappingOf(text === '[DONE]' ? null : tryJson(text));
     const choices = listOf(data['choices']);
@@ -136,7 +138,7 @@ export class EventReader {
   }
 }
 
-/** Tokens in the first text of an event. */
+/** Estimates the tokens in the first generated text of an event. */
 function estimate(event: string): number {
   generated.lastIndex = 0;
   if (!generated.test(event) || /^event: ?response\.(?![\w.]*delta)/.test(event)) return 0;

@@ -11,22 +11,22 @@ export interface FurtherModel {
   readonly end: number;
 }
 
-/** Where models can stand: members by their names in upper case, and the items of a list under ``. */
-type Places = ReadonlyMap<string, Places>;
+/** A tree of the JSON paths that can hold a model name. Keys are member names in upper case; `` stands for any array item. */
+type ModelPaths = ReadonlyMap<string, ModelPaths>;
 
-const within = (members: Record<string, Places>): Places => new Map(Object.entries(members));
-const each = (item: Places): Places => within({ '': item });
-const here = within({});
-const named = within({ MODEL: here });
-const tool = within({ MODEL: here, PARAMETERS: named, SVG: named });
+const objectWith = (members: Record<string, ModelPaths>): ModelPaths => new Map(Object.entries(members));
+const arrayOf = (item: ModelPaths): ModelPaths => objectWith({ '': item });
+const modelName = objectWith({});
+const withModel = objectWith({ MODEL: modelName });
+const tool = objectWith({ MODEL: modelName, PARAMETERS: withModel, SVG: withModel });
 
-const inRequest = within({
-  MODELS: each(here),
-  MODERATION: named,
-  TOOLS: each(tool),
+const inRequest = objectWith({
+  MODELS: arrayOf(modelName),
+  MODERATION: withModel,
+  TOOLS: arrayOf(tool),
   // Tools can also be added in the middle of a conversation.
-  INPUT: each(within({ TOOLS: each(tool) })),
-  MESSAGES: each(within({ CONTENT: each(within({ TOOL: within({ DEFINITION: tool }) })) })),
+  INPUT: arrayOf(objectWith({ TOOLS: arrayOf(tool) })),
+  MESSAGES: arrayOf(objectWith({ CONTENT: arrayOf(objectWith({ TOOL: objectWith({ DEFINITION: tool }) })) })),
 });
 
 /** The key `model`, or an escape that could spell it. Most conversations have neither, and need no walk. */
@@ -38,23 +38,23 @@ const maxModels = 256;
 /** `members` are those of the request, by name in upper case. Throws ApiError. */
 export function furtherModels(bytes: Buffer, members: ReadonlyMap<string, Member>): FurtherModel[] {
   const found: FurtherModel[] = [];
-  const visit = ({ start, end }: Member, places: Places, field: string): void => {
-    const model = places === here ? valueAt(bytes, { start, end }) : null;
+  const visit = ({ start, end }: Member, paths: ModelPaths, field: string): void => {
+    const model = paths === modelName ? valueAt(bytes, { start, end }) : null;
     if (typeof model === 'string' && found.push({ model, start, end }) > maxModels)
       throw invalid(field, `may name at most ${maxModels} models`);
     if (!'{['.includes(bytes.toString('latin1', start, start + 1))) return;
     const inner = membersOf(bytes, start, maxItems);
     if (inner === null) throw invalid(field, `must be valid JSON with at most ${maxItems} entries`);
     for (const member of inner.members) {
-      const next = places.get(member.name.toUpperCase());
+      const next = paths.get(member.name.toUpperCase());
       if (next !== undefined) visit(member, next, field);
     }
   };
   for (const [name, member] of members) {
-    const places = inRequest.get(name);
-    if (places === undefined) continue;
+    const paths = inRequest.get(name);
+    if (paths === undefined) continue;
     if (name === 'MODELS' || mayNameModel.test(bytes.toString('latin1', member.start, member.end)))
-      visit(member, places, member.name);
+      visit(member, paths, member.name);
   }
   return found;
 }

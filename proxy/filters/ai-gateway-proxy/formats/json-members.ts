@@ -6,7 +6,7 @@ import { type Mapping, tryJson } from '#proxy/common/primitives/mapping.ts';
 export interface Member {
   /** `` in an array. */
   readonly name: string;
-  /** Of the value. */
+  /** The byte range of the member's value. */
   readonly start: number;
   readonly end: number;
 }
@@ -26,7 +26,7 @@ export function membersOf(
   if (open !== openBrace && open !== openBracket) return null;
   const members: Member[] = [];
   at = afterSpace(bytes, at + 1);
-  // Each closing character comes two after its opening one.
+  // In ASCII, `}` is `{` + 2, and `]` is `[` + 2.
   while (bytes[at] !== open + 2) {
     if (members.length > 0 && (bytes[at++] !== comma || members.length === max)) return null;
     let name: unknown = '';
@@ -91,7 +91,7 @@ function stringEnd(bytes: Buffer, start: number): number {
   return bytes.length;
 }
 
-/** `indexOf` only pays for itself over a distance. */
+/** Scans the first bytes in a loop, because calling `indexOf` costs more than that for short strings. */
 function nextQuote(bytes: Buffer, after: number): number {
   const near = Math.min(after + 16, bytes.length);
   for (let at = after + 1; at < near; at++) if (bytes[at] === 0x22) return at;

@@ -12,7 +12,7 @@ export class Tokens {
   cacheWrite = 0;
   /** Set by `complete()` if the provider did not report all of it. */
   isEstimated = false;
-  /** Of the output so far. */
+  /** The output tokens so far, estimated from the bytes received. */
   estimatedOutput = 0;
   /** The shares of the totals that the provider attributes to a model by name, such as an advisor. */
   byModel: readonly { readonly model: string; readonly tokens: Tokens }[] = [];
@@ -52,7 +52,7 @@ export class Tokens {
   }
 
   /** `bytes` is a JSON response, or only its start and its end. */
-  takeFrom(bytes: Buffer, format: Format, isWhole: boolean): void {
+  readFromBody(bytes: Buffer, format: Format, isWhole: boolean): void {
     if (isWhole) {
       const members = membersOf(bytes)?.members ?? [];
       const field = (wanted: string): unknown =>
@@ -67,7 +67,7 @@ export class Tokens {
     if (start !== -1) this.take(valueAt(bytes, { start, end: valueEnd(bytes, start) }), format);
   }
 
-  /** Fills in what is missing when the answer has ended or was cut. */
+  /** Estimates the counts if the provider reported none, or if the answer broke off. */
   complete(estimatedInput: number, isWhole: boolean): void {
     if (isWhole && this.isReported) return;
     this.isEstimated = true;

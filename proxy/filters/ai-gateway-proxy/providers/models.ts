@@ -1,4 +1,4 @@
-// From the name that a client sends to the targets that are tried, in their order.
+// Resolves the model name in a request to its targets, and tracks which targets are cooling down after a 429.
 
 import { LRUCache } from 'lru-cache';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
@@ -13,27 +13,27 @@ export interface Target extends Omit<TargetSpec, 'provider'> {
 }
 
 export interface Model {
-  /** As configured, so clients cannot choose it. `*` for all that go to `providerName`. */
+  /** The configured name or pattern, which is safe as a metric label. `*` for the models that go to `providerName`. */
   readonly name: string;
   readonly targets: readonly Target[];
   readonly fallback: readonly Target[];
 }
 
-const usualRestMs = 5000;
-const maxRestMs = 600_000;
+const defaultCooldownMs = 5000;
+const maxCooldownMs = 600_000;
 
 export function matches(pattern: string, name: string): boolean {
   return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern;
 }
 
 export class Models {
-  /** Those without `*`, by name. */
+  /** The models whose name has no wildcard, by name. */
   readonly listed: ReadonlyMap<string, Model>;
-  /** Longest first. */
+  /** The models whose name ends with `*`, longest first. */
   private readonly patterns: readonly Model[];
   private readonly controller: string;
   /** When a target may be called again. Clients can choose the names of models, hence the bound. */
-  private readonly rests: LRUCache<string, number>;
+  private readonly cooldowns: LRUCache<string, number>;
 
   constructor({ controller, providers, models, providerName }: AiGatewaySpec, scope: FilterScope) {
     const byName = new Map(providers.map((spec, index) => [spec.name, new Provider(spec, index, scope)]));
@@ -52,7 +52,7 @@ export class Models {
     this.listed = new Map(all.flatMap((model) => (model.name.endsWith('*') ? [] : [[model.name, model]])));
     this.patterns = all.filter(({ name }) => name.endsWith('*')).toSorted((a, b) => b.name.length - a.name.length);
     this.controller = controller;
-    this.rests = scope.thread().once('ai-rests', () => new LRUCache({ max: 4096 }));
+    this.cooldowns = scope.thread().once('ai-cooldowns', () => new LRUCache({ max: 4096 }));
   }
 
   find(name: string): Model | undefined {
@@ -68,32 +68,32 @@ export class Models {
     throw new ApiError(400, 'invalid_request', message);
   }
 
-  /** `headers` are those of its 429. */
-  rest(target: Target, asked: string, headers: HeaderList): void {
+  /** Starts a target's cooldown, for as long as the `headers` of its 429 response ask. */
+  startCooldown(target: Target, requestedModel: string, headers: HeaderList): void {
     const stated = headers.get('retry-after') ?? '';
     const ms = [
       Number(headers.get('retry-after-ms')),
       stated === '' ? NaN : Number(stated) * 1000,
       Date.parse(stated) - Date.now(),
     ];
-    this.rests.set(
-      this.keyOf(target, asked),
-      performance.now() + Math.min(ms.find(Number.isFinite) ?? usualRestMs, maxRestMs),
+    this.cooldowns.set(
+      this.keyOf(target, requestedModel),
+      performance.now() + Math.min(ms.find(Number.isFinite) ?? defaultCooldownMs, maxCooldownMs),
     );
   }
 
-  /** Milliseconds; 0 or less if it does not rest. */
-  restOf(target: Target, asked: string): number {
-    return this.rests.size === 0 ? 0 : (this.rests.get(this.keyOf(target, asked)) ?? 0) - performance.now();
+  /** Zero or less if the target may be called. */
+  remainingCooldownMs(target: Target, requestedModel: string): number {
+    return this.cooldowns.size === 0 ? 0 : (this.cooldowns.get(this.keyOf(target, requestedModel)) ?? 0) - performance.now();
   }
 
-  private keyOf({ provider, model }: Target, asked: string): string {
-    return `${this.controller} ${provider.spec.name} ${model ?? asked}`;
+  private keyOf({ provider, model }: Target, requestedModel: string): string {
+    return `${this.controller} ${provider.spec.name} ${model ?? requestedModel}`;
   }
 }
 
-/** Draws by weight without putting back. `draw` returns a number in [0, 1) for the target at an index. */
-export function inOrder({ targets, fallback }: Model, draw: (index: number) => number): Target[] {
+/** A weighted shuffle of the targets, followed by the fallbacks. `draw` returns a number in [0, 1) for a target's index. */
+export function orderTargets({ targets, fallback }: Model, draw: (index: number) => number): Target[] {
   if (targets.length === 1) return targets.concat(fallback);
   const ranked = targets.map((target, index) => ({ target, rank: -Math.log(1 - draw(index)) / (target.weight ?? 1) }));
   return ranked

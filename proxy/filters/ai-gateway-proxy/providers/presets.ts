@@ -18,7 +18,7 @@ const presets = {
 type ProviderType = keyof typeof presets;
 export const providerTypes = Object.keys(presets) as ProviderType[];
 
-interface Stated {
+interface ProviderSettings {
   readonly providerType: ProviderType;
   readonly baseURL?: string | undefined;
   readonly endpoint?: string | undefined;
@@ -27,8 +27,11 @@ interface Stated {
   readonly formats?: readonly Format[] | undefined;
 }
 
-/** People leave out the version, or all of the path, as Easegress and Anthropic's SDK expect. Others paste an API's URL. */
-export function baseUrlOf({ providerType, baseURL, endpoint }: Stated): URL {
+/**
+ * Normalises the provider's URL. Users may omit the version or the whole path, as Easegress and Anthropic's SDK expect,
+ * or paste the URL of an endpoint such as `/chat/completions`.
+ */
+export function baseUrlOf({ providerType, baseURL, endpoint }: ProviderSettings): URL {
   const usual = new URL(presets[providerType]);
   const url = new URL(baseURL ?? endpoint?.replace(/^(?:https:\/\/)?/, 'https://') ?? usual);
   const path = url.pathname
@@ -39,13 +42,13 @@ export function baseUrlOf({ providerType, baseURL, endpoint }: Stated): URL {
   return url;
 }
 
-export function formatsOf({ providerType, formats }: Stated): readonly Format[] {
+export function formatsOf({ providerType, formats }: ProviderSettings): readonly Format[] {
   // Anthropic also has an endpoint for OpenAI's chat.
   return formats ?? (providerType === 'anthropic' ? ['anthropic', 'openai'] : ['openai']);
 }
 
 /** The path and query at the provider, for the path of an API such as `/chat/completions`. */
-export function targetOf(provider: Stated, path: string): string {
+export function requestTarget(provider: ProviderSettings, path: string): string {
   const base = baseUrlOf(provider).pathname;
   if (provider.providerType !== 'azure') return base + path;
   const [, root = '', inUrl] = /^(.*?)(?:\/v1|\/deployments\/([^/]+))?$/.exec(base) ?? [];
@@ -54,9 +57,9 @@ export function targetOf(provider: Stated, path: string): string {
   return `${root}/deployments/${deploymentID}${path}?api-version=${apiVersion}`;
 }
 
-/** Later ones replace earlier ones of the same name. */
-export function headersOf(
-  { providerType, headers = {} }: Stated & { readonly headers?: Readonly<Record<string, string>> },
+/** The headers of every request to the provider. Later entries replace earlier ones of the same name. */
+export function providerHeaders(
+  { providerType, headers = {} }: ProviderSettings & { readonly headers?: Readonly<Record<string, string>> },
   format: Format,
   key: string,
 ): [string, string][] {

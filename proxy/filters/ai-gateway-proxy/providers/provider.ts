@@ -11,11 +11,11 @@ import { credentialTexts } from '#proxy/toolkit/credentials/credential-text.ts';
 import type { Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { ProviderSpec } from '../fields.ts';
 import type { Api } from '../formats/apis.ts';
-import { baseUrlOf, type Format, formatsOf, headersOf, targetOf } from './presets.ts';
+import { baseUrlOf, type Format, formatsOf, providerHeaders, requestTarget } from './presets.ts';
 import { type Quirks, quirksOf } from './quirks.ts';
 
 const tracing = ['x-request-id', 'traceparent'];
-const passed = { openai: ['openai-beta', ...tracing], anthropic: ['anthropic-version', 'anthropic-beta', ...tracing] };
+const forwardedHeaders = { openai: ['openai-beta', ...tracing], anthropic: ['anthropic-version', 'anthropic-beta', ...tracing] };
 
 export class Provider {
   readonly spec: ProviderSpec;
@@ -40,18 +40,18 @@ export class Provider {
     return quirksOf(this.spec.providerType, this.spec.service === undefined ? this.url.hostname : '', model);
   }
 
-  request(api: Api, body: Buffer | Buffer[] | null, ofClient: HeaderList): UpstreamRequest {
+  request(api: Api, body: Buffer | Buffer[] | null, clientHeaders: HeaderList): UpstreamRequest {
     const head = getOrInsert(this.heads, api, () => {
       const headers = HeaderList.of(['Content-Type', 'application/json'], ['User-Agent', 'easegress']);
-      for (const [name, value] of headersOf({ ...this.spec, headers: this.headers }, api.format, this.key))
+      for (const [name, value] of providerHeaders({ ...this.spec, headers: this.headers }, api.format, this.key))
         headers.set(name, headerBytes(value));
       const base = this.url.pathname;
       const moved = api.format === 'anthropic' ? this.quirks('').anthropicPath : undefined;
-      const target = moved?.[0].test(base) ? base.replace(...moved) + api.path : targetOf(this.spec, api.path);
+      const target = moved?.[0].test(base) ? base.replace(...moved) + api.path : requestTarget(this.spec, api.path);
       return { target, headers };
     });
     const headers = head.headers.clone();
-    for (const name of passed[api.format]) if (ofClient.has(name)) headers.set(name, ofClient.joined(name));
+    for (const name of forwardedHeaders[api.format]) if (clientHeaders.has(name)) headers.set(name, clientHeaders.joined(name));
     return {
       method: api.method,
       target: head.target,
@@ -64,7 +64,7 @@ export class Provider {
   }
 
   /** Some providers quote a key that they refuse. Short keys are placeholders, which would match ordinary words. */
-  withoutKey(text: string): string {
+  redactKey(text: string): string {
     return this.key.length < 8 ? text : text.replaceAll(this.key, redactedText);
   }
 }

@@ -19,7 +19,7 @@ export interface Quirks {
   readonly anthropicPath?: readonly [RegExp, string];
 }
 
-const usual: Quirks = {
+const defaults: Quirks = {
   maxTokensField: 'max_tokens',
   needsUsageRequest: true,
   lateSystemRole: 'user',
@@ -50,7 +50,7 @@ const exceptions: readonly (readonly [{ type?: string; host?: RegExp; model?: Re
 ];
 
 export function quirksOf(type: string, host: string, model = ''): Quirks {
-  const quirks = { ...usual };
+  const quirks = { ...defaults };
   for (const [when, changes] of exceptions)
     if (when.type === type || when.host?.test(host) || when.model?.test(model)) Object.assign(quirks, changes);
   return quirks;

@@ -10,7 +10,7 @@ import type { Quirks } from '../providers/quirks.ts';
 import { ownSignatures, providerCallOf } from './response.ts';
 import { inAcceptedOrder } from './roles.ts';
 
-/** Hints about billing, caching and trimming. */
+/** Fields about billing, caching and context trimming, which are dropped without an error. */
 const ignored = new Set(['metadata', 'service_tier', 'speed', 'diagnostics', 'cache_control', 'context_management']);
 /** Claude Code begins its system prompt with this line. It changes with each request, which defeats prefix caches. */
 const billingLine = /^x-anthropic-billing-header:.*\s*/i;
@@ -26,16 +26,16 @@ export function chatRequest({ bytes, members, isStream }: ClientRequest, model: 
     const stated = { code: 'thread_unsupported_request' };
     throw new ApiError(400, 'invalid_request', untranslatable('thread').message, { stated });
   }
-  refuseOthers(rest, '');
+  refuseUnknownFields(rest, '');
   const { effort, format, ...restOfOutput } = mappingOf(output_config);
-  refuseOthers(restOfOutput, 'output_config.');
-  const instructions = textsOf(system ?? '', 'system').replace(billingLine, '');
+  refuseUnknownFields(restOfOutput, 'output_config.');
+  const instructions = joinTexts(system ?? '', 'system').replace(billingLine, '');
   const [offered, choice] = [itemsOf(tools ?? [], 'tools'), mappingOf(tool_choice)];
   // llama.cpp ignores a choice by name. Requiring the only tool has the same effect.
   const isWanted = offered.map(([{ name }]) => choice['type'] !== 'tool' || name === choice['name']);
-  const functions = functionsOf(bytes, members.get('TOOLS')?.start, offered).filter((_, index) => isWanted[index]);
+  const functions = translateTools(bytes, members.get('TOOLS')?.start, offered).filter((_, index) => isWanted[index]);
   if (choice['type'] === 'tool' && functions.length === 0) throw invalid('tool_choice.name', 'must be one of `tools`');
-  const turns = itemsOf(messages, 'messages').flatMap(([message, at]) => messagesOf(message, at, quirks));
+  const turns = itemsOf(messages, 'messages').flatMap(([message, at]) => translateMessage(message, at, quirks));
   const askedEffort = effort === 'max' || effort === 'xhigh' ? 'high' : (effort ?? effortOf(mappingOf(thinking)));
   const text = JSON.stringify({
     model,
@@ -48,7 +48,7 @@ export function chatRequest({ bytes, members, isStream }: ClientRequest, model: 
     ...(isMapping(format) && {
       response_format: { type: 'json_schema', json_schema: { name: 'answer', schema: format['schema'] } },
     }),
-    ...(functions.length > 0 && isMapping(tool_choice) && choiceOf(tool_choice)),
+    ...(functions.length > 0 && isMapping(tool_choice) && translateToolChoice(tool_choice)),
     ...(isStream && { stream: true, stream_options: quirks.needsUsageRequest ? { include_usage: true } : undefined }),
   });
   return Buffer.from(functions.length === 0 ? text : `${text.slice(0, -1)},"tools":[${functions.join()}]}`);
@@ -59,12 +59,12 @@ function untranslatable(field: string, value?: unknown): ApiError {
   return invalid(field, `${what}cannot be translated for this model's provider; remove it, or use another model`);
 }
 
-function refuseOthers(fields: Mapping, at: string): void {
+function refuseUnknownFields(fields: Mapping, at: string): void {
   const other = Object.keys(fields).find((name) => !ignored.has(name) && fields[name] !== null);
   if (other !== undefined) throw untranslatable(at + other.slice(0, 80));
 }
 
-/** Each with its path. */
+/** The objects of a list, each with its field path for error messages. */
 function itemsOf(list: unknown, at: string): [Mapping, string][] {
   if (!Array.isArray(list) || !list.every(isMapping)) throw invalid(at, 'must be a list of objects');
   return list.map((item, index) => [item, `${at}[${index}]`]);
@@ -74,7 +74,7 @@ function blocksOf(content: unknown, at: string): [Mapping, string][] {
   return itemsOf(typeof content === 'string' ? [{ type: 'text', text: content }] : content, at);
 }
 
-function textsOf(content: unknown, at: string): string {
+function joinTexts(content: unknown, at: string): string {
   if (typeof content === 'string') return content;
   const texts = blocksOf(content, at).map(([{ type = null, text }, path]) => {
     if (type !== 'text') throw untranslatable(`${path}.type`, type);
@@ -83,32 +83,35 @@ function textsOf(content: unknown, at: string): string {
   return texts.join('\n');
 }
 
-function messagesOf({ role = null, content }: Mapping, at: string, quirks: Quirks): Mapping[] {
+function translateMessage({ role = null, content }: Mapping, at: string, quirks: Quirks): Mapping[] {
   if (role !== 'user' && role !== 'assistant' && role !== 'system') throw untranslatable(`${at}.role`, role);
-  if (typeof content === 'string' || role === 'system') return [{ role, content: textsOf(content, `${at}.content`) }];
+  if (typeof content === 'string' || role === 'system') return [{ role, content: joinTexts(content, `${at}.content`) }];
   const blocks = blocksOf(content, `${at}.content`);
   return role === 'user' ? userMessages(blocks, quirks) : [assistantMessage(blocks, quirks)];
 }
 
-/** Results must directly follow their calls, and can only hold text. So their images move to the user's message. */
+/**
+ * In OpenAI's format, tool results must directly follow their calls and hold only text, so their images move to a user
+ * message.
+ */
 function userMessages(blocks: readonly [Mapping, string][], quirks: Quirks): Mapping[] {
   const results: Mapping[] = [];
   const isText = ({ type }: Mapping): boolean => type === 'text';
   const parts = blocks.flatMap(([block, at]) => {
-    if (block['type'] !== 'tool_result') return [partOf(block, at)];
-    const inner = blocksOf(block['content'] ?? '', `${at}.content`).map((one) => partOf(...one));
+    if (block['type'] !== 'tool_result') return [translatePart(block, at)];
+    const inner = blocksOf(block['content'] ?? '', `${at}.content`).map((one) => translatePart(...one));
     const content =
-      (block['is_error'] === true || block['status'] === 'failed' ? 'Error: ' : '') + textsOf(inner.filter(isText), at);
+      (block['is_error'] === true || block['status'] === 'failed' ? 'Error: ' : '') + joinTexts(inner.filter(isText), at);
     results.push({ role: 'tool', tool_call_id: callOf(block['tool_use_id'], quirks).id, content });
     return inner.filter((part) => !isText(part));
   });
-  // Servers without vision often take no list.
+  // Servers without image support often accept only a string as `content`.
   return parts.length === 0
     ? results
-    : [...results, { role: 'user', content: parts.every(isText) ? textsOf(parts, '') : parts }];
+    : [...results, { role: 'user', content: parts.every(isText) ? joinTexts(parts, '') : parts }];
 }
 
-function partOf({ type = null, text, source }: Mapping, at: string): Mapping {
+function translatePart({ type = null, text, source }: Mapping, at: string): Mapping {
   if (type === 'text') return { type, text };
   if (type !== 'image') throw untranslatable(`${at}.type`, type);
   const { type: form = null, url, media_type: mediaType, data } = mappingOf(source);
@@ -119,7 +122,7 @@ function partOf({ type = null, text, source }: Mapping, at: string): Mapping {
   };
 }
 
-/** Reasoning only returns to where it came from. Anthropic's means nothing to other models. */
+/** Only reasoning that this gateway has translated is sent back. That of Anthropic's models means nothing to other models. */
 function assistantMessage(blocks: readonly [Mapping, string][], quirks: Quirks): Mapping {
   let [content, reasoning] = ['', ''];
   let field = quirks.reasoningField;
@@ -152,8 +155,8 @@ function callOf(id: unknown, quirks: Quirks): { readonly id: string } {
   return !quirks.needsShortCallIds || /^[a-z\d]{9}$/i.test(call.id) ? call : { id: sha256Hex(call.id).slice(0, 9) };
 }
 
-/** As JSON, with each schema as the client wrote it. */
-function functionsOf(bytes: Buffer, start: number | undefined, tools: readonly [Mapping, string][]): string[] {
+/** The tools as JSON texts in OpenAI's format. Each schema keeps the client's exact bytes. */
+function translateTools(bytes: Buffer, start: number | undefined, tools: readonly [Mapping, string][]): string[] {
   const places = tools.length === 0 ? [] : (membersOf(bytes, start)?.members ?? []);
   return tools.map(([{ type, name, description, strict }, at], index) => {
     if ((type ?? 'custom') !== 'custom') throw untranslatable(`${at}.type`, type);
@@ -164,7 +167,7 @@ function functionsOf(bytes: Buffer, start: number | undefined, tools: readonly [
   });
 }
 
-function choiceOf({ type = null, disable_parallel_tool_use: isSerial }: Mapping): Mapping {
+function translateToolChoice({ type = null, disable_parallel_tool_use: isSerial }: Mapping): Mapping {
   if (!['auto', 'none', 'any', 'tool'].includes(textOf(type))) throw untranslatable('tool_choice.type', type);
   const choice = type === 'tool' || type === 'any' ? 'required' : type;
   return { tool_choice: choice, parallel_tool_calls: isSerial === true ? false : undefined };

@@ -32,11 +32,11 @@ export function messageText(completion: Mapping, tokens: Tokens): string {
       return `${JSON.stringify(toolUseOf(call)).slice(0, -1)},"input":${isValid ? input : '{}'}}`;
     }),
   ];
-  const head = { ...headOf(completion), stop_reason: stopReasonOf(finish, calls.length > 0), usage: usageOf(tokens) };
+  const head = { ...messageEnvelope(completion), stop_reason: stopReasonOf(finish, calls.length > 0), usage: usageOf(tokens) };
   return `${JSON.stringify(head).slice(0, -1)},"content":[${content.join()}]}`;
 }
 
-/** Of a message or a delta. */
+/** The reasoning, text and tool calls in a chat message, or in a delta of a stream. */
 export function partsOf({ content, refusal, reasoning, reasoning_content: thinking, tool_calls: calls }: Mapping) {
   const text = textOf(content) || mappingsIn(content).reduce((all, part) => all + textOf(part['text']), '');
   const signature = thinking ? ownSignatures.reasoning_content : ownSignatures.reasoning;
@@ -48,7 +48,7 @@ export function partsOf({ content, refusal, reasoning, reasoning_content: thinki
   };
 }
 
-export function headOf({ id, model }: Mapping): Mapping {
+export function messageEnvelope({ id, model }: Mapping): Mapping {
   return {
     id: textOf(id) || `msg_${randomUUID()}`,
     type: 'message',
@@ -79,6 +79,7 @@ export function toolUseOf({ id, function: called, extra_content: extra }: Mappin
   };
 }
 
+/** Reverses `toolUseOf`: recovers the provider's ID and `extra_content` from the ID that the client sends back. */
 export function providerCallOf(id: string): { readonly id: string; readonly extra_content?: unknown } {
   const at = id.indexOf(extraMark);
   const own = at === -1 ? id : id.slice(0, at);

@@ -4,7 +4,7 @@
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import type { Quirks } from '../providers/quirks.ts';
 
-/** Providers that need this message refuse an empty one. */
+/** Inserted between a tool result and a user message, for providers that require it. They refuse an empty text. */
 const afterTool: Mapping = { role: 'assistant', content: 'OK.' };
 
 export function inAcceptedOrder(messages: readonly Mapping[], quirks: Quirks): Mapping[] {
@@ -15,7 +15,7 @@ export function inAcceptedOrder(messages: readonly Mapping[], quirks: Quirks): M
     if (message['role'] === 'system' && content === '') continue;
     const role = message['role'] === 'system' && previous !== 'system' ? quirks.lateSystemRole : message['role'];
     if (role === 'user' && previous === 'tool' && !quirks.takesUserAfterTool) ordered.push(afterTool);
-    // Anthropic joins neighbours with one role, and some chat templates insist that roles alternate.
+    // Anthropic merges consecutive messages of the same role, and some chat templates require roles to alternate.
     const joins = role === previous && (role === 'user' || role === 'system');
     if (joins && typeof before === 'string' && typeof content === 'string')
       ordered[ordered.length - 1] = { role, content: `${before}\n\n${content}` };

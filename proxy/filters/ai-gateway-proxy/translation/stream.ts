@@ -5,8 +5,9 @@ import { isMapping, type Mapping, mappingOf, mappingsIn, textOf, tryJson } from 
 import { ApiError, eventText } from '../formats/apis.ts';
 import { maxEventBytes } from '../formats/event-reader.ts';
 import type { Tokens } from '../formats/tokens.ts';
-import { argumentsOf, headOf, partsOf, stopReasonOf, toolUseOf, usageOf } from './response.ts';
+import { argumentsOf, messageEnvelope, partsOf, stopReasonOf, toolUseOf, usageOf } from './response.ts';
 
+/** Fragments of JSON: the type of a block's delta, and the name of the field with its text. */
 const deltas = {
   text: 'text_delta","text',
   thinking: 'thinking_delta","thinking',
@@ -63,7 +64,7 @@ export class MessageStream {
   private start(chunk: Mapping): string {
     if (this.hasStarted) return '';
     this.hasStarted = true;
-    return eventText('message_start', { message: { ...headOf(chunk), content: [], usage: usageOf(this.tokens) } });
+    return eventText('message_start', { message: { ...messageEnvelope(chunk), content: [], usage: usageOf(this.tokens) } });
   }
 
   private addText(type: 'text' | 'thinking', text: string): void {
@@ -79,7 +80,7 @@ export class MessageStream {
     const known = this.blocks.findLast(({ type, first }) => type === 'call' && first['index'] === call['index']);
     const isNamed = textOf(mappingOf(call['function'])['name']) !== '';
     this.keptBytes += text.length;
-    if (known === undefined || (isNamed && (call['id'] ? call['id'] !== known.first['id'] : isWhole(known)))) {
+    if (known === undefined || (isNamed && (call['id'] ? call['id'] !== known.first['id'] : hasCompleteArguments(known)))) {
       this.blocks.push({ type: 'call', first: call, unsent: text, input: text });
     } else {
       known.unsent += text;
@@ -95,7 +96,7 @@ export class MessageStream {
         out += `event: content_block_delta\ndata: {"type":"content_block_delta","index":${this.open},"delta":${delta}}\n\n`;
         block.unsent = '';
       }
-      if (next === undefined || (!isEnd && block?.type === 'call' && !isWhole(block))) return out;
+      if (next === undefined || (!isEnd && block?.type === 'call' && !hasCompleteArguments(block))) return out;
       const { type, first } = next;
       const empty =
         type === 'call'
@@ -113,6 +114,6 @@ export class MessageStream {
   }
 }
 
-function isWhole({ input }: Block): boolean {
+function hasCompleteArguments({ input }: Block): boolean {
   return input.trimEnd().endsWith('}') && isMapping(tryJson(input));
 }

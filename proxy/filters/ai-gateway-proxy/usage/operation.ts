@@ -1,7 +1,7 @@
 // A call as the access log and its span show it. Names that begin with `gen_ai` follow OpenTelemetry's conventions.
 
 import type { Operation } from '#proxy/pipeline/request-trace.ts';
-import type { FinishedCall, Measures } from './finished-call.ts';
+import type { FinishedCall, CallMeasurements } from './finished-call.ts';
 
 type Names = Readonly<Record<string, string>>;
 
@@ -13,20 +13,20 @@ const providers: Names = {
   mistral: 'mistral_ai',
 };
 
-export function operationOf(call: FinishedCall, measures: Measures): Operation {
+export function operationOf(call: FinishedCall, measurements: CallMeasurements): Operation {
   const { api, attempt, error } = call;
   const name = operations[api.name] ?? api.name;
   return {
-    name: measures.target === '' ? name : `${name} ${measures.target}`,
-    durationMs: measures.durationMs,
+    name: measurements.target === '' ? name : `${name} ${measurements.target}`,
+    durationMs: measurements.durationMs,
     error,
     hasFailedLate: error !== '' && error !== 'cancelled' && attempt?.plan.reply.status === 200,
-    attributes: () => attributesOf(name, call, measures),
+    attributes: () => attributesOf(name, call, measurements),
   };
 }
 
-function attributesOf(name: string, { attempt, consumer, model, tokens, error }: FinishedCall, measures: Measures) {
-  const { controller, target, cost, firstTokenMs } = measures;
+function attributesOf(name: string, { attempt, consumer, model, tokens, error }: FinishedCall, measurements: CallMeasurements) {
+  const { controller, target, cost, firstTokenMs } = measurements;
   const provider = attempt?.plan.target.provider.spec;
   const all: Record<string, string | number> = { 'gen_ai.operation.name': name, 'easegress.ai.controller': controller };
   if (consumer !== '') all['easegress.ai.consumer'] = consumer;

@@ -10,22 +10,22 @@ import { baseUrlOf } from '../providers/presets.ts';
 import type { AiGatewaySpec } from '../schema.ts';
 
 /** US dollars; null if the price is unknown. */
-export type CostOf = (target: Target, askedModel: string, tokens: Tokens) => number | null;
+export type CostOf = (target: Target, requestedModel: string, tokens: Tokens) => number | null;
 type Rate = ModelPrice[string];
 type Rates = Readonly<Partial<Record<'input' | 'output' | 'cacheRead' | 'cacheWrite', Rate>>>;
 
 export async function loadPrices({ providers, models, providerName }: AiGatewaySpec): Promise<CostOf> {
   const targets = models.flatMap((model) => [...model.targets, ...model.fallback]);
   const unpriced = new Set([providerName, ...targets.map(({ provider, price }) => (price ? '' : provider))]);
-  const isNeeded = providers.some((provider) => unpriced.has(provider.name) && sellerOf(provider) !== null);
+  const isNeeded = providers.some((provider) => unpriced.has(provider.name) && priceListSelector(provider) !== null);
   const list = isNeeded ? await import('@pydantic/genai-prices') : null;
   // Clients can choose the names of models, and some prices depend on the time of day.
   const known = new LRUCache<string, Rates>({ max: 512, ttl: 60_000, ttlResolution: 0 });
-  const atOnePrice: CostOf = ({ price, provider: { spec }, model }, askedModel, tokens) => {
+  const atOnePrice: CostOf = ({ price, provider: { spec }, model }, requestedModel, tokens) => {
     if (price !== undefined || list === null) return costOf(price ?? {}, tokens);
-    const rates = getOrInsert<string, Rates>(known, `${spec.name} ${model ?? askedModel}`, () => {
-      const seller = sellerOf(spec);
-      const found = (seller && list.calcPrice({}, model ?? askedModel, seller)?.model_price) ?? {};
+    const rates = getOrInsert<string, Rates>(known, `${spec.name} ${model ?? requestedModel}`, () => {
+      const seller = priceListSelector(spec);
+      const found = (seller && list.calcPrice({}, model ?? requestedModel, seller)?.model_price) ?? {};
       const {
         input_mtok: input,
         output_mtok: output,
@@ -43,24 +43,24 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
     );
     return { provider, model, price: configured.find(({ price }) => price !== undefined)?.price };
   };
-  return (target, askedModel, tokens) => {
-    if (tokens.byModel.length === 0) return atOnePrice(target, askedModel, tokens);
+  return (target, requestedModel, tokens) => {
+    if (tokens.byModel.length === 0) return atOnePrice(target, requestedModel, tokens);
     // Other models that the provider has called, such as an advisor, have their own prices.
     const rest = Object.assign(new Tokens(), tokens);
-    let ofOthers = 0;
+    let otherModelsCost = 0;
     for (const { model, tokens: share } of tokens.byModel) {
-      const cost = model === (target.model ?? askedModel) ? null : atOnePrice(targetOf(target, model), model, share);
+      const cost = model === (target.model ?? requestedModel) ? null : atOnePrice(targetOf(target, model), model, share);
       if (cost === null) continue;
-      ofOthers += cost;
+      otherModelsCost += cost;
       for (const kind of ['input', 'output', 'cacheRead', 'cacheWrite'] as const) rest[kind] -= share[kind];
     }
-    const own = atOnePrice(target, askedModel, rest);
-    return own === null ? null : own + ofOthers;
+    const own = atOnePrice(target, requestedModel, rest);
+    return own === null ? null : own + otherModelsCost;
   };
 }
 
 /** Any server can have the type `openai`, so only its URL tells whose prices apply. */
-function sellerOf(spec: ProviderSpec): { providerId: string } | { providerApiUrl: string } | null {
+function priceListSelector(spec: ProviderSpec): { providerId: string } | { providerApiUrl: string } | null {
   const { providerType: type, service } = spec;
   if (service !== undefined || type === 'ollama') return null;
   if (type !== 'openai') return { providerId: type === 'bedrock' ? 'aws' : type === 'gemini' ? 'google' : type };
@@ -71,8 +71,8 @@ function sellerOf(spec: ProviderSpec): { providerId: string } | { providerApiUrl
 function costOf({ input, output, cacheRead = input, cacheWrite = input }: Rates, tokens: Tokens): number | null {
   if (input === undefined) return null;
   // The size of the input selects one tier for all tokens.
-  const of = (rate: Rate = 0): number =>
+  const tierPrice = (rate: Rate = 0): number =>
     typeof rate === 'number' ? rate : (rate.tiers.findLast(({ start }) => tokens.input > start)?.price ?? rate.base);
-  const cached = tokens.cacheRead * of(cacheRead) + tokens.cacheWrite * of(cacheWrite);
-  return (tokens.uncached * of(input) + cached + tokens.output * of(output)) / 1e6;
+  const cached = tokens.cacheRead * tierPrice(cacheRead) + tokens.cacheWrite * tierPrice(cacheWrite);
+  return (tokens.uncached * tierPrice(input) + cached + tokens.output * tierPrice(output)) / 1e6;
 }

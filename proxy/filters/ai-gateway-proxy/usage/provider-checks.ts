@@ -15,7 +15,7 @@ const keepResultMs = 1000;
 export class ProviderChecks {
   private readonly timer: FilterScope['timer'];
   /** Providers hold keys, so they only live as long as their filter. */
-  private readonly ofFilter = new WeakMap<FilterScope, Provider[]>();
+  private readonly byFilter = new WeakMap<FilterScope, Provider[]>();
   private readonly byUpstream = new Map<string, WeakRef<Provider>>();
   private readonly results = new Map<string, string | null>();
 
@@ -27,7 +27,7 @@ export class ProviderChecks {
   add(spec: AiGatewaySpec, scope: FilterScope): void {
     for (const [name, provider] of this.byUpstream) if (provider.deref() === undefined) this.byUpstream.delete(name);
     const providers = spec.providers.map((one, index) => new Provider(one, index, scope));
-    this.ofFilter.set(scope, providers);
+    this.byFilter.set(scope, providers);
     for (const provider of providers) this.byUpstream.set(provider.upstream.name, new WeakRef(provider));
   }
 

@@ -5,7 +5,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { observe } from '#proxy/common/process/metrics/cell-histogram.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { AiGatewaySpec } from '../schema.ts';
-import type { FinishedCall, Measures } from './finished-call.ts';
+import type { FinishedCall, CallMeasurements } from './finished-call.ts';
 import { operationOf } from './operation.ts';
 import type { CostOf } from './prices.ts';
 import { ProviderChecks } from './provider-checks.ts';
@@ -25,27 +25,27 @@ export function createRecorder(spec: AiGatewaySpec, scope: FilterScope, costOf: 
   return (call) => {
     const { ctx, api, consumer, model, attempt, tokens, error } = call;
     const target = attempt?.plan.target;
-    const measures: Measures = {
+    const measurements: CallMeasurements = {
       controller: spec.controller,
       target: target?.model ?? model?.name ?? '',
       durationMs: performance.now() - ctx.startedAt,
       firstTokenMs: attempt === null || attempt.firstTokenAt === 0 ? null : attempt.firstTokenAt - ctx.startedAt,
-      cost: target === undefined || tokens.input + tokens.output === 0 ? null : costOf(target, call.askedModel, tokens),
+      cost: target === undefined || tokens.input + tokens.output === 0 ? null : costOf(target, call.requestedModel, tokens),
     };
-    ctx.noteOperation(operationOf(call, measures));
+    ctx.noteOperation(operationOf(call, measurements));
     if (rows.size === 0) thread.deps.timer(reportMs, report);
-    const key = `${consumer} ${api.name} ${error} ${target?.provider.spec.name} ${model?.name}\n${measures.target}`;
-    count(getOrInsert(rows, key, () => newRow(call, measures)).cells, call, measures);
+    const key = `${consumer} ${api.name} ${error} ${target?.provider.spec.name} ${model?.name}\n${measurements.target}`;
+    count(getOrInsert(rows, key, () => newRow(call, measurements)).cells, call, measurements);
   };
 }
 
-function newRow({ api, consumer, model, attempt, error }: FinishedCall, { controller, target }: Measures): UsageRow {
+function newRow({ api, consumer, model, attempt, error }: FinishedCall, { controller, target }: CallMeasurements): UsageRow {
   const { name: provider = '', providerType = '', baseURL: baseUrl = '' } = attempt?.plan.target.provider.spec ?? {};
   const called = { model: model?.name ?? '', provider, providerType, baseUrl, target, api: `/v1${api.path}` };
   return { labels: { controller, consumer, ...called, error }, cells: Array.from({ length: usageCells }, () => 0) };
 }
 
-function count(cells: number[], { tokens, error }: FinishedCall, { cost, durationMs, firstTokenMs }: Measures): void {
+function count(cells: number[], { tokens, error }: FinishedCall, { cost, durationMs, firstTokenMs }: CallMeasurements): void {
   const add = (at: number, amount = 1): void => void (cells[at] = (cells[at] ?? 0) + amount);
   add(usageCell.calls);
   add(usageCell.input, tokens.input);

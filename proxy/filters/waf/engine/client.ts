@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { BroadcastChannel } from 'node:worker_threads';
 import { wafLimits } from '#proxy/common/contract/reports/firewall.ts';
 import type { DataThread, ThreadDeps } from '#proxy/pipeline/data-thread.ts';
-import type { Job, JobOrder, JobResult } from './messages.ts';
+import type { Job, JobMessage, JobResult } from './messages.ts';
 
 /** A change of the configuration waits at most this long for rules to load, however many filters it has. */
 const loadWaitMs = 8000;
@@ -35,7 +35,7 @@ export class EngineClient {
       return Promise.resolve({ error: 'the queue is full' });
     return new Promise((resolve) => {
       this.pending.set(++this.lastId, resolve);
-      tell('wafJob', { job, channel: this.channel.name, id: this.lastId } satisfies JobOrder);
+      tell('wafJob', { job, channel: this.channel.name, id: this.lastId } satisfies JobMessage);
     });
   }
 
@@ -49,6 +49,7 @@ export class EngineClient {
     return Promise.race([loading, late.promise]).finally(cancel);
   }
 
+  /** Ends a configuration change, so that the next one gets a new `loadWaitMs`. */
   endChange(): void {
     this.loadDeadline = -Infinity;
   }

@@ -31,7 +31,7 @@ const moduleFile = new URL(`${import.meta.url.endsWith('.ts') ? '../coraza/' : '
 const pageBytes = 65_536;
 
 export class Coraza {
-  /** By the number that the module knows. */
+  /** The `@rx` patterns. The module refers to them by their index. */
   readonly patterns: Pattern[] = [];
   private readonly numbers = new Map<string, number>();
   private readonly exports: Exports;
@@ -72,7 +72,7 @@ export class Coraza {
   }
 
   memory(): Buffer {
-    // Growing the memory empties its views.
+    // When WebAssembly memory grows, the old buffer is detached and its length becomes 0.
     if (this.view.length === 0) this.view = Buffer.from(this.exports.memory.buffer);
     return this.view;
   }

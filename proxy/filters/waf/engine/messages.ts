@@ -17,11 +17,11 @@ export interface Verdict {
 }
 
 export interface Hit {
-  /** 0 if the filter itself objects. */
+  /** The rule's ID; 0 if the filter refused without a rule, as for a blocked address or an oversized body. */
   readonly rule: number;
   readonly message: string;
   readonly variables: readonly string[];
-  /** Contains parts of the request. */
+  /** The matched value, or the rule's `logdata`. It can contain secrets from the request. */
   readonly data: string;
 }
 
@@ -46,14 +46,14 @@ export interface JobResult {
   readonly faults?: readonly string[];
 }
 
-export interface JobOrder {
+export interface JobMessage {
   readonly job: Job;
   /** The BroadcastChannel that gets `[id, result]`. */
   readonly channel: string;
   readonly id: number;
 }
 
-/** Its texts have one character for each byte. */
+/** The strings are Latin-1, with one character for each byte of the request. */
 export interface InspectedRequest {
   readonly client: string;
   readonly host: string;
@@ -80,7 +80,7 @@ export function encodeRequest({
 }
 
 export function encodeFields(fields: readonly (string | Uint8Array)[]): Buffer {
-  // Not from the pool of buffers, all of which would be copied to the other thread.
+  // A pooled buffer would make `postMessage` copy Node's whole pool to the other thread.
   const message = Buffer.allocUnsafeSlow(fields.reduce((sum, field) => sum + 4 + field.length, 0));
   let at = 0;
   for (const field of fields) {

@@ -56,7 +56,7 @@ parentPort?.on('message', ({ job, budgetMs }: ToFirewallThread) => {
   if (result.error === undefined && job.request !== undefined)
     result = coraza.inspect(job.digest, job.request, budgetMs);
   const [moduleBytes, heapBytes] = [coraza.memory().length, getHeapStatistics().used_heap_size];
-  // The heap only shrinks at its next collection.
+  // Released patterns only leave the heap at the next garbage collection, so they are not released again right away.
   if (heapBytes > wafLimits.heapBytes * 0.75 && performance.now() > releasedAt + 10_000) {
     for (const pattern of coraza.patterns) pattern.release();
     releasedAt = performance.now();
@@ -77,10 +77,10 @@ function load({ digest, rules, blocks }: Job): JobResult {
     if (error === undefined) return { faults };
     // If a user's rule has the ID of a core rule, the error comes at the later of the two.
     const [, id] = /duplicated rule id (\d+)/.exec(error) ?? [];
-    const twin = statements.findLastIndex(
+    const duplicate = statements.findLastIndex(
       ({ line, text }) => line > 0 && /\bid:'?(\d+)/.exec(text)?.[1] === (id ?? ''),
     );
-    const line = statements.splice(twin === -1 ? statement : twin, 1)[0]?.line ?? 0;
+    const line = statements.splice(duplicate === -1 ? statement : duplicate, 1)[0]?.line ?? 0;
     const reason = abridged(error.replace('invalid WAF config from string: ', ''), 300);
     faults.push(line === 0 ? reason : `line ${line}: ${reason}; correct the rule`);
     if (blocks || line === 0 || faults.length > maxSkippedRules) return { faults, error: faults.at(-1) };

@@ -12,13 +12,13 @@ export function generalise(text: string): string {
   return plain.length > 120 ? `${plain.slice(0, 120)}*` : plain;
 }
 
-/** The protocol rules (920) count headers, so hiding one from them would not help. */
+/** The exclusion names the variable where possible. The 920 rules count headers, so they are excluded for the whole path. */
 export function proposeExclusion(rule: number, variable: string, path: string): Exclusion {
   const isValue = /^(ARGS|REQUEST_COOKIES|REQUEST_HEADERS|FILES)\w*:/.test(variable) && Math.floor(rule / 1000) !== 920;
   return { rule, ...(isValue && { variable }), path };
 }
 
-/** It has no single quotes, which would end a snippet of ingress-nginx. */
+/** An exclusion as SecLang. The text has no single quotes, which would end a snippet of ingress-nginx. */
 export function exclusionRule({ rule, variable, path }: Exclusion, id: number): string {
   const [, collection, key] = /^(\w+)(?::(.*))?$/s.exec(variable ?? '') ?? [];
   const target =
@@ -32,7 +32,7 @@ export function exclusionRule({ rule, variable, path }: Exclusion, id: number): 
   return `${condition} "${head},chain"\nSecRule REQUEST_FILENAME "!@contains .." "t:none,${action}"`;
 }
 
-/** Punctuation is escaped by its code, so that it means nothing to SecLang either. */
+/** Turns a glob into a regular expression. Punctuation becomes `\xNN`, so that SecLang does not interpret it either. */
 function toPattern(glob: string): string {
   const special: Record<string, string> = { '*': '.*', '?': '.', '.': '[.]' };
   return glob.replaceAll(/[^\w/\u0080-\uFFFF-]/g, (sign) => special[sign] ?? `\\x${Buffer.from(sign).toString('hex')}`);

@@ -1,6 +1,6 @@
 // Turns the fields of a filter into the statements that the engine loads, and the settings that the filter applies itself.
 
-import { maxInspectedBytes, usualInspectedBytes } from '../fields.ts';
+import { maxInspectedBytes, defaultInspectedBytes } from '../fields.ts';
 import type { WafSpec } from '../schema.ts';
 import { exclusionRule } from './exclusions.ts';
 import { canRefuse, type CustomRules, readCustomRules, type Statement } from './seclang.ts';
@@ -17,7 +17,7 @@ export interface RuleSet {
 }
 
 /** The IDs of the gateway's own rules start here, above all reserved ranges. */
-const ownId = 2_100_000_000;
+const firstGeneratedId = 2_100_000_000;
 
 export function buildRuleSet(spec: WafSpec, source: string): RuleSet {
   const custom = readCustomRules(source);
@@ -27,17 +27,17 @@ export function buildRuleSet(spec: WafSpec, source: string): RuleSet {
   const engine = settings.get('secruleengine') ?? 'on';
   const bodyAccess = settings.get('secrequestbodyaccess') ?? 'on';
   const readsBody = bodyAccess === 'on' || statements.some(({ text }) => /requestBodyAccess=On/i.test(text));
-  const limit = spec.maxBodySize ?? Number(settings.get('secrequestbodylimit') ?? usualInspectedBytes);
+  const limit = spec.maxBodySize ?? Number(settings.get('secrequestbodylimit') ?? defaultInspectedBytes);
   // Coraza can only change rules that it has loaded, while ModSecurity takes these directives anywhere.
   const isLate = ({ line, text }: Statement) =>
     line > custom.coreLine || (files.length > 0 && /^SecRule(Remove|Update)/i.test(text));
   const all = [
     // To detect, the engine runs as if it blocked, so that it reports exactly what blocking would do.
-    ...own([`SecRuleEngine ${!blocks && engine !== 'off' ? 'on' : engine}`, `SecRequestBodyAccess ${bodyAccess}`]),
-    ...own([...defaultActions(custom), ...bodyParsers, coreSetup(spec)]),
-    ...own(spec.exclusions.map((exclusion, index) => exclusionRule(exclusion, ownId + 100 + index))),
+    ...generated([`SecRuleEngine ${!blocks && engine !== 'off' ? 'on' : engine}`, `SecRequestBodyAccess ${bodyAccess}`]),
+    ...generated([...defaultActions(custom), ...bodyParsers, coreSetup(spec)]),
+    ...generated(spec.exclusions.map((exclusion, index) => exclusionRule(exclusion, firstGeneratedId + 100 + index))),
     ...statements.filter((statement) => !isLate(statement)),
-    ...own(files.map((file) => `Include @owasp_crs/${file}`)),
+    ...generated(files.map((file) => `Include @owasp_crs/${file}`)),
     ...statements.filter(isLate),
   ];
   return {
@@ -52,18 +52,21 @@ export function buildRuleSet(spec: WafSpec, source: string): RuleSet {
   };
 }
 
-function own(texts: readonly string[]): Statement[] {
+function generated(texts: readonly string[]): Statement[] {
   return texts.map((text) => ({ line: 0, text }));
 }
 
-/** A selection always gets the files that set up and judge the score, because without them it would refuse nothing. */
+/**
+ * The files of the Core Rule Set to load. 901 (setup) and 949 (score evaluation) are always added, or nothing would be
+ * blocked.
+ */
 function selectCoreFiles({ loadOwaspCrs = true, owaspRules = [] }: WafSpec, custom: CustomRules): readonly string[] {
   const named = new Set([...custom.coreFiles, ...owaspRules.flatMap((name) => coreFilesNamed(name) ?? [])]);
   if (named.size === 0) return loadOwaspCrs ? coreFiles : [];
   return coreFiles.filter((file) => named.has(file) || /-(901|949)-/.test(file));
 }
 
-/** Coraza refuses a second default for a phase. */
+/** A `SecDefaultAction` for each phase for which the user has none. Coraza refuses a second one. */
 function defaultActions({ statements }: CustomRules): string[] {
   const stated = statements.filter(({ text }) => /^SecDefaultAction/i.test(text));
   return ['phase:1', 'phase:2']
@@ -75,9 +78,9 @@ const bodyParsers = [
   ...['XML', 'JSON'].map(
     (parser, index) =>
       `SecRule REQUEST_HEADERS:Content-Type "@rx (?i)^(?:application|text)/(?:[a-z0-9.-]+[+])?${parser}" ` +
-      `"id:${ownId + index},phase:1,pass,nolog,t:none,ctl:requestBodyProcessor=${parser}"`,
+      `"id:${firstGeneratedId + index},phase:1,pass,nolog,t:none,ctl:requestBodyProcessor=${parser}"`,
   ),
-  `SecAction "id:${ownId + 2},phase:1,pass,nolog,ctl:forceRequestBodyVariable=On"`,
+  `SecAction "id:${firstGeneratedId + 2},phase:1,pass,nolog,ctl:forceRequestBodyVariable=On"`,
 ];
 
 function coreSetup({ paranoiaLevel, anomalyThreshold, allowedMethods }: WafSpec): string {
@@ -87,5 +90,5 @@ function coreSetup({ paranoiaLevel, anomalyThreshold, allowedMethods }: WafSpec)
     `inbound_anomaly_score_threshold=${anomalyThreshold}`,
     `allowed_methods=${allowedMethods.join(' ')}`,
   ];
-  return `SecAction "id:${ownId + 3},phase:1,pass,nolog,${values.map((value) => `setvar:'tx.${value}'`).join(',')}"`;
+  return `SecAction "id:${firstGeneratedId + 3},phase:1,pass,nolog,${values.map((value) => `setvar:'tx.${value}'`).join(',')}"`;
 }

@@ -39,7 +39,7 @@ it.each([
   expect(ruleFindings(source, 'detect')).toEqual([[message, 'RuleSkipped']]);
 });
 
-it("drops a whole chain for one bad link, and takes ModSecurity's spelling", () => {
+it("drops a whole chain if one of its rules is invalid, and accepts ModSecurity's looser syntax", () => {
   const source = `SecRule ARGS a "id:1,deny,chain"\nSecRule IP:n b\nsecrule\t"ARGS:/a|b/|XML:/*"  c \\\n "id:2,msg:'a, exec'"`;
   expect(readCustomRules(source).statements).toEqual([
     { line: 3, text: `secrule ARGS:/a|b/|XML:/* "c" "id:2,msg:'a, exec'"` },

@@ -8,14 +8,14 @@ import * as known from './vocabulary.ts';
 
 /** A directive, or a whole chain of rules with one on each line. */
 export interface Statement {
-  /** 0 for what the gateway adds. */
+  /** The line in the user's rules; 0 for statements that the gateway adds. */
   readonly line: number;
   readonly text: string;
 }
 
 export interface CustomRules {
   readonly statements: Statement[];
-  /** Each begins with its line. Those statements are left out. */
+  /** Error messages, each starting with its line number. The faulty statements are not in `statements`. */
   readonly faults: string[];
   /** The values of the directives in `settingValues`, in lower case. */
   readonly settings: Map<string, string>;
@@ -47,17 +47,17 @@ export function readCustomRules(source: string): CustomRules {
   if (source.length > maxRulesLength)
     return { ...rules, faults: [`line 1: the rules have over ${maxRulesLength} characters; shorten them`] };
   let chain: Statement[] = [];
-  let isSound = true;
+  let isChainValid = true;
   for (const { line, text } of logicalLines(source)) {
     const directive = readDirective(text);
     const fault = applySetting(rules, directive, line) ?? directiveFault(directive);
     if (fault !== '') rules.faults.push(`line ${line}: ${fault}`);
-    isSound &&= fault === '';
+    isChainValid &&= fault === '';
     if (known.directives.test(directive.name)) chain.push({ line, text: directive.text });
     if (directive.actions.some(([name]) => name === 'chain')) continue;
-    if (isSound && chain[0] !== undefined)
+    if (isChainValid && chain[0] !== undefined)
       rules.statements.push({ line: chain[0].line, text: chain.map((each) => each.text).join('\n') });
-    [chain, isSound] = [[], true];
+    [chain, isChainValid] = [[], true];
   }
   if (chain[0] !== undefined) rules.faults.push(`line ${chain[0].line}: no rule follows \`chain\`; add one`);
   return rules;
@@ -84,7 +84,7 @@ function* logicalLines(source: string): Generator<Statement> {
 
 interface Directive {
   readonly name: string;
-  /** Without their quotes. */
+  /** The directive's arguments, without their quotes. */
   readonly values: readonly string[];
   readonly actions: readonly (readonly [name: string, value: string])[];
   /** With the spaces and quotes that Coraza needs, which is stricter than ModSecurity. */
@@ -117,7 +117,7 @@ function applySetting(rules: CustomRules, { name, values }: Directive, line: num
   return isValid ? '' : `${name} is ${shown(value)}; expected ${setting.expected}`;
 }
 
-/** Besides Coraza's names, it takes the paths in the image of ingress-nginx. */
+/** Handles an `Include`, and returns its error or ``. It accepts Coraza's names and the paths in the image of ingress-nginx. */
 function include(rules: CustomRules, path: string, line: number): string {
   if (path === '@crs-setup.conf.example' || path === '/etc/nginx/owasp-modsecurity-crs/crs-setup.conf') return '';
   if (path === '@coraza.conf-recommended' || path === '/etc/nginx/modsecurity/modsecurity.conf') {

@@ -1,4 +1,5 @@
-// The leader's part: starts the orders and renewals that are due, and stores how each one has ended.
+// Runs on the leading operator: starts a job for each certificate that is due to be ordered or renewed, and stores its
+// outcome. The ACME protocol itself is in orders/.
 
 import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -6,136 +7,138 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { StartContext } from '#operator/extension.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
-import type { ChallengeType, Wanted } from './compile/certificates.ts';
+import type { ChallengeType, WantedCertificate } from './compile/certificates.ts';
 import type { Issuer, Job } from './orders/issuer.ts';
-import { type Book, type Manager, type Standing, timeOf } from './book.ts';
-import { failureAfter, hasLeftovers } from './schedule.ts';
+import { type Inventory, type Manager, type CertificateState, formatTime } from './inventory.ts';
+import { failureAfter, hasStaleAttempt } from './schedule.ts';
 import type { CertificateRecord, Storage } from './storage/storage.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-export interface KeeperDeps extends Pick<StartContext, 'leadership' | 'log' | 'compiler'> {
-  readonly book: Book;
+export interface RenewerDeps extends Pick<StartContext, 'leadership' | 'log' | 'compiler'> {
+  readonly inventory: Inventory;
   readonly storage: Storage;
   readonly policy: ConnectPolicy;
   readonly acks: () => AckState;
-  /** Called when a job has ended. Leads to a review. */
+  /** Called when a job has ended. The owner must then call `reconcile()`. */
   readonly changed: () => void;
 }
 
-/** A slow name holds one of these for at most `maxJobMs`. Names that have failed may only use half of them. */
+/** Concurrent jobs. Names whose last attempt failed may use only half of them, so they cannot starve the others. */
 export const maxJobsPerManager = 32;
 const maxJobMs = 5 * 60_000;
+/** How long a job waits for all proxies to acknowledge its challenge. */
 const maxAckMs = 30_000;
 /** Timers do not follow the wall clock, for example when a laptop sleeps. */
 const maxSleepMs = 60_000;
-/** After a failure that could not be stored. */
-const pauseMs = 5000;
+/** The delay before a job runs again when its outcome could not be stored. */
+const writeRetryMs = 5000;
+/** How often obsolete records are deleted. */
 const sweepMs = 3_600_000;
 
-export class Keeper implements AsyncDisposable {
+export class Renewer implements AsyncDisposable {
   /** Finished attempts, by the key of the manager. */
   readonly outcomes = new Map<string, { issued: number; failed: number }>();
-  /** Why the last write failed, by id. */
-  readonly unsaved = new Map<string, string>();
-  private readonly deps: KeeperDeps;
+  /** The error of the last write to the storage, by certificate ID. */
+  readonly writeErrors = new Map<string, string>();
+  private readonly deps: RenewerDeps;
   private readonly jobs = new Map<
     string,
-    { readonly standing: Standing; readonly stop: AbortController; readonly done: Promise<void> }
+    { readonly state: CertificateState; readonly stop: AbortController; readonly done: Promise<void> }
   >();
   private readonly issuers = new WeakMap<Manager, Issuer>();
-  /** The Gateways with a port without TLS, `` for the shared ports. Looked up at most once per review. */
+  /** The Gateways that have a plain HTTP port; `` stands for the shared ports. Cached until the next `reconcile()`. */
   private plainGateways: Set<string> | null = null;
   private timer: NodeJS.Timeout | undefined;
   private sweepAt = Date.now() + sweepMs;
   private isDisposed = false;
 
-  constructor(deps: KeeperDeps) {
+  constructor(deps: RenewerDeps) {
     this.deps = deps;
   }
 
-  /** Called after any change. */
-  review(): void {
+  /** Aborts the jobs that are no longer wanted, starts those that are due, and sets a timer for the next one. */
+  reconcile(): void {
     clearTimeout(this.timer);
-    const { book, leadership, storage } = this.deps;
+    const { inventory, leadership, storage } = this.deps;
     const now = Date.now();
-    const standings =
-      leadership.leading && !this.isDisposed ? [...book.standings()].filter(({ obstacle }) => obstacle === null) : [];
-    const managers = new Map(standings.map(({ wanted, manager }) => [wanted.id, manager]));
-    for (const [id, { standing, stop }] of this.jobs) if (managers.get(id) !== standing.manager) stop.abort();
+    const states =
+      leadership.leading && !this.isDisposed ? [...inventory.states()].filter(({ obstacle }) => obstacle === null) : [];
+    const managers = new Map(states.map(({ wanted, manager }) => [wanted.id, manager]));
+    for (const [id, { state, stop }] of this.jobs) if (managers.get(id) !== state.manager) stop.abort();
     if (this.isDisposed || !leadership.leading) return;
     let wakeAt = now + maxSleepMs;
-    const due: Standing[] = [];
-    for (const standing of standings) {
-      const { wanted, record, manager, nextAttempt } = standing;
+    const due: CertificateState[] = [];
+    for (const state of states) {
+      const { wanted, record, manager, nextAttempt } = state;
       const dueAt = Math.min(nextAttempt, record.order === undefined ? (record.issued?.askAt ?? Infinity) : Infinity);
-      if (dueAt > now && !hasLeftovers(record, manager, now)) wakeAt = Math.min(wakeAt, dueAt);
-      else if (!this.jobs.has(wanted.id)) due.push(standing);
+      if (dueAt > now && !hasStaleAttempt(record, manager, now)) wakeAt = Math.min(wakeAt, dueAt);
+      else if (!this.jobs.has(wanted.id)) due.push(state);
     }
     this.plainGateways = null;
-    for (const [manager, own] of Map.groupBy(due, (each) => each.manager)) this.beginSome(manager, own);
+    for (const [manager, own] of Map.groupBy(due, (each) => each.manager)) this.startDueJobs(manager, own);
     if (now > this.sweepAt && leadership.mayWrite()) {
       this.sweepAt = now + sweepMs;
       // What cannot be deleted now is deleted by the next sweep.
-      for (const id of book.obsolete(now)) storage.write(id, null).catch(() => undefined);
+      for (const id of inventory.obsoleteIds(now)) storage.write(id, null).catch(() => undefined);
     }
-    this.timer = setTimeout(() => this.review(), wakeAt - now).unref();
+    this.timer = setTimeout(() => this.reconcile(), wakeAt - now).unref();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.isDisposed = true;
-    this.review();
+    this.reconcile();
     await Promise.all(Array.from(this.jobs.values(), ({ done }) => done));
   }
 
   /** Renewals go first, so that many new names cannot use up the account's limit while a certificate expires. */
-  private beginSome(manager: Manager, due: readonly Standing[]): void {
-    const own = [...this.jobs.values()].filter(({ standing }) => standing.manager === manager);
-    const isNew = ({ record }: Standing): number => Number(record.issued === undefined);
+  private startDueJobs(manager: Manager, due: readonly CertificateState[]): void {
+    const own = [...this.jobs.values()].filter(({ state }) => state.manager === manager);
+    const isNew = ({ record }: CertificateState): number => Number(record.issued === undefined);
     let running = own.length;
     let isPlacing = own.some(
-      ({ standing }) => this.deps.book.records.get(standing.wanted.id)?.order?.url === undefined,
+      ({ state }) => this.deps.inventory.records.get(state.wanted.id)?.order?.url === undefined,
     );
-    for (const standing of due.toSorted((a, b) => isNew(a) - isNew(b))) {
-      const { record, isThrottled } = standing;
+    for (const state of due.toSorted((a, b) => isNew(a) - isNew(b))) {
+      const { record, isThrottled } = state;
       if (running >= maxJobsPerManager / (record.failure === undefined ? 1 : 2) || (isThrottled && isPlacing)) continue;
       running++;
       isPlacing ||= isThrottled;
-      this.begin(standing);
+      this.startJob(state);
     }
   }
 
-  private begin(standing: Standing): void {
-    const { id } = standing.wanted;
+  private startJob(state: CertificateState): void {
+    const { id } = state.wanted;
     const stop = new AbortController();
-    const done = this.run(standing, stop.signal)
-      .then(() => void this.unsaved.delete(id))
+    const done = this.run(state, stop.signal)
+      .then(() => void this.writeErrors.delete(id))
       .catch(async (error: unknown) => {
         if (stop.signal.aborted) return;
-        if (this.unsaved.get(id) !== messageOf(error))
-          this.deps.log.warn({ name: standing.wanted.name, err: error }, 'cannot store the state of a certificate');
-        this.unsaved.set(id, messageOf(error));
+        if (this.writeErrors.get(id) !== messageOf(error))
+          this.deps.log.warn({ name: state.wanted.name, err: error }, 'cannot store the state of a certificate');
+        this.writeErrors.set(id, messageOf(error));
         this.deps.changed();
-        await sleep(pauseMs, undefined, { signal: stop.signal }).catch(() => undefined);
+        await sleep(writeRetryMs, undefined, { signal: stop.signal }).catch(() => undefined);
       })
       .finally(() => {
         this.jobs.delete(id);
         this.deps.changed();
       });
-    this.jobs.set(id, { standing, stop, done });
+    this.jobs.set(id, { state, stop, done });
   }
 
-  private async run(standing: Standing, stop: AbortSignal): Promise<void> {
-    const { wanted, manager, record, nextAttempt } = standing;
+  private async run(state: CertificateState, stop: AbortSignal): Promise<void> {
+    const { wanted, manager, record, nextAttempt } = state;
     const { log, storage, policy } = this.deps;
     const orders = await import('./orders/issuer.ts');
-    const issuer = this.issuers.get(manager) ?? new orders.Issuer(wanted.manager, manager.access, storage, policy);
+    const issuer = this.issuers.get(manager) ?? new orders.Issuer(wanted.manager, manager.resolved, storage, policy);
     this.issuers.set(manager, issuer);
-    const job = this.jobOf(standing, stop);
-    if (hasLeftovers(record, manager, Date.now())) {
-      await issuer.withdraw(job);
+    const job = this.createJob(state, stop);
+    if (hasStaleAttempt(record, manager, Date.now())) {
+      await issuer.removeDnsRecord(job);
       return job.save({ order: undefined, failure: undefined });
     }
-    if (nextAttempt > Date.now() && record.issued !== undefined) return issuer.askForRenewal(job, record.issued);
+    if (nextAttempt > Date.now() && record.issued !== undefined) return issuer.updateRenewalInfo(job, record.issued);
     const counts = getOrInsert(this.outcomes, wanted.manager, () => ({ issued: 0, failed: 0 }));
     const fields = { object: wanted.manager, name: wanted.name };
     try {
@@ -147,29 +150,29 @@ export class Keeper implements AsyncDisposable {
       const reason = job.signal.aborted
         ? new Error(`the CA has not finished within ${maxJobMs / 60_000} minutes`)
         : error;
-      const setback = await issuer.setbackOf(job, reason);
-      const failure = failureAfter(record, setback, manager, Date.now());
-      await job.save({ failure, order: setback.order });
+      const failed = await issuer.handleFailure(job, reason);
+      const failure = failureAfter(record, failed, manager, Date.now());
+      await job.save({ failure, order: failed.order });
       counts.failed++;
       log.warn(
-        { ...fields, reason: setback.message, nextAttempt: timeOf(failure.retryAt) },
+        { ...fields, reason: failed.message, nextAttempt: formatTime(failure.retryAt) },
         'cannot get a certificate',
       );
     }
   }
 
-  private jobOf({ wanted, record: first }: Standing, stop: AbortSignal): Job {
+  private createJob({ wanted, record: first }: CertificateState, stop: AbortSignal): Job {
     const { storage, leadership } = this.deps;
     const signal = AbortSignal.any([stop, AbortSignal.timeout(maxJobMs)]);
     let record = first;
     let text = storage.texts.get(wanted.id);
     const usable = this.usableChallenges(wanted);
-    // After each refusal, the next type has its turn.
-    const turn = (record.failure?.refusals ?? 0) % usable.length;
+    // Each refused order moves the next challenge type to the front.
+    const offset = (record.failure?.refusals ?? 0) % usable.length;
     return {
       wanted,
       signal,
-      challenges: [...usable.slice(turn), ...usable.slice(0, turn)],
+      challenges: [...usable.slice(offset), ...usable.slice(0, offset)],
       get record() {
         return record;
       },
@@ -181,12 +184,12 @@ export class Keeper implements AsyncDisposable {
         await storage.write(wanted.id, JSON.stringify(next));
         [record, text] = [next, JSON.stringify(next)];
       },
-      served: () => this.served(`challenge/${wanted.id}`, record, signal),
+      waitForProxies: () => this.waitForProxies(`challenge/${wanted.id}`, record, signal),
     };
   }
 
   /** HTTP-01 needs a port without TLS. */
-  private usableChallenges({ challenges, gateway }: Wanted): readonly ChallengeType[] {
+  private usableChallenges({ challenges, gateway }: WantedCertificate): readonly ChallengeType[] {
     if (challenges.length === 1) return challenges;
     if (this.plainGateways === null) {
       this.plainGateways = new Set();
@@ -197,7 +200,8 @@ export class Keeper implements AsyncDisposable {
     return this.plainGateways.has(gateway) ? challenges : challenges.filter((type) => type !== 'http-01');
   }
 
-  private async served(name: string, { order }: CertificateRecord, signal: AbortSignal): Promise<void> {
+  /** Waits until every proxy that gets the challenge unit `name` has acknowledged it. Throws after `maxAckMs`. */
+  private async waitForProxies(name: string, { order }: CertificateRecord, signal: AbortSignal): Promise<void> {
     // A CA may use one token for all types of challenge.
     const { type, token } = order?.challenge ?? {};
     for (const until = Date.now() + maxAckMs; ; await sleep(50, undefined, { signal })) {

@@ -1,5 +1,5 @@
-// The managers, the names that they must certify, and what is stored about each. Every replica has one, and passes stored
-// certificates and challenges on to compile.
+// The inventory of ACME: the AutoCertManagers, the DNS names that need a certificate, and the stored record of each
+// name. Every operator replica keeps one, and passes the stored certificates and challenges on to the compiler.
 
 import { noMetadata } from '#operator/resources/object.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
@@ -7,65 +7,67 @@ import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { digest } from '#operator/compile/engine/emit.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
-import { type Wanted, problemKind, progressKind, wantedPrefix } from './compile/certificates.ts';
-import type { ManagerAccess } from './compile/managers.ts';
-import { currentFailure, nextAttempt, type Terms } from './schedule.ts';
+import { type WantedCertificate, problemKind, challengeKind, wantedPrefix } from './compile/certificates.ts';
+import type { ResolvedManager } from './compile/managers.ts';
+import { currentFailure, nextAttempt, type ManagerConfig } from './schedule.ts';
 import { type Storage, type CertificateRecord, certificateRecord, readRecord } from './storage/storage.ts';
 
-export interface Manager extends Terms {
-  readonly access: ManagerAccess;
+export interface Manager extends ManagerConfig {
+  readonly resolved: ResolvedManager;
 }
 
-/** The state of one name. */
-export interface Standing {
-  readonly wanted: Wanted;
+/** A DNS name that needs a certificate, with its stored record and its schedule. */
+export interface CertificateState {
+  readonly wanted: WantedCertificate;
   readonly manager: Manager;
   readonly record: CertificateRecord;
+  /** When to order or renew, in milliseconds since 1970. */
   readonly nextAttempt: number;
-  /** The CA has limited the account, which then places one order at a time. */
+  /** The CA has rate-limited the account, which then places one order at a time. */
   readonly isThrottled: boolean;
-  /** Why no order is possible. */
+  /** Why the certificate cannot be ordered, such as unreadable storage; null if it can. */
   readonly obstacle: string | null;
 }
 
-/** Each is a Secret or a file. */
+/** Each name takes one Secret or file in the storage. */
 export const maxNamesPerManager = 10_000;
 
-export class Book {
+export class Inventory {
   readonly managers = new Map<string, Manager>();
   /** The readable records of certificates, by id. */
   readonly records = new Map<string, CertificateRecord>();
+  /** The error of each record that cannot be parsed, by certificate ID. */
   private readonly unreadable = new Map<string, string>();
-  /** By the key of its cell. */
-  private readonly wanted = new Map<string, Wanted>();
+  /** The certificates that objects ask for, by the key of their compiler cell. */
+  private readonly wanted = new Map<string, WantedCertificate>();
   private readonly storage: Storage;
 
   constructor(storage: Storage) {
     this.storage = storage;
   }
 
-  /** Returns whether anything has changed. */
-  compiled({ facts }: CompileDelta): boolean {
+  /** Takes the managers and the wanted certificates from a compile. Returns whether any of them changed. */
+  applyCompile({ facts }: CompileDelta): boolean {
     const own = [...(facts ?? [])].filter(
       ([key]) => key.startsWith(wantedPrefix) || key.startsWith('AutoCertManager/'),
     );
-    // Type-safe because the cells of this feature make the facts with these keys.
+    // The casts are safe: only `wantedCell` and `managerCell` produce facts under these keys.
     for (const [key, each] of own) {
       const isName = key.startsWith(wantedPrefix);
       if (each === null) (isName ? this.wanted : this.managers).delete(key);
-      else if (isName) this.wanted.set(key, each as Wanted);
+      else if (isName) this.wanted.set(key, each as WantedCertificate);
       else
         this.managers.set(key, {
-          access: each as ManagerAccess,
-          spec: (each as ManagerAccess).spec,
+          resolved: each as ResolvedManager,
+          spec: (each as ResolvedManager).spec,
           settings: digest(each),
         });
     }
     return own.length > 0;
   }
 
-  /** Reads changed records. Returns their certificates and challenges, for compile. */
-  stored(names: Iterable<string>): ObjectEvent[] {
+  /** Parses the records that changed in the storage. Returns their certificates and challenges as compiler input. */
+  loadRecords(names: Iterable<string>): ObjectEvent[] {
     return [...names].flatMap((id) => {
       if (id.startsWith('account-')) return [];
       this.records.delete(id);
@@ -82,22 +84,22 @@ export class Book {
         stringData: { 'tls.crt': issued.certificate, 'tls.key': issued.key },
       };
       const challenge = order?.challenge?.type === 'dns-01' ? undefined : order?.challenge;
-      return [eventOf('Secret', `acme-${id}`, secret), eventOf(progressKind, id, challenge)];
+      return [internalObjectEvent('Secret', `acme-${id}`, secret), internalObjectEvent(challengeKind, id, challenge)];
     });
   }
 
-  /** The last errors of these records, for compile. */
-  problems(ids: Iterable<string>): ObjectEvent[] {
+  /** The last error of each of these records as compiler input, which becomes a warning on the object with that host. */
+  problemEvents(ids: Iterable<string>): ObjectEvent[] {
     return Array.from(ids, (id) => {
       const failure = this.records.get(id)?.failure;
       const message =
-        this.unreadable.get(id) ?? (failure && `${failure.message}; the next attempt is at ${timeOf(failure.retryAt)}`);
-      return eventOf(problemKind, id, message === undefined ? undefined : { message });
+        this.unreadable.get(id) ?? (failure && `${failure.message}; the next attempt is at ${formatTime(failure.retryAt)}`);
+      return internalObjectEvent(problemKind, id, message === undefined ? undefined : { message });
     });
   }
 
-  /** The names of the managers that can be used. */
-  *standings(): Generator<Standing> {
+  /** The state of each wanted certificate, except those whose manager has errors. */
+  *states(): Generator<CertificateState> {
     const waits = this.accountWaits();
     const counts = new Map<string, number>();
     for (const wanted of this.wanted.values()) {
@@ -124,7 +126,7 @@ export class Book {
     }
   }
 
-  /** The wait of an account is stored with the names that have met the limit. */
+  /** Until when each manager's account is rate-limited. That time is stored in the records of the names that hit the limit. */
   private accountWaits(): Map<Manager, number> {
     const waits = new Map<Manager, number>();
     for (const { id, manager: key } of this.wanted.values()) {
@@ -136,21 +138,21 @@ export class Book {
     return waits;
   }
 
-  /** Ids of records that nothing asks for, and that would save no order if something did. */
-  obsolete(now: number): string[] {
+  /** The IDs of records that can be deleted: no object needs them, and both certificate and backoff have expired. */
+  obsoleteIds(now: number): string[] {
     const wanted = new Set(Array.from(this.wanted.values(), ({ id }) => id));
-    const isSpent = ({ issued, failure }: CertificateRecord): boolean =>
+    const isExpired = ({ issued, failure }: CertificateRecord): boolean =>
       Math.max(issued?.notAfter ?? 0, failure?.retryAt ?? 0) < now;
-    return [...this.records].flatMap(([id, record]) => (!wanted.has(id) && isSpent(record) ? [id] : []));
+    return [...this.records].flatMap(([id, record]) => (!wanted.has(id) && isExpired(record) ? [id] : []));
   }
 }
 
-export function timeOf(time: number): string {
+export function formatTime(time: number): string {
   return new Date(time).toISOString().replace(/\.\d+/, '');
 }
 
-/** Without a namespace, no object of a user can have the same key. */
-function eventOf(kind: string, name: string, spec: Mapping | undefined): ObjectEvent {
+/** These internal objects have an empty namespace, so they cannot collide with a user's object. */
+function internalObjectEvent(kind: string, name: string, spec: Mapping | undefined): ObjectEvent {
   const key = { kind, namespace: '', name };
   return spec === undefined ? { type: 'delete', key } : { type: 'upsert', object: { ...key, ...noMetadata, spec } };
 }
