@@ -128,6 +128,28 @@ it.each([
   expect(head).toMatchObject({ ':status': status });
 });
 
+it.each([
+  ['JSON with a byte order mark', 'application/json', '\xEF\xBB\xBF{"a":"WORD"}'],
+  ['XML in Latin-1', 'text/xml', '<?xml version="1.0" encoding="ISO-8859-1"?><a>caf\xE9 WORD</a>'],
+  ['XML in Windows-1251', 'application/soap+xml', "<?xml version='1.0' encoding='windows-1251'?><a>\xE4\xE0 WORD</a>"],
+])('inspects %s, and passes its bytes on unchanged', async (_, type, text) => {
+  const body = (word: string) => Buffer.from(text.replace('WORD', word), 'latin1');
+  const send = (word: string) =>
+    fetch(`http://127.0.0.1:${port}/block`, { method: 'POST', headers: { 'Content-Type': type }, body: body(word) });
+  expect(await (await send('market')).text()).toBe(hash('sha1', body('market')));
+  expect((await send('marker')).status).toBe(403);
+});
+
+it('keeps a body out of the log if Coraza takes it for the name of an argument', async () => {
+  const request = post('/changing', '{"password":"swordfish","link":"/?q=marker"}', 'Content-Type: text/plain');
+  await change(own());
+  expect(await statusOf(request)).toBe(403);
+  const { exclusion } = await loggedHit('changing', 'ARGS:*');
+  expect(JSON.stringify(world.logs)).not.toContain('swordfish');
+  await change(own({ exclusions: [load(String(exclusion))] }));
+  expect(await statusOf(request)).toBe(200);
+});
+
 it('sends the server nothing before the verdict, and then the same bytes', async () => {
   await using connection = new KeptConnection(port);
   const [before, start] = [arrivals, `a=${'b'.repeat(100_000)}`];
@@ -143,11 +165,14 @@ it.each<[string, number, string, (target: string) => string]>([
   ['malformed', 400, '{"a":', (target) => post(target, '{"a":', json)],
   ['compressed', 415, 'a', (target) => post(target, 'a', 'Content-Encoding: gzip')],
   ['full of values', 400, '', (target) => get(`${target}?${'a=1&'.repeat(1001)}`)],
-])('refuses a request that is %s, except with `uninspected: pass` or in detection mode', async (_, status, body, request) => {
-  expect(await statusOf(request('/block'))).toBe(status);
-  for (const target of ['/lenient', '/detect'])
-    expect((await world.ask(port, request(target))).body).toBe(hash('sha1', body));
-});
+])(
+  'refuses a request that is %s, except with `uninspected: pass` or in detection mode',
+  async (_, status, body, request) => {
+    expect(await statusOf(request('/block'))).toBe(status);
+    for (const target of ['/lenient', '/detect'])
+      expect((await world.ask(port, request(target))).body).toBe(hash('sha1', body));
+  },
+);
 
 it('detects while the body streams, skips invalid rules, and logs no value', async () => {
   await using connection = new KeptConnection(port);

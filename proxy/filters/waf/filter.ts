@@ -19,9 +19,18 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type Blocker, createBlocker } from './blockers.ts';
 import { HeldBody, ObservedBody } from './bodies.ts';
+import { toPlainUtf8 } from './charset.ts';
 import { EngineClient } from './engine/client.ts';
 import { encodeRequest, type InspectedRequest, type Job } from './engine/messages.ts';
-import { describeHits, findGap, type InspectionGap, type Judgement, refusalWithoutRule, refuseGap, reportedHits } from './judgement.ts';
+import {
+  describeHits,
+  findGap,
+  type InspectionGap,
+  type Judgement,
+  refusalWithoutRule,
+  refuseGap,
+  reportedHits,
+} from './judgement.ts';
 import { buildRuleSet, type RuleSet } from './rules/rule-set.ts';
 import { expandedWafSchema, type WafSpec } from './schema.ts';
 
@@ -31,6 +40,7 @@ type Head = Omit<InspectedRequest, 'body'>;
 /** The facts about a request that a report needs. In detection mode, the request may be over before its verdict. */
 interface RequestSummary {
   readonly head: Head;
+  readonly contentType: string;
   readonly requestId: string;
   readonly clientPort: number;
 }
@@ -97,10 +107,16 @@ class Firewall implements FilterInstance<Result> {
   handle(ctx: RequestContext): HandleResult<Result> {
     const { request } = ctx;
     if (request === null) return '';
-    const summary = { head: readHead(ctx, request), requestId: ctx.requestId, clientPort: ctx.peer.port };
+    const summary = {
+      head: readHead(ctx, request),
+      contentType: request.headers.joined('content-type'),
+      requestId: ctx.requestId,
+      clientPort: ctx.peer.port,
+    };
     const blockReason = this.blocker(ctx.realIp);
     if (blockReason !== '' || this.rules.statements.length === 0) {
-      const judgement = blockReason === '' ? { hits: [], score: 0 } : refusalWithoutRule(403, 'REMOTE_ADDR', blockReason);
+      const judgement =
+        blockReason === '' ? { hits: [], score: 0 } : refusalWithoutRule(403, 'REMOTE_ADDR', blockReason);
       if (this.spec.mode === 'block') return this.enforce(ctx, summary, judgement);
       this.report(summary, judgement, 'detected');
       return '';
@@ -153,12 +169,12 @@ class Firewall implements FilterInstance<Result> {
 
   /** `body` is null if detection mode could not copy it. */
   private async inspect(
-    { head }: RequestSummary,
+    { head, contentType }: RequestSummary,
     body: Buffer | null,
     gapInHead: InspectionGap | null,
   ): Promise<Judgement | ProxyError> {
     const { maxBodySize, blocks, refusesUninspected } = this.rules;
-    const request = encodeRequest({ ...head, body: body?.subarray(0, maxBodySize) ?? empty });
+    const request = encodeRequest({ ...head, body: toPlainUtf8(body?.subarray(0, maxBodySize) ?? empty, contentType) });
     const { verdict, error } = await this.engine.run({ ...this.job, request });
     if (verdict === undefined) {
       this.scope.count(blocks ? 'unavailable' : 'skipped');

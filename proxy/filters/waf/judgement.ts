@@ -50,7 +50,7 @@ export function reportedHits(hits: readonly Hit[], target: string, withValues: b
   return hits
     .filter(({ rule }) => Math.floor(rule / 1000) !== 949)
     .flatMap(({ rule, message, variables, data }) =>
-      [...new Set(variables.map((name) => (name.startsWith('XML:') ? 'XML' : generalise(name))))].map((variable) => ({
+      [...new Set(variables.map(reportedVariable))].map((variable) => ({
         rule,
         variable,
         path,
@@ -59,6 +59,16 @@ export function reportedHits(hits: readonly Hit[], target: string, withValues: b
       })),
     )
     .slice(0, maxReportedHits);
+}
+
+/**
+ * Coraza parses a body of an unknown type as a form, so JSON that is sent as `text/plain` becomes the name of one argument,
+ * passwords included. A name is therefore cut off at the first character that is unusual in names.
+ */
+function reportedVariable(name: string): string {
+  if (name.startsWith('XML:')) return 'XML';
+  const end = name.search(/[^\p{L}\p{M}\w.:/@[\]~+$-]/u);
+  return end === -1 ? generalise(name) : generalise(name.slice(0, end)).replace(/\*?$/, '*');
 }
 
 export function describeHits(hits: readonly ReportedHit[], score: number): string {

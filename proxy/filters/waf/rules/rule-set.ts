@@ -33,7 +33,10 @@ export function buildRuleSet(spec: WafSpec, source: string): RuleSet {
     line > custom.coreLine || (files.length > 0 && /^SecRule(Remove|Update)/i.test(text));
   const all = [
     // To detect, the engine runs as if it blocked, so that it reports exactly what blocking would do.
-    ...generated([`SecRuleEngine ${!blocks && engine !== 'off' ? 'on' : engine}`, `SecRequestBodyAccess ${bodyAccess}`]),
+    ...generated([
+      `SecRuleEngine ${!blocks && engine !== 'off' ? 'on' : engine}`,
+      `SecRequestBodyAccess ${bodyAccess}`,
+    ]),
     ...generated([...defaultActions(custom), ...bodyParsers, coreSetup(spec)]),
     ...generated(spec.exclusions.map((exclusion, index) => exclusionRule(exclusion, firstGeneratedId + 100 + index))),
     ...statements.filter((statement) => !isLate(statement)),
