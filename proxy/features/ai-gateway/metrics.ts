@@ -61,7 +61,11 @@ export function* usageText(rows: readonly UsageRow[], format: Format, instanceNa
   );
   const succeeded = sent.filter(({ labels }) => labels.error === '');
   const failed = counter('ai_gateway_failed_request', 'failed', 'Failed calls of the provider.');
-  yield* text([counter('ai_gateway_total_request', 'calls', 'Calls of the provider.')], sumUsage(sent, by), formatEasegressLabels);
+  yield* text(
+    [counter('ai_gateway_total_request', 'calls', 'Calls of the provider.')],
+    sumUsage(sent, by),
+    formatEasegressLabels,
+  );
   yield* text([failed], sumUsage(sent, [...by, 'error']), formatEasegressLabels);
   yield* text(easegressSuccessMetrics, sumUsage(succeeded, by), formatEasegressLabels);
 }

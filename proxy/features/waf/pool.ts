@@ -101,7 +101,9 @@ export class EnginePool implements AsyncDisposable {
 
   private startWatchdog(thread: Thread, factor: number): void {
     thread.cancelWatchdog();
-    thread.cancelWatchdog = runLater(factor * this.options.timeoutMs, () => this.replace(thread, 'the engine is stuck'));
+    thread.cancelWatchdog = runLater(factor * this.options.timeoutMs, () =>
+      this.replace(thread, 'the engine is stuck'),
+    );
   }
 
   private onMessage(thread: Thread, message: FromFirewallThread): void {

@@ -69,7 +69,8 @@ export class FairQueue {
   /** With direction 1, the most urgent queue whose owner has the smallest amount. With -1, the opposite. */
   private selectQueue(amounts: ReadonlyMap<string, number>, direction: 1 | -1): Job[] | undefined {
     const difference = (a: string, b: string) => (amounts.get(a) ?? 0) - (amounts.get(b) ?? 0);
-    const compare = (a: Job, b: Job) => priorityOf(a) - priorityOf(b) || difference(a.tenant, b.tenant) || difference(a.filter, b.filter);
+    const compare = (a: Job, b: Job) =>
+      priorityOf(a) - priorityOf(b) || difference(a.tenant, b.tenant) || difference(a.filter, b.filter);
     let first: Job[] | undefined;
     for (const queue of this.queues.values())
       if (first?.[0] === undefined || (queue[0] !== undefined && direction * compare(queue[0], first[0]) < 0))

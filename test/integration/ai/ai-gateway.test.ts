@@ -357,6 +357,7 @@ describe('translation', () => {
 
   it.each<[string, object]>([
     ['top_k', { top_k: 3 }],
+    ['tools', { tools: Array.from({ length: 4097 }, () => ({ name: 'a', input_schema: {} })) }],
     ['tool_choice.name', { tool_choice: { type: 'tool', name: 'absent' } }],
     ['tools[0].type', { tools: [{ type: 'web_search_20250305', name: 'web_search' }] }],
     ['messages[0].content[0].type', { messages: [{ role: 'user', content: [{ type: 'document' }] }] }],

@@ -213,13 +213,16 @@ describe('translation', () => {
     expect(others).toMatchObject([{ tool_call_id: tool_calls[0].id }, { role: 'assistant' }, hi]);
   });
 
-  it.each(['reasoning', 'reasoning_content'])('sends reasoning back to the provider in its own field, %s', async (field) => {
-    first.scripts.push(json(completion({ content: 'a', [field]: 'Hm' })));
-    const { content } = JSON.parse(await (await post('messages', { model: 'qwen' })).text());
-    expect(content[1]).toEqual({ type: 'text', text: 'a' });
-    await post('messages', { model: 'qwen', messages: [{ role: 'assistant', content }] });
-    expect(sent().messages).toEqual([{ role: 'assistant', content: 'a', [field]: 'Hm' }]);
-  });
+  it.each(['reasoning', 'reasoning_content'])(
+    'sends reasoning back to the provider in its own field, %s',
+    async (field) => {
+      first.scripts.push(json(completion({ content: 'a', [field]: 'Hm' })));
+      const { content } = JSON.parse(await (await post('messages', { model: 'qwen' })).text());
+      expect(content[1]).toEqual({ type: 'text', text: 'a' });
+      await post('messages', { model: 'qwen', messages: [{ role: 'assistant', content }] });
+      expect(sent().messages).toEqual([{ role: 'assistant', content: 'a', [field]: 'Hm' }]);
+    },
+  );
 
   it.each([
     ['gpt-5.6', tools, 'none'],

@@ -136,7 +136,8 @@ export class ModelCall implements AttemptListener {
     const deployment = /\/deployments\/([^/]+)\//.exec(this.path)?.[1];
     const clientRequest = new ClientRequest(this.api, data, deployment);
     this.clientRequest = clientRequest;
-    this.requestedModel = deployment === undefined || this.gateway.models.find(clientRequest.model) ? clientRequest.model : deployment;
+    this.requestedModel =
+      deployment === undefined || this.gateway.models.find(clientRequest.model) ? clientRequest.model : deployment;
     this.model = this.modelNamed(this.requestedModel);
     for (const { model } of clientRequest.furtherModels) this.modelNamed(model);
     this.estimatedInput = clientRequest.estimateInput();
@@ -205,11 +206,14 @@ export class ModelCall implements AttemptListener {
       this.gateway.budgets.requirePrice(this.consumer, further, name);
       return further.model ?? name;
     };
-    const body = clientRequest && (translates ? chatRequest(clientRequest, model, quirks) : clientRequest.forwarded(model, hidesUsage, rename));
+    const body =
+      clientRequest &&
+      (translates ? chatRequest(clientRequest, model, quirks) : clientRequest.forwarded(model, hidesUsage, rename));
     this.sentBody = [body ?? []].flat();
     const edits = this.usesTokens && (setFields ?? removeFields) !== undefined;
     if (edits) this.sentBody = [withMembers(Buffer.concat(this.sentBody), setFields ?? {}, removeFields ?? [])];
-    if ((translates || edits) && clientRequest !== null) this.held.add(2 * clientRequest.bytes.length - this.held.bytes);
+    if ((translates || edits) && clientRequest !== null)
+      this.held.add(2 * clientRequest.bytes.length - this.held.bytes);
     const api = translates ? chatApi : this.api;
     if (this.failures.length > 0) this.gateway.scope.count('fallback');
     this.attempt = new Attempt(

@@ -13,9 +13,9 @@ export interface Member {
 
 const [quote, backslash, comma, colon, openBrace, openBracket] = Buffer.from('"\\,:{[');
 /** Far above the fields or tools of any request. */
-const maxMembers = 4096;
+export const maxMembers = 4096;
 
-/** Null if no object or array starts at `from`. `end` is after it and any white space. */
+/** Null if no object or array with at most `max` members starts at `from`. `end` is after it and any white space. */
 export function membersOf(
   bytes: Buffer,
   from = 0,

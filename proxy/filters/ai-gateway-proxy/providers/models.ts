@@ -84,7 +84,9 @@ export class Models {
 
   /** Zero or less if the target may be called. */
   remainingCooldownMs(target: Target, requestedModel: string): number {
-    return this.cooldowns.size === 0 ? 0 : (this.cooldowns.get(this.keyOf(target, requestedModel)) ?? 0) - performance.now();
+    return this.cooldowns.size === 0
+      ? 0
+      : (this.cooldowns.get(this.keyOf(target, requestedModel)) ?? 0) - performance.now();
   }
 
   private keyOf({ provider, model }: Target, requestedModel: string): string {

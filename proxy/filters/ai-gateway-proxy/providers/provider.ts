@@ -15,7 +15,10 @@ import { baseUrlOf, type Format, formatsOf, providerHeaders, requestTarget } fro
 import { type Quirks, quirksOf } from './quirks.ts';
 
 const tracing = ['x-request-id', 'traceparent'];
-const forwardedHeaders = { openai: ['openai-beta', ...tracing], anthropic: ['anthropic-version', 'anthropic-beta', ...tracing] };
+const forwardedHeaders = {
+  openai: ['openai-beta', ...tracing],
+  anthropic: ['anthropic-version', 'anthropic-beta', ...tracing],
+};
 
 export class Provider {
   readonly spec: ProviderSpec;
@@ -51,7 +54,8 @@ export class Provider {
       return { target, headers };
     });
     const headers = head.headers.clone();
-    for (const name of forwardedHeaders[api.format]) if (clientHeaders.has(name)) headers.set(name, clientHeaders.joined(name));
+    for (const name of forwardedHeaders[api.format])
+      if (clientHeaders.has(name)) headers.set(name, clientHeaders.joined(name));
     return {
       method: api.method,
       target: head.target,

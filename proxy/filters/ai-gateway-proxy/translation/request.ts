@@ -5,7 +5,7 @@ import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { isMapping, type Mapping, mappingOf, textOf, tryJson } from '#proxy/common/primitives/mapping.ts';
 import { ApiError, invalid } from '../formats/apis.ts';
 import type { ClientRequest } from '../formats/client-request.ts';
-import { memberNamed, membersOf } from '../formats/json-members.ts';
+import { maxMembers, memberNamed, membersOf } from '../formats/json-members.ts';
 import type { Quirks } from '../providers/quirks.ts';
 import { ownSignatures, providerCallOf } from './response.ts';
 import { inAcceptedOrder } from './roles.ts';
@@ -101,7 +101,8 @@ function userMessages(blocks: readonly [Mapping, string][], quirks: Quirks): Map
     if (block['type'] !== 'tool_result') return [translatePart(block, at)];
     const inner = blocksOf(block['content'] ?? '', `${at}.content`).map((one) => translatePart(...one));
     const content =
-      (block['is_error'] === true || block['status'] === 'failed' ? 'Error: ' : '') + joinTexts(inner.filter(isText), at);
+      (block['is_error'] === true || block['status'] === 'failed' ? 'Error: ' : '') +
+      joinTexts(inner.filter(isText), at);
     results.push({ role: 'tool', tool_call_id: callOf(block['tool_use_id'], quirks).id, content });
     return inner.filter((part) => !isText(part));
   });
@@ -157,6 +158,7 @@ function callOf(id: unknown, quirks: Quirks): { readonly id: string } {
 
 /** The tools as JSON texts in OpenAI's format. Each schema keeps the client's exact bytes. */
 function translateTools(bytes: Buffer, start: number | undefined, tools: readonly [Mapping, string][]): string[] {
+  if (tools.length > maxMembers) throw invalid('tools', `may have at most ${maxMembers} entries`);
   const places = tools.length === 0 ? [] : (membersOf(bytes, start)?.members ?? []);
   return tools.map(([{ type, name, description, strict }, at], index) => {
     if ((type ?? 'custom') !== 'custom') throw untranslatable(`${at}.type`, type);

@@ -32,7 +32,11 @@ export function messageText(completion: Mapping, tokens: Tokens): string {
       return `${JSON.stringify(toolUseOf(call)).slice(0, -1)},"input":${isValid ? input : '{}'}}`;
     }),
   ];
-  const head = { ...messageEnvelope(completion), stop_reason: stopReasonOf(finish, calls.length > 0), usage: usageOf(tokens) };
+  const head = {
+    ...messageEnvelope(completion),
+    stop_reason: stopReasonOf(finish, calls.length > 0),
+    usage: usageOf(tokens),
+  };
   return `${JSON.stringify(head).slice(0, -1)},"content":[${content.join()}]}`;
 }
 

@@ -64,7 +64,9 @@ export class MessageStream {
   private start(chunk: Mapping): string {
     if (this.hasStarted) return '';
     this.hasStarted = true;
-    return eventText('message_start', { message: { ...messageEnvelope(chunk), content: [], usage: usageOf(this.tokens) } });
+    return eventText('message_start', {
+      message: { ...messageEnvelope(chunk), content: [], usage: usageOf(this.tokens) },
+    });
   }
 
   private addText(type: 'text' | 'thinking', text: string): void {
@@ -80,7 +82,10 @@ export class MessageStream {
     const known = this.blocks.findLast(({ type, first }) => type === 'call' && first['index'] === call['index']);
     const isNamed = textOf(mappingOf(call['function'])['name']) !== '';
     this.keptBytes += text.length;
-    if (known === undefined || (isNamed && (call['id'] ? call['id'] !== known.first['id'] : hasCompleteArguments(known)))) {
+    if (
+      known === undefined ||
+      (isNamed && (call['id'] ? call['id'] !== known.first['id'] : hasCompleteArguments(known)))
+    ) {
       this.blocks.push({ type: 'call', first: call, unsent: text, input: text });
     } else {
       known.unsent += text;

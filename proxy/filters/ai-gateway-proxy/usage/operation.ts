@@ -25,7 +25,11 @@ export function operationOf(call: FinishedCall, measurements: CallMeasurements):
   };
 }
 
-function attributesOf(name: string, { attempt, consumer, model, tokens, error }: FinishedCall, measurements: CallMeasurements) {
+function attributesOf(
+  name: string,
+  { attempt, consumer, model, tokens, error }: FinishedCall,
+  measurements: CallMeasurements,
+) {
   const { controller, target, cost, firstTokenMs } = measurements;
   const provider = attempt?.plan.target.provider.spec;
   const all: Record<string, string | number> = { 'gen_ai.operation.name': name, 'easegress.ai.controller': controller };

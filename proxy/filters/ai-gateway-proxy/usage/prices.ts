@@ -49,7 +49,8 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
     const rest = Object.assign(new Tokens(), tokens);
     let otherModelsCost = 0;
     for (const { model, tokens: share } of tokens.byModel) {
-      const cost = model === (target.model ?? requestedModel) ? null : atOnePrice(targetOf(target, model), model, share);
+      const cost =
+        model === (target.model ?? requestedModel) ? null : atOnePrice(targetOf(target, model), model, share);
       if (cost === null) continue;
       otherModelsCost += cost;
       for (const kind of ['input', 'output', 'cacheRead', 'cacheWrite'] as const) rest[kind] -= share[kind];

@@ -30,7 +30,8 @@ export function createRecorder(spec: AiGatewaySpec, scope: FilterScope, costOf: 
       target: target?.model ?? model?.name ?? '',
       durationMs: performance.now() - ctx.startedAt,
       firstTokenMs: attempt === null || attempt.firstTokenAt === 0 ? null : attempt.firstTokenAt - ctx.startedAt,
-      cost: target === undefined || tokens.input + tokens.output === 0 ? null : costOf(target, call.requestedModel, tokens),
+      cost:
+        target === undefined || tokens.input + tokens.output === 0 ? null : costOf(target, call.requestedModel, tokens),
     };
     ctx.noteOperation(operationOf(call, measurements));
     if (rows.size === 0) thread.deps.timer(reportMs, report);
@@ -39,13 +40,20 @@ export function createRecorder(spec: AiGatewaySpec, scope: FilterScope, costOf: 
   };
 }
 
-function newRow({ api, consumer, model, attempt, error }: FinishedCall, { controller, target }: CallMeasurements): UsageRow {
+function newRow(
+  { api, consumer, model, attempt, error }: FinishedCall,
+  { controller, target }: CallMeasurements,
+): UsageRow {
   const { name: provider = '', providerType = '', baseURL: baseUrl = '' } = attempt?.plan.target.provider.spec ?? {};
   const called = { model: model?.name ?? '', provider, providerType, baseUrl, target, api: `/v1${api.path}` };
   return { labels: { controller, consumer, ...called, error }, cells: Array.from({ length: usageCells }, () => 0) };
 }
 
-function count(cells: number[], { tokens, error }: FinishedCall, { cost, durationMs, firstTokenMs }: CallMeasurements): void {
+function count(
+  cells: number[],
+  { tokens, error }: FinishedCall,
+  { cost, durationMs, firstTokenMs }: CallMeasurements,
+): void {
   const add = (at: number, amount = 1): void => void (cells[at] = (cells[at] ?? 0) + amount);
   add(usageCell.calls);
   add(usageCell.input, tokens.input);
