@@ -93,7 +93,8 @@ export class Inventory {
     return Array.from(ids, (id) => {
       const failure = this.records.get(id)?.failure;
       const message =
-        this.unreadable.get(id) ?? (failure && `${failure.message}; the next attempt is at ${formatTime(failure.retryAt)}`);
+        this.unreadable.get(id) ??
+        (failure && `${failure.message}; the next attempt is at ${formatTime(failure.retryAt)}`);
       return internalObjectEvent(problemKind, id, message === undefined ? undefined : { message });
     });
   }

@@ -95,9 +95,7 @@ export class Renewer implements AsyncDisposable {
     const own = [...this.jobs.values()].filter(({ state }) => state.manager === manager);
     const isNew = ({ record }: CertificateState): number => Number(record.issued === undefined);
     let running = own.length;
-    let isPlacing = own.some(
-      ({ state }) => this.deps.inventory.records.get(state.wanted.id)?.order?.url === undefined,
-    );
+    let isPlacing = own.some(({ state }) => this.deps.inventory.records.get(state.wanted.id)?.order?.url === undefined);
     for (const state of due.toSorted((a, b) => isNew(a) - isNew(b))) {
       const { record, isThrottled } = state;
       if (running >= maxJobsPerManager / (record.failure === undefined ? 1 : 2) || (isThrottled && isPlacing)) continue;

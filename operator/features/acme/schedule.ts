@@ -52,7 +52,10 @@ function dueTime({ issued, order }: CertificateRecord, spec: ManagerSpec): numbe
 }
 
 /** The last failure, unless an edit of the manager has cancelled its backoff. */
-export function currentFailure({ failure, order }: CertificateRecord, { spec, settings }: ManagerConfig): Failure | undefined {
+export function currentFailure(
+  { failure, order }: CertificateRecord,
+  { spec, settings }: ManagerConfig,
+): Failure | undefined {
   if (failure === undefined) return undefined;
   if (failure.settings !== undefined) return failure.settings === settings ? failure : undefined;
   if (failure.account !== undefined) return failure.account === accountOf(spec) ? failure : undefined;
@@ -80,7 +83,12 @@ export interface FailedAttempt {
  * The failure to store, with the time of the next attempt. Let's Encrypt allows five failed validations an hour for a
  * name; with this backoff, refused orders are placed at minutes 0, 0, 10, 30 and 70.
  */
-export function failureAfter(record: CertificateRecord, failed: FailedAttempt, config: ManagerConfig, now: number): Failure {
+export function failureAfter(
+  record: CertificateRecord,
+  failed: FailedAttempt,
+  config: ManagerConfig,
+  now: number,
+): Failure {
   const { message, isRefusal, retryAfter, hasAlternative, accountWait } = failed;
   const { refusals: refused = 0, outages: missed = 0 } = currentFailure(record, config) ?? {};
   const [refusals, outages] = isRefusal ? [refused + 1, 0] : [refused, missed + 1];

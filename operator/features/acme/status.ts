@@ -120,7 +120,7 @@ export function registerAcmeMetrics(metrics: Metrics, domains: () => readonly Do
   );
   gauge(
     'easegress_acme_failures',
-    "Failed attempts in a row for a name, with the last error message.",
+    'Failed attempts in a row for a name, with the last error message.',
     ({ failures, error = '' }) => [failures || undefined, { error: truncated(error, 300) }],
   );
   metrics.counter(

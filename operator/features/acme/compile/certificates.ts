@@ -39,7 +39,11 @@ export interface WantedCertificate {
 /** The challenge that proxies must answer. */
 export type PendingChallenge = Pick<ChallengeContent, 'type' | 'token' | 'keyAuthorization'>;
 export const challengeKind = 'AutoCertProgress';
-export const pendingChallenges: InputKind<PendingChallenge | null> = { name: 'auto-cert-progress', level: 0, absent: null };
+export const pendingChallenges: InputKind<PendingChallenge | null> = {
+  name: 'auto-cert-progress',
+  level: 0,
+  absent: null,
+};
 /** The last error and the next attempt. */
 export const problemKind = 'AutoCertProblem';
 export const problems: InputKind<Mapping | null> = { name: 'auto-cert-problem', level: 0, absent: null };

@@ -188,7 +188,11 @@ function jwkOf(key: string): JWK {
   return createPublicKey(key).export({ format: 'jwk' }) as JWK;
 }
 
-function signJws(payload: object | null, header: { alg: string; [name: string]: unknown }, key: KeyObject | Uint8Array) {
+function signJws(
+  payload: object | null,
+  header: { alg: string; [name: string]: unknown },
+  key: KeyObject | Uint8Array,
+) {
   return new FlattenedSign(Buffer.from(payload === null ? '' : JSON.stringify(payload)))
     .setProtectedHeader(header)
     .sign(key);

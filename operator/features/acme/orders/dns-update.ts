@@ -39,13 +39,14 @@ const maxAliases = 8;
  */
 export async function publishTxtRecord(record: TxtRecord, signal: AbortSignal): Promise<void> {
   const { zone, value } = record;
-  const { name, address, primary } = await update(record, true);
+  const { name, address, primary } = await update(record, true, signal);
   const servers = await primary.resolveNs(zone.zone).catch(() => []);
   const until = Date.now() + propagationMs;
   const waitForPropagation = async (server: string): Promise<void> => {
     const [known = server] = await primary.resolve4(server).catch(() => []);
+    signal.throwIfAborted();
     const found = await allowedAddress(zone, known);
-    const resolver = found === address ? primary : resolverAt(found, 53);
+    const resolver = found === address ? primary : resolverAt(found, 53, signal);
     // A server that cannot be reached from here throws, and is not waited for.
     const texts = (): Promise<string[][]> =>
       resolver
@@ -56,20 +57,20 @@ export async function publishTxtRecord(record: TxtRecord, signal: AbortSignal): 
   await Promise.allSettled(servers.slice(0, 16).map(waitForPropagation));
 }
 
-export async function removeTxtRecord(record: TxtRecord): Promise<void> {
-  await update(record, false);
+export async function removeTxtRecord(record: TxtRecord, signal: AbortSignal): Promise<void> {
+  await update(record, false, signal);
 }
 
 /** Tries each name under which the record may be stored, until the server accepts an update. */
-async function update(record: TxtRecord, isAdding: boolean) {
+async function update(record: TxtRecord, isAdding: boolean, signal: AbortSignal) {
   const { zone, value } = record;
   const { host, port } = serverOf(zone);
   const address = await allowedAddress(zone, host);
-  const primary = resolverAt(address, port);
+  const primary = resolverAt(address, port, signal);
   let refusal: unknown;
   for (const name of await candidateNames(record, primary)) {
     try {
-      await send(address, port, updateMessage(zone, name, value, isAdding));
+      await send({ host: address, port }, updateMessage(zone, name, value, isAdding), signal);
       return { name, address, primary };
     } catch (error) {
       refusal = error;
@@ -111,9 +112,11 @@ async function allowedAddress({ outbound }: Zone, host: string): Promise<string>
   });
 }
 
-function resolverAt(address: string, port: number): Resolver {
+function resolverAt(address: string, port: number, signal: AbortSignal): Resolver {
+  signal.throwIfAborted();
   const resolver = new Resolver({ timeout: 2000, tries: 2 });
   resolver.setServers([joinHostPort(address, port)]);
+  signal.addEventListener('abort', () => resolver.cancel(), { once: true });
   return resolver;
 }
 
@@ -143,7 +146,13 @@ function updateMessage(
     encodeName(algorithm),
     uint16s(Math.floor(seconds / 2 ** 32), (seconds >>> 16) & 0xffff, seconds & 0xffff, fudge),
   ];
-  const covered = Buffer.concat([...message(0), encodeName(keyName), uint16s(classes.any, 0, 0), ...signing, uint16s(0, 0)]);
+  const covered = Buffer.concat([
+    ...message(0),
+    encodeName(keyName),
+    uint16s(classes.any, 0, 0),
+    ...signing,
+    uint16s(0, 0),
+  ]);
   const mac = createHmac(algorithm.slice('hmac-'.length), Buffer.from(secret, 'base64')).update(covered).digest();
   const signature = Buffer.concat([...signing, uint16s(mac.length), mac, uint16s(id, 0, 0)]);
   return Buffer.concat([
@@ -154,16 +163,22 @@ function updateMessage(
   ]);
 }
 
-async function send(host: string, port: number, message: Buffer): Promise<void> {
+async function send({ host, port }: { host: string; port: number }, message: Buffer, stop: AbortSignal): Promise<void> {
   const title = `the DNS server ${joinHostPort(host, port)}`;
-  const socket = connect({ host, port, signal: AbortSignal.timeout(timeoutMs) });
+  stop.throwIfAborted();
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const socket = connect({ host, port, signal: AbortSignal.any([stop, timeout]) });
   socket.write(Buffer.concat([uint16s(message.length), message]));
   let head = Buffer.alloc(0);
   try {
     // Only the length, the ID and the flags with the response code are read. The response's signature is not checked.
     for await (const chunk of socket) if ((head = Buffer.concat([head, chunk as Buffer])).length >= 6) break;
   } catch (cause) {
-    throw new Error(`cannot reach ${title}: ${messageOf(cause)}`, { cause });
+    stop.throwIfAborted();
+    const reason = timeout.aborted
+      ? `no response over TCP within ${timeoutMs / 1000} s; check \`nsAddress\``
+      : messageOf(cause);
+    throw new Error(`cannot reach ${title}: ${reason}`, { cause });
   }
   if (head.length < 6) throw new Error(`${title} closed the connection`);
   const code = head.readUInt8(5) & 0x0f;

@@ -7,7 +7,7 @@ const placed = { url: 'https://ca.test/order' };
 
 it.each([
   ['a connection error', 'keeps', new Error('reset'), placed],
-  ["the error page of a firewall", 'keeps', problem('', 403), {}],
+  ['the error page of a firewall', 'keeps', problem('', 403), {}],
   ['many bad nonces', 'keeps', problem('badNonce', 400), {}],
   ['a lagging CA replica without the order', 'keeps', problem('malformed', 404), placed],
   ['a lagging CA replica without the authorization', 'keeps', problem('orderNotReady', 403), placed],

@@ -14,7 +14,15 @@ import type { ResolvedManager } from '../compile/managers.ts';
 import { issuerOf, type FailedAttempt } from '../schedule.ts';
 import { type Storage, type CertificateRecord, type Issued, accountRecord, readRecord } from '../storage/storage.ts';
 import { X509Certificate } from 'node:crypto';
-import { AcmeClient, AcmeError, type AcmeResponse, keyAuthorizationOf, locationOf, parseResponse, poll } from './client.ts';
+import {
+  AcmeClient,
+  AcmeError,
+  type AcmeResponse,
+  keyAuthorizationOf,
+  locationOf,
+  parseResponse,
+  poll,
+} from './client.ts';
 import { publishTxtRecord, removeTxtRecord, type TxtRecord } from './dns-update.ts';
 import { authorize, challengeError } from './authorization.ts';
 import { isRejection, classifyFailure, limitScope, OrderRefusedError } from './failures.ts';
@@ -113,7 +121,7 @@ export class Issuer {
   /** Removes the DNS record of the stored challenge, if there is one. A record that stays behind does no harm. */
   async removeDnsRecord(job: Job): Promise<void> {
     const record = this.challengeTxtRecord(job);
-    if (record !== null) await removeTxtRecord(record).catch(() => undefined);
+    if (record !== null) await removeTxtRecord(record, job.signal).catch(() => undefined);
   }
 
   private async attempt(job: Job): Promise<void> {
@@ -136,7 +144,8 @@ export class Issuer {
       await this.removeDnsRecord(job);
       await job.save({ order: (order = { issuer, key: order.key }) });
     }
-    const { url, expiresAt } = order.url === undefined ? await this.placeOrder(job, post) : { ...order, url: order.url };
+    const { url, expiresAt } =
+      order.url === undefined ? await this.placeOrder(job, post) : { ...order, url: order.url };
     if (order.url === undefined)
       await job.save({ order: (order = { issuer, key: order.key, url, expiresAt, account: account.url }) });
     const chain = await this.complete(job, { post, url, order, accountKey: account.key });

@@ -53,7 +53,9 @@ export class SecretStorage implements Storage, Disposable {
       keep: (object) => object,
       tell: (changes) => {
         for (const each of changes) if (each.type === 'upsert') labelForBackup(each.value, this.path, deps);
-        changed(changes.map((each) => (each.type === 'upsert' ? this.cacheSecret(each.value) : this.forgetSecret(each.key))));
+        changed(
+          changes.map((each) => (each.type === 'upsert' ? this.cacheSecret(each.value) : this.forgetSecret(each.key))),
+        );
       },
       listed: () => settle(null),
       restored: () => this.versions.clear(),

@@ -89,6 +89,8 @@ export function readRecord<T>(storage: Storage, name: string, schema: z.ZodType<
   if (text === undefined) return undefined;
   const { data } = schema.safeParse(tryJson(text));
   if (data === undefined)
-    throw new Error(`${storage.describeLocation(name)} is damaged or from a newer version; restore or delete it, and restart`);
+    throw new Error(
+      `${storage.describeLocation(name)} is damaged or from a newer version; restore or delete it, and restart`,
+    );
   return data;
 }
