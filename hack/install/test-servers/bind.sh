@@ -7,13 +7,8 @@ set -euo pipefail
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/bind"
 libraries=(libedit2 libfstrm0 libicu72 libjemalloc2 libjson-c5 liblmdb0 libmaxminddb0 libnghttp2-14 libprotobuf-c1 libuv1 libxml2)
 if ! [ -x "$cache/dig" ]; then
-  command -v apt-get >/dev/null || { echo 'BIND is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
-  mkdir -p "$cache/unpacked"
+  apt_unpack "$cache/unpacked" bind9 bind9-dnsutils bind9-libs "${libraries[@]}"
   cd "$cache"
-  apt_update
-  apt-get -qq -o APT::Sandbox::User=root download bind9 bind9-dnsutils bind9-libs "${libraries[@]}" >&2
-  for package in *.deb; do dpkg-deb -x "$package" unpacked; done
-  rm -f ./*.deb
   for program in sbin/named bin/dig; do
     printf '#!/bin/sh\nLD_LIBRARY_PATH=%s exec %s "$@"\n' "$(echo "$cache"/unpacked/usr/lib/*-linux-gnu)" "$cache/unpacked/usr/$program" >"${program#*/}"
     chmod +x "${program#*/}"

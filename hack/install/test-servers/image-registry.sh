@@ -6,11 +6,6 @@ set -euo pipefail
 command -v skopeo >/dev/null || apt_install --no-install-recommends skopeo
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/docker-registry"
 if ! [ -x "$cache/usr/bin/docker-registry" ]; then
-  mkdir -p "$cache"
-  cd "$cache"
-  apt_update
-  apt-get -qq -o APT::Sandbox::User=root download docker-registry >&2
-  dpkg-deb -x docker-registry_*.deb .
-  rm docker-registry_*.deb
+  apt_unpack "$cache" docker-registry
 fi
 echo "$cache/usr/bin/docker-registry"

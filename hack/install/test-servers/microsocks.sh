@@ -5,11 +5,6 @@ set -euo pipefail
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/microsocks"
 if ! [ -x "$cache/usr/bin/microsocks" ]; then
-  mkdir -p "$cache"
-  cd "$cache"
-  apt_update
-  apt-get -qq -o APT::Sandbox::User=root download microsocks >&2
-  dpkg-deb -x microsocks_*.deb .
-  rm microsocks_*.deb
+  apt_unpack "$cache" microsocks
 fi
 echo "$cache/usr/bin/microsocks"

@@ -7,14 +7,11 @@ set -euo pipefail
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/mosquitto"
 if ! [ -e "$cache/complete" ]; then
   command -v apt-get >/dev/null || { echo 'mosquitto is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
-  mkdir -p "$cache/unpacked"
-  cd "$cache"
   apt_update
   packages=$(apt-get install -s --no-install-recommends mosquitto mosquitto-clients | awk '$1 == "Inst" { print $2 }')
   # shellcheck disable=SC2086 -- a list
-  apt-get -qq -o APT::Sandbox::User=root download mosquitto mosquitto-clients $packages >&2
-  for package in *.deb; do dpkg-deb -x "$package" unpacked; done
-  rm -f ./*.deb
+  apt_unpack "$cache/unpacked" mosquitto mosquitto-clients $packages
+  cd "$cache"
   libraries=$(find "$cache/unpacked" -type d -name '*-linux-gnu' -printf '%p:')
   for program in sbin/mosquitto bin/mosquitto_pub bin/mosquitto_sub; do
     cat >"${program#*/}" <<SCRIPT

@@ -6,12 +6,9 @@ set -euo pipefail
 
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/prometheus"
 if ! [ -x "$cache/prometheus" ]; then
-  mkdir -p "$cache/unpacked"
+  apt_unpack "$cache/unpacked" prometheus
   cd "$cache"
-  apt_update
-  apt-get -qq -o APT::Sandbox::User=root download prometheus >&2
-  dpkg-deb -x prometheus_*.deb unpacked
   mv unpacked/usr/bin/promtool unpacked/usr/bin/prometheus .
-  rm -rf unpacked prometheus_*.deb
+  rm -rf unpacked
 fi
 echo "$cache"

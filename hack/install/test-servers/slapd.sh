@@ -7,14 +7,9 @@ set -euo pipefail
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/slapd"
 libraries="libargon2-1 libldap-2.5-0 libltdl7 libodbc2 libperl5.36 libsasl2-2 libwrap0"
 if ! [ -x "$cache/slapd" ]; then
-  command -v apt-get >/dev/null || { echo 'slapd is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
-  mkdir -p "$cache/unpacked"
-  cd "$cache"
-  apt_update
   # shellcheck disable=SC2086 -- a list
-  apt-get -qq -o APT::Sandbox::User=root download slapd $libraries >&2
-  for package in *.deb; do dpkg-deb -x "$package" unpacked; done
-  rm -f ./*.deb
+  apt_unpack "$cache/unpacked" slapd $libraries
+  cd "$cache"
   cat >slapd <<SCRIPT
 #!/bin/sh
 LD_LIBRARY_PATH=\$(echo $cache/unpacked/usr/lib/*-linux-gnu) exec $cache/unpacked/usr/sbin/slapd "\$@"

@@ -9,14 +9,9 @@ packages="libzookeeper-java libcommons-cli-java libcommons-io-java libdropwizard
   libjctools-java libslf4j-java libsnappy-java"
 command -v java >/dev/null || { echo 'ZooKeeper needs java, which is not installed' >&2; exit 1; }
 if ! [ -e "$cache/complete" ]; then
-  command -v apt-get >/dev/null || { echo 'ZooKeeper is installed from Debian packages, but apt-get is missing' >&2; exit 1; }
-  mkdir -p "$cache/unpacked"
-  cd "$cache"
   # shellcheck disable=SC2086 -- a list
-  download() { apt-get -qq -o APT::Sandbox::User=root download $packages >&2; }
-  download || { apt_update && download; }
-  for package in *.deb; do dpkg-deb -x "$package" unpacked; done
-  rm -f ./*.deb
+  apt_unpack "$cache/unpacked" $packages
+  cd "$cache"
   touch complete
 fi
 jars=("$cache"/unpacked/usr/share/java/{zookeeper,zookeeper-jute,commons-cli,commons-io,metrics-core,jctools-core,snappy-java}.jar)
