@@ -65,7 +65,10 @@ const localCommands: Readonly<Record<string, () => Promise<LocalCommand>>> = {
   },
 };
 
-/** The runner has its own way to exit, because its threads may be stuck. */
+/**
+ * Commands that are forced to exit after their shutdown. The function runner does that itself, as its threads may be
+ * stuck.
+ */
 const servers = ['run', 'operator', 'proxy', 'sidecar'];
 const lingerMs = 1000;
 

@@ -23,7 +23,7 @@ export function digestsOf(
   };
 }
 
-/** By file name. */
+/** The texts of the license and notice files in a folder, by file name. */
 export function licenseTexts(folder: string): Map<string, string> {
   const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
   return new Map(files.toSorted().map((file) => [file, readFileSync(path.join(folder, file), 'utf8').trim()]));

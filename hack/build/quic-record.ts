@@ -12,7 +12,7 @@ interface Crate {
   readonly name: string;
   readonly version: string;
   readonly license: string | null;
-  /** Null for our own. */
+  /** Null for our own crate. */
   readonly source: string | null;
   readonly manifest_path: string;
   readonly targets: readonly { readonly kind: readonly string[] }[];

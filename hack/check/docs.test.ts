@@ -62,7 +62,7 @@ it('packs every file that the README and the index link to', () => {
 
 it('shows only valid objects', () => {
   const blocks = manual.flatMap((page) => fencedBlocks(read(page)).map(({ text }) => ({ page, text })));
-  // The internals have an example of a further kind.
+  // Skip docs/internals, whose example defines a kind that the product does not have.
   const whole = blocks.filter(
     ({ page, text }) => !page.includes('internals') && /^(#.*\n)?apiVersion: easegress/.test(text),
   );

@@ -88,7 +88,7 @@ async function checkProject(cwd: string): Promise<void> {
   if (!/ pass 1$/m.test(stdout)) throw new Error(`${cwd} has not run its test: ${stdout}`);
 }
 
-/** A function's project gets another package, and is cloned to a place from which ours cannot be found. */
+/** Checks that a function's project can add a dependency, and still works in a clone that cannot reach our package. */
 async function ownFunction(folder: string): Promise<void> {
   const first = await newProject(folder, 'function', 'orders');
   await run('npm', ['install', '--no-audit', '--no-fund', 'hono@4'], { cwd: first });
@@ -147,7 +147,7 @@ async function ownFilter(folder: string): Promise<void> {
   console.log('easegress/filter: a new filter has types, passes its test, and was edited while it served');
 }
 
-/** The manual, through the name that kubectl looks for. */
+/** Checks that the manual is installed, and that the command also works as a kubectl plug-in. */
 async function manual(bin: string): Promise<void> {
   const { stdout } = await run(path.join(bin, '../kubectl-easegress'), ['docs', 'pipelines']);
   if (!stdout.startsWith('# Pipelines')) throw new Error(`${bin} has no manual`);

@@ -82,7 +82,7 @@ async function main(root: string, ran: string | null): Promise<void> {
   process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
 }
 
-/** `folder` gets the command, and the socket for `--local`, so that no other gateway on this machine is found. */
+/** `folder` receives the `easegress` script and the socket for `--local`, so that examples find no other gateway. */
 function shellIn(root: string, folder: string): Shell {
   const command = `#!/bin/sh
 [ -d '${root}/dist' ] || npm --prefix '${root}' run -s build

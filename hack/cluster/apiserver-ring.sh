@@ -13,6 +13,6 @@ hack/cluster/build.sh api-server >/dev/null
 hack/cluster/build.sh helm >/dev/null
 # Only slow tests use Helm 4.
 case "$*" in *--exclude*) ;; *) hack/cluster/build.sh helm4 >/dev/null ;; esac
-# The namespace has no network to fetch them from.
+# Install these servers now, because the tests run in a namespace without a network.
 for name in microsocks etcd; do bash hack/install/test-servers/$name.sh >/dev/null; done
 exec hack/cluster/pod-network.sh npx --no vitest run --project apiserver "$@"

@@ -4,12 +4,12 @@
 # are built from Go modules: six minutes for the API server, and seven more for a node.
 #
 #   build.sh api-server   kube-apiserver, kubectl and etcd: what the ring "apiserver" needs (the default)
-#   build.sh node         what a whole node needs beside them, helm and CoreDNS among it: the ring "cluster"
+#   build.sh node         also the programs of a node, helm and CoreDNS, for the ring "cluster"
 #   build.sh helm         helm and kubectl: what tests of the chart need
 #   build.sh helm4        Helm 4, as `helm4`
-#   build.sh --where      says where they lie, and builds nothing
+#   build.sh --where      prints the folder, and builds nothing
 #
-# The folder is named after the go.sum of all, which fix every source. KUBEBUILDER_ASSETS names a folder of the caller's
+# The folder is named after the go.sum files, which pin all sources. KUBEBUILDER_ASSETS names a folder of the caller's
 # own instead; one that lacks a program is refused rather than completed.
 set -euo pipefail
 cd "$(dirname "$0")/tools"

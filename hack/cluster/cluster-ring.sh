@@ -21,7 +21,7 @@ if [ "$ring" != cluster ]; then
 elif [ -n "${KUBECONFIG:-}" ]; then
   PATH="$(hack/cluster/build.sh helm):$PATH" exec npx --no vitest run --project cluster "$@"
 fi
-# The namespaces have no network to fetch anything from.
+# Install everything first, because the tests run in namespaces without a network.
 {
   hack/cluster/packages.sh
   hack/cluster/build.sh node

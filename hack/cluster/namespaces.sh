@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
-# namespaces.sh COMMAND …: runs it where a node can be: in network, mount and process namespaces of its own. What is
-# written to /run and /var is gone with them, whatever happens nothing outlives the run, and two of them side by side
-# may have the same addresses. It must be root's, as a kubelet must.
-#
-# 10.10.0.1 is the node, 10.244.0.0/24 its Pods, 10.10.1.0/24 the addresses of load balancers: this machine as well.
-# With EASEGRESS_IPV6=1 they are fd00:10::1, fd00:244::/64 and fd00:11::/112.
+# namespaces.sh COMMAND …: runs a command in new network, mount and process namespaces, in which a node can start. No
+# process, and nothing written to /run or /var, outlives the run. Parallel runs can use the same addresses. It needs
+# root, as the kubelet does. The node is 10.10.0.1, its Pods are in 10.244.0.0/24, and load balancers get local
+# addresses in 10.10.1.0/24. With EASEGRESS_IPV6=1 these are fd00:10::1, fd00:244::/64 and fd00:11::/112.
 set -euo pipefail
 [ "$(id -u)" -eq 0 ] || { echo 'namespaces.sh: a node needs root; give the KUBECONFIG of a cluster instead' >&2 && exit 1; }
 

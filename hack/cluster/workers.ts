@@ -59,7 +59,9 @@ function connect({ name, address, pods, dns }: Place): void {
   for (const command of commands) execFileSync('ip', command.split(' '));
 }
 
-/** The folders have fixed paths. The last command keeps bash as the first process, which waits for orphans. */
+/**
+ * Each node gets its own mounts for folders with fixed paths. The last command keeps bash as PID 1, to reap orphans.
+ */
 const inside = `set -e
 mount --make-rshared /
 for folder in /run/containerd /run/netns /run/secrets /var/lib/cni /var/lib/kubelet /var/log/containers; do

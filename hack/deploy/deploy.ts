@@ -100,7 +100,7 @@ function commandsFor({ helm, installed, platform, architectures }: Cluster, flag
   const upgrade = [
     ...helm,
     ...`upgrade --install ${release} charts/easegress --create-namespace --hide-notes --wait --timeout 10m`.split(' '),
-    // The platform's values would override what the user has changed since.
+    // An upgrade omits the platform's values, which would override what the user has changed since the installation.
     ...(installed === null ? platform.values : ['--reset-then-reuse-values']),
     ...flags.values.flatMap((file) => ['--values', resolve(process.env['INIT_CWD'] ?? '', file)]),
     ...flags.set.flatMap((pair) => ['--set', pair]),

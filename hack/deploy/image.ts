@@ -7,7 +7,7 @@ import type { Command, Platform } from './platform.ts';
 
 export interface ImagePlan {
   readonly platform: Platform;
-  /** Of the Linux nodes, such as `amd64`. */
+  /** The CPU architectures of the Linux nodes, such as `amd64`. */
   readonly architectures: readonly string[];
   /** `` to load the image into the nodes. */
   readonly registry: string;

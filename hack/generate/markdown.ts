@@ -18,7 +18,7 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   return line(head) + line(head.map(() => '---')) + rows.map(line).join('');
 }
 
-/** Where a table stands. `file` is below docs/reference. */
+/** The location of a table in the manual. `file` is relative to docs/reference. */
 interface Section {
   readonly title: string;
   readonly file: string;

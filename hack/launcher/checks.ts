@@ -34,7 +34,7 @@ export async function checkFetching(bin: string, work: string): Promise<void> {
   assert.match(off.stderr, /this is Node 20\.20\.2; install a newer Node/);
   assert.deepEqual([off.status, existsSync(cache)], [1, false]);
 
-  // An npm whose registry sends other bytes.
+  // A fake npm that delivers a package with the wrong digest.
   const forged = path.join(work, 'forged');
   mkdirSync(forged);
   writeFileSync(path.join(forged, 'npm'), '#!/bin/sh\necho other >"${2%@*}-${2#*@}.tgz"\n', { mode: 0o755 });
@@ -67,7 +67,7 @@ export async function checkProcess(bin: string, work: string): Promise<void> {
     const flags = ['--threads=0', '--admin=127.0.0.1:0', '--debug-port=0', '--grace=0s'];
     const child = spawn(bin, ['run', '-f', file, ...flags], { cwd: work, stdio: ['ignore', 'pipe', 'inherit'] });
     child.stdout.resume();
-    // The event waits until every process with that output has ended.
+    // `close` only fires once every process that shares the child's output has exited.
     const closed = once(child, 'close', { signal: AbortSignal.timeout(120_000) });
     try {
       await whenListening(port);

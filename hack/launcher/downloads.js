@@ -147,7 +147,7 @@ function moveIntoPlace(from, to) {
     fs.renameSync(from, to);
   } catch (error) {
     fs.rmSync(from, { recursive: true, force: true });
-    // Another command was quicker.
+    // Ignore the error if a concurrent command has already put its copy there.
     if (!fs.existsSync(to)) throw error;
   }
 }

@@ -9,7 +9,7 @@ import type { Terminal } from './terminal.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { lines } from './print.ts';
 
-/** Beside the bundle's chunks, or at the top of the source. A package only has the index in the first place. */
+/** Where the manual is, relative to this module: in the bundle, or in a checkout. */
 const places = ['../docs', '../../docs'];
 const maxResults = 8;
 const excerptLength = 110;

@@ -74,7 +74,7 @@ function apiVersionOf({ group, version }: ResourceKind): string {
   return group === '' ? version : `${group}/${version}`;
 }
 
-/** Of a kind that others define we only know the fields that we read, so with `isOpen` further ones are allowed. */
+/** `isOpen` allows unknown fields. It is for other projects' kinds, whose schemas only list the fields that we read. */
 function jsonSchemaOf(schema: z.ZodType, isOpen = false): Mapping {
   const { $schema: _, ...json } = z.toJSONSchema(schema, {
     target: 'draft-7',
@@ -84,7 +84,7 @@ function jsonSchemaOf(schema: z.ZodType, isOpen = false): Mapping {
       if (isOpen && jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties;
       const isFilter = [filterEntrySchema, filterSchema].some((each: unknown) => each === zodSchema);
       if (isFilter) jsonSchema.allOf = [{ $ref: '#/definitions/filter' }];
-      // Our own marks use this keyword for other things than JSON Schema does.
+      // Our schema metadata uses `format` with a different meaning than JSON Schema does.
       delete jsonSchema.format;
     },
   });

@@ -40,7 +40,7 @@ const ownKinds: readonly ResourceKind[] = [
   withFilters(filterKind, readFilterObject),
   {
     ...withFilters(globalFilterKind, readGlobalFilter),
-    // It checks the bounds itself, because it must keep its targets when it exceeds them.
+    // readGlobalFilter() checks the size limits itself, because an oversized object must still close its targets.
     read: ({ spec }) => readGlobalFilter(spec, ['spec']),
     namedObjects: namedByGlobalFilter,
   },

@@ -45,7 +45,9 @@ export interface ResourceKind {
   readonly live?: true;
   /** What the operator writes: conditions, conditions per class, or what the kind's own writer decides. Absent = nothing. */
   readonly status?: 'conditions' | 'classes' | 'custom';
-  /** Sidecars run it, which only exist while applications do. Without any, it is unused, so Helm and Flux do not wait. */
+  /**
+   * Objects of this kind run in sidecars. Without any sidecar they count as unused, so that Helm and Flux do not wait.
+   */
   readonly runsInSidecars?: true;
   /** Fields of the status besides `conditions`. Such a kind lists all of its `columns` itself. */
   readonly statusSchema?: z.ZodObject;
@@ -79,7 +81,7 @@ export interface ResourceKind {
   readonly references?: (object: RawObject, options: ReadOptions) => readonly string[];
   /** Fields whose value comes from a Secret, a ConfigMap or a file. */
   readonly sources?: (spec: Mapping) => readonly SourceUse[];
-  /** Those of `sources` whose files `read` needs. The object is read again when one of them changes. */
+  /** The entries of `sources` whose file contents `read` needs. The object is read again when such a file changes. */
   readonly readsFiles?: (spec: Mapping) => readonly SourceUse[];
   /** Objects that the webhook warns about if they do not exist. */
   readonly namedObjects?: (spec: Mapping) => Iterable<NamedObject>;

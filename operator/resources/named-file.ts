@@ -11,7 +11,7 @@ export type { FileValue } from './object.ts';
 
 /** The `spec` of the File object for a folder that a filter serves. Its name ends with a slash. */
 export type FolderValue = {
-  /** Absolute. */
+  /** The absolute path. */
   readonly folder: string;
   readonly found: 'as stated' | 'beside the manifest' | 'nowhere';
 };

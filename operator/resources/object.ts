@@ -10,7 +10,10 @@ export interface ObjectKey {
 
 /** The `spec` of a File object (named-file.ts). */
 export type FileValue =
-  /** The content in base64, and the absolute path. With `error`, code could not be bundled, and the content throws it. */
+  /**
+   * The content in base64, and the absolute path. If bundling failed, `error` says why, and the content is code that
+   * throws.
+   */
   | { readonly data: string; readonly path: string; readonly error?: string }
   /** What is wrong, as the end of a sentence about the file, and what to do. */
   | { readonly fault: string; readonly remedy: string };

@@ -13,7 +13,7 @@ import { isOurs } from './class-name.ts';
 import type { ReadOptions, Kinds } from './kind.ts';
 import type { RawObject } from './object.ts';
 
-/** Above the limits of all schemas. Further references are ignored. */
+/** The most references that are read. It exceeds the limits of all schemas, so valid objects lose none. */
 const max = 1024;
 
 /** Keys of the Secrets and ConfigMaps to fetch, without duplicates. Objects of other gateways have none. */
@@ -57,7 +57,7 @@ export function configMapsIn(value: unknown, namespace: string): string[] {
 }
 
 export interface FileReference {
-  /** As written. */
+  /** The path as written in the object. */
   readonly file: string;
   readonly code: SourceUse['code'];
   /** A folder that a filter serves. `file` then has a slash appended. */

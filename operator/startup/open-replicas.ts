@@ -73,7 +73,10 @@ interface PeersDeps extends Deps {
   readonly admin: Admin;
 }
 
-/** Whether this replica leaves its proxies to the others. A single one never does: stale is better than none. */
+/**
+ * Returns a check for whether this replica sends its proxies to other replicas because its watches have stalled. A lone
+ * replica never does, because a stale configuration is better than none.
+ */
 export function openYielding(
   { elected }: Replica,
   stalled: () => boolean,

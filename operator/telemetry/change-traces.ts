@@ -14,7 +14,10 @@ import { keyOf } from '#operator/resources/object.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 
-/** `followed`: the objects, proxies and status writes of one trace. `openMs` outlasts the 10 s in which a proxy must ack. */
+/**
+ * `followed` limits the objects, proxies and status writes in one trace. `openMs` exceeds the 10 s that a proxy has to
+ * ack.
+ */
 export const traceBounds = { open: 64, followed: 16, units: 64, openMs: 12_000 };
 
 interface OpenTrace {
@@ -88,7 +91,7 @@ export class ChangeTraces implements ChangeObserver, Disposable {
 
   acked(acks: AckState): void {
     this.acks = acks;
-    // Reading the sessions for each ack of a burst would take the square of the fleet's size.
+    // Batch the checks: scanning all sessions for every ack would be quadratic in the number of proxies.
     if (this.open.size > 0) this.cancelCheck ??= this.clock.timer(1, () => this.checkAcks());
   }
 

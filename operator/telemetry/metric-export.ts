@@ -29,7 +29,7 @@ export function otlpReader(producer: MetricProducer, env: NodeJS.ProcessEnv): Pe
   });
 }
 
-/** What is registered with the returned `metrics` is in both `served` and the producer. */
+/** Wraps `served`, so that each metric that is registered also reaches the OTLP producer. */
 export function withProducer(served: Metrics): { readonly metrics: Metrics; readonly producer: MetricProducer } {
   const readers: (() => MetricData)[] = [];
   const startTime = now();

@@ -69,7 +69,7 @@ export function startSdk(signals: Readonly<Record<'traces' | 'metrics', boolean>
   return { metrics, observer: run.use(new ChangeTraces(trace.getTracer(serviceName, build), systemClock)) };
 }
 
-/** Returns a reader of their number. */
+/** Logs the SDK's errors at a limited rate. Returns a function that reads how many there were. */
 function logErrors(log: Log): () => number {
   let count = 0;
   let quietUntil = 0;

@@ -57,7 +57,7 @@ function checkSource(file: string, target: string): string | null {
     return isIn(file, ['operator']) && isShared ? null : refused('it is outside of this half');
   }
   if (prefix(file, 2) === prefix(target, 2)) {
-    // The lists at the top of these folders import the subfolders.
+    // A file directly in a plugin folder, such as proxy/filters/index.ts, may import all of its subfolders.
     const isList = file.split('/').length === 3;
     const isOther = isIn(file, plugins) && !isList && prefix(file, 3) !== prefix(target, 3);
     return isOther && !isIn(target, [sharedDialect]) ? refused('plugins do not import each other') : null;

@@ -53,9 +53,9 @@ export interface ConsoleReads {
   '/api/calls': { query: { q?: string }; response: CallGraph };
   '/api/broker': { query: { id: string }; response: BrokerHistory };
   '/api/brokers': { query: ListQuery; response: Listing<BrokerRow> };
-  /** `by` is `consumer`, `model` or `provider`. Default: by consumer and model. */
   '/api/usage': { query: ListQuery; response: Listing<UsageRow> };
   '/api/usage-csv': { query: ListQuery; response: { readonly csv: string } };
+  /** `by` is `consumer`, `model` or `provider`. Default: by consumer and model. */
   '/api/ai': { query: ListQuery & { by?: string }; response: AiListing };
   '/api/firewall': { query: ListQuery; response: Listing<FirewallRow> & { readonly coverage: Coverage } };
   '/api/certificates': { query: ListQuery; response: Listing<CertificateRow> };
@@ -160,7 +160,7 @@ export interface TrafficGraph {
   readonly edges: readonly GraphEdge[];
   /** The number of routes that the user may see but that are not in the graph. */
   readonly omittedRoutes: number;
-  /** Those of them that are left out because they are idle. */
+  /** How many of the omitted routes are left out because they are idle. */
   readonly folded: number;
   readonly coverage: Coverage;
 }
@@ -206,7 +206,7 @@ export interface RouteRow {
   readonly methods: readonly string[];
   /** What else a request must meet, such as `X-Canary = 1` or `10%`. */
   readonly conditions: readonly string[];
-  /** The kinds of the filters that it runs, in the pipelines that the user may see. */
+  /** The kinds of the route's filters, in the pipelines that the user may see. */
   readonly filters: readonly string[];
   /** The name of the pipeline, `redirect to https`, or null if the route responds with 503. */
   readonly backend: string | null;
@@ -447,12 +447,12 @@ type AiCount = 'calls' | 'failed' | 'input' | 'output' | 'cacheRead' | 'cost' | 
 /** Totals since the proxies started. `cost` is in US dollars, and only covers the `priced` calls. */
 export interface AiRow extends Readonly<Record<AiCount, number>> {
   readonly labels: Readonly<Partial<Record<'controller' | 'consumer' | 'model' | 'provider', string>>>;
-  /** The mean; null without streams. */
+  /** Mean time to the first token; null if no call was streamed. */
   readonly firstTokenMs: number | null;
 }
 
 export interface AiListing extends Listing<AiRow> {
-  /** Of all matches; null if there are none. */
+  /** The sum of all matching rows; null if there are none. */
   readonly sum: AiRow | null;
   readonly coverage: Coverage;
 }

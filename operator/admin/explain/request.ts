@@ -27,12 +27,12 @@ export interface Request extends Pick<Question, 'method' | 'headers' | 'ip'> {
   readonly place: Place;
   /** The offset that the proxy adds to all ports. The address may give a port with or without it. */
   readonly portOffset?: number;
-  /** From publicPortsOf(). The place may name either port. */
+  /** The result of publicPortsOf(). The request may name either the public port or the port on the proxies. */
   readonly publicPorts?: ReadonlyMap<number, number>;
 }
 
 export interface ListenerAnswer extends Explanation {
-  /** In the mesh: the connection is not HTTP to the sidecars. Without a `status` it reaches its server. */
+  /** Sidecars relay this connection without parsing it as HTTP. Unless `status` is set, it reaches its server. */
   readonly isRelayed?: true;
   readonly url: string;
   /** Absent if the pipeline calls no function. */

@@ -13,7 +13,9 @@ export interface MeshServices {
   readonly services: readonly MeshService[];
   /** A replica of the operator did not answer, so its sidecars are not counted. */
   readonly isPartial: boolean;
-  /** A sidecar that intercepts reports as its Pod. These are the names under which each is shown. */
+  /**
+   * An intercepting sidecar reports under its Pod's name. This maps each Pod to the services under which it is shown.
+   */
   readonly namesOfPods: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -91,7 +93,7 @@ export function declaredServices(units: Units): Pick<MeshServices, 'namesOfPods'
   return { declared: [...declared.values()], namesOfPods };
 }
 
-/** By service. An instance can be in several units, such as those of a canary that falls back. */
+/** The ready addresses of each service. An instance counts once, even if several units list it, as with a canary. */
 function readyAddresses(units: Units): Map<string, Set<string>> {
   const found = new Map<string, Set<string>>();
   for (const { unit } of units.values()) {

@@ -87,7 +87,7 @@ const problem = z.object({
 export type Problem = z.infer<typeof problem>;
 
 const meshService = z.object({
-  /** These three are as in units/mesh-unit.ts. An older operator does not send them. */
+  /** The first three fields mirror proxy/common/contract/units/mesh-unit.ts. An older operator does not send them. */
   mode: z.string().default(''),
   encrypted: z.enum(['all', 'some', 'none']).default('all'),
   withoutSidecar: z.array(z.string()).default([]),

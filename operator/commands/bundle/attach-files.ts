@@ -16,7 +16,7 @@ import type { SourceUse } from '#proxy/common/primitives/schema/sourced-text.ts'
 import type { PlacedFinding } from '../input/placed-finding.ts';
 
 interface Namespaces {
-  /** Of the object; `` leaves it to kubectl. */
+  /** The object's namespace. If it is empty, kubectl chooses one. */
   readonly namespace: string;
   readonly operatorNamespace: string;
 }
@@ -36,7 +36,7 @@ export function attachFiles(object: RawObject, store: Pick<Store, 'get'>, namesp
   for (const use of uses) {
     const { file } = use.source;
     if (file === undefined) continue;
-    // The source emits one for each named file.
+    // The file source stores a File object for each file that an object names.
     const value = store.get(keyOf(namedFileKey(keyOf(object), file)))?.spec as FileValue | undefined;
     const fault = faultOf(JSON.stringify(file), value, use);
     if (value !== undefined && 'data' in value && fault === '') {

@@ -56,7 +56,7 @@ export async function bundleCommand(argv: readonly string[], terminal: Terminal)
   return 0;
 }
 
-/** Also those of other programs, such as Deployments. */
+/** Reads all documents in a file or folder, including kinds that are not ours, such as Deployments. */
 async function documentsIn(place: string): Promise<Mapping[]> {
   const real = await realpath(place);
   const isFolder = (await stat(real)).isDirectory();

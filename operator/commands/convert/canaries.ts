@@ -12,7 +12,7 @@ export interface CanaryOfPath {
   readonly backend: IngressBackend;
 }
 
-/** The oldest canary in the namespace that has the path. */
+/** The oldest canary Ingress of the namespace that declares the same path. */
 export function canaryOf(
   { canaries }: SurveyedHost,
   namespace: string,
@@ -30,7 +30,10 @@ export function canaryOf(
 
 const totalWeight = 1_000_000;
 
-/** `rule` is that of the stable Ingress. Among rules with one header each, the first wins, as among the steps. */
+/**
+ * Expands the stable Ingress's rule into one rule per canary condition. Their order keeps the precedence of
+ * ingress-nginx.
+ */
 export function withCanary(rule: Fields, { route }: CanaryOfPath, canaryRefs: readonly Fields[]): Fields[] {
   const stableRefs = entries(rule['backendRefs']);
   return (route.canary?.steps ?? []).map(({ when = [], do: actions }) => {

@@ -62,7 +62,7 @@ export function convertIngress(ingress: ReadIngress, context: Context): Conversi
   };
 }
 
-/** Its backends are in the routes of the stable Ingresses. */
+/** A canary gets no routes of its own. Its backends are added to the routes of the stable Ingresses. */
 function convertCanary({ raw, spec }: ReadIngress, context: Context): Conversion {
   const found = (spec.canaryRules ?? []).flatMap(({ host, paths }) =>
     paths.flatMap((path) => context.survey.host(host || anyHost).winners.get(placeKey(path)) ?? []),

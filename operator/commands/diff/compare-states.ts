@@ -1,4 +1,4 @@
-// Compares two states port by port, and counts which changes logged requests meet.
+// Compares two states port by port, and counts how many logged requests each change affects.
 
 import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
@@ -19,7 +19,7 @@ export function comparePorts(before: State, after: State): PortDiff[] {
   );
   const oldPort = (name: string): Port => oldPorts.get(name) ?? new Port(before, name);
   const diffs = ofKind(after.units, 'listener').map(({ unit: { name }, content }) => {
-    // With another address, a port has another name.
+    // The name of a listener includes its address, so a port that moved to another address has a new name.
     const moved = before.units.has(name)
       ? undefined
       : [...gone].find((old) => numberOf(old.content) === numberOf(content) && gone.delete(old));
@@ -65,7 +65,7 @@ function contentOf({ objects }: State, key: string): string {
   return canonicalJson([objects.get(key)?.spec, objects.get(key)?.annotations]);
 }
 
-/** Returns how many of the requests meet any change. */
+/** Returns how many of the requests are affected by any change. */
 export function countRequests(ports: readonly PortDiff[], requests: readonly LoggedRequest[]): number {
   const usual = ports
     .filter(({ listener }) => schemeOfListener(listener).startsWith('http') && listener.meshTls === undefined)

@@ -93,7 +93,7 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
     ...skippedEdits(old.skipped, input.skipped ?? []),
   ];
   if (tellUnread({ places: old.places }, terminal) > 0) undecided.push('some of the old manifests cannot be read');
-  // Their routes would only count as newly served, even if they have lost a login.
+  // A route with a missing file was closed in the old state. It would show as newly served even if it has lost a login.
   const stillUnread = unreadFiles(input);
   const unread = [...unreadFiles(old)].filter((name) => !stillUnread.has(name));
   undecided.push(...unread.map((name) => `in the old state, a file is missing or cannot be bundled: ${name}`));
@@ -111,7 +111,7 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
   return found.some((kind) => failOn.length === 0 || failOn.includes(kind)) ? 1 : 0;
 }
 
-/** Where a served folder is found differs between two copies of the same manifests. */
+/** Drops the absolute paths of served folders, which differ between two copies of the same manifests. */
 function withoutFolders({ objects }: Pick<Input, 'objects'>): Input['objects'] {
   return objects.filter(({ kind, spec }) => kind !== fileKind || !('folder' in spec));
 }
@@ -121,7 +121,7 @@ function unreadFiles({ objects }: Pick<Input, 'objects'>): Set<string> {
   return new Set(unread.map(({ name }) => name));
 }
 
-/** File objects hold the compiled policies. */
+/** The cluster's objects as the old state. File objects are kept, because they hold the compiled Rego policies. */
 function storedIn({ stored = [], objects }: Input): Pick<Input, 'objects' | 'places' | 'skipped'> {
   return { objects: [...stored, ...objects.filter(({ kind }) => kind === fileKind)], places: [] };
 }

@@ -31,10 +31,10 @@ import {
 import { changedAmong, type Fingerprinted, isOpenExpression, pathDoubts, usesExpression } from './requests/doubts.ts';
 
 export interface Change {
-  /** In the order of the report. The first is the one that it is listed under. */
+  /** Sorted as in the report, which lists the change under the first kind. */
   readonly kinds: readonly ChangeKind[];
   readonly example: string;
-  /** The route or the refusal that the example meets. Empty for changes of a port or a certificate. */
+  /** The route or refusal that the example request gets. Empty for changes of a port or a certificate. */
   readonly before: string;
   readonly after: string;
   readonly details: readonly string[];
@@ -51,12 +51,12 @@ export class PortDiff {
   private readonly after: Port;
   /** The old ports on other addresses, from which a route may have come. */
   private readonly elsewhere: readonly Port[];
-  /** Null for a pair of outcomes that do not differ. */
+  /** The change for each pair of old and new outcome; null if they do not differ. */
   private readonly found = new Map<string, Change | null>();
   private readonly ofHosts = new Map<string, readonly Change[]>();
   private readonly addresses = new Map<string, readonly string[]>();
   private readonly expressions = new Map<string, readonly Matcher[]>();
-  /** By pair of outcomes. */
+  /** The cached differences for each pair of old and new outcome. */
   private readonly differences = new Map<string, readonly Difference[]>();
   private probes = 0;
 
@@ -94,7 +94,10 @@ export class PortDiff {
     return [...this.hostChanges(probe.host), ...ofRoute];
   }
 
-  /** Where a route's expression cuts through the path, no example may lie in both, so every request counts. */
+  /**
+   * Whether the probe may stand for requests to a guarded path. If a route's regular expression partly overlaps that
+   * path, there may be no probe that matches both, so every probe counts.
+   */
   private mayMatch({ kind, text }: GuardedPath, { host, target }: Probe): boolean {
     const [start, path] = [text.toLowerCase(), decodedPathOf(target).toLowerCase()];
     if (kind === 'exact') return path === start;
@@ -152,7 +155,7 @@ export class PortDiff {
     const differences = differencesOf(old.treatment, now.treatment);
     if (old.path !== now.path)
       differences.push({ kind: 'other-filters', text: `the server's path: ${old.path} → ${now.path}` });
-    // The client used to fall through to another route, and now gets what only listed addresses got.
+    // Detects a lost IP filter: this client now reaches a backend that only listed addresses used to reach.
     const wasListed = (ip: string): boolean => {
       const { id, isListed, treatment } = this.before.outcomeOf({ ...probe, ip });
       return isListed === true && id !== old.id && treatment?.settings.get('backend')?.value === backend?.value;
@@ -162,7 +165,7 @@ export class PortDiff {
     return differences;
   }
 
-  /** Which of two addresses is the public one is unknown, but other clients now reach the backend. */
+  /** Reports a backend that moved to another listening address, where different clients can reach it. */
   private moveDifferences(probe: Probe, old: Outcome, { treatment: now }: Outcome): Difference[] {
     const hasBackend = ({ treatment }: Outcome): boolean =>
       treatment?.settings.get('backend')?.value === now?.settings.get('backend')?.value;

@@ -7,7 +7,9 @@ import { type Skipped, skipNote } from '../input/repository/skipped.ts';
 import { variablesOf } from '../input/repository/variables.ts';
 import type { State } from './behaviour/state.ts';
 
-/** Without `before`, the old state is a cluster, and any patch or values file may differ from it. */
+/**
+ * Lists changes in skipped files. Without `before`, the old state is a cluster, so any patch or values file may differ.
+ */
 export function skippedEdits(before: readonly Skipped[] | undefined, after: readonly Skipped[]): string[] {
   const idOf = ({ relative, content }: Skipped): string => `${relative} ${content}`;
   const onlyIn = (some: readonly Skipped[], others: readonly Skipped[]): Skipped[] => {

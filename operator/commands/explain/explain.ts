@@ -146,7 +146,7 @@ function onPath(
   return { rejected, live: { ...live, states: live.states.filter(({ unit }) => units.includes(unit)) } };
 }
 
-/** One listener serves the request, and all others do too or answer 404, as a catch-all on another port may. */
+/** Whether a listener serves the request, and every other listener either serves it too or answers 404. */
 function isWell(answers: readonly Answer[]): boolean {
   return answers.some(isServed) && answers.every((one) => isServed(one) || one.status === 404);
 }

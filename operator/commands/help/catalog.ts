@@ -24,9 +24,9 @@ import { consumerSettings } from '../new/consumer.ts';
 import { usageSettings } from '../usage.ts';
 
 export interface CommandHelp {
-  /** Like `examples`, without `easegress`. */
+  /** The forms of the command line. These and `examples` omit the leading `easegress`. */
   readonly usage: readonly string[];
-  /** Its first sentence stands alone. */
+  /** The description. Its first sentence is also used alone, as a summary. */
   readonly about: string;
   readonly examples: readonly string[];
   readonly flags: readonly FlagLine[];

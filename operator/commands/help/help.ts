@@ -57,7 +57,7 @@ Environment variables can replace flags: EASEGRESS_STATE_DIR for --state-dir.
 Exit codes: 0 for success, 1 for a problem, 2 for incorrect usage.
 `;
 
-/** In the order in which they are shown. A flag belongs to the first group that matches, or else to `Flags`. */
+/** The headings of flags, in display order. A flag belongs to the first group that matches, or else to `Flags`. */
 const groups: readonly (readonly [title: string, names: RegExp])[] = [
   ['Cluster', /^(kubernetes|kubeconfig|context|release|namespace|pod-|lease-|leader-|publish-)/],
   [
@@ -76,7 +76,7 @@ const groups: readonly (readonly [title: string, names: RegExp])[] = [
   ['Process log and metrics', /^(log-|max-series|compact-metrics|easegress-metrics)/],
   ['Tracing', /^tracing/],
 ];
-/** Up to this many are one list. */
+/** A command with at most this many flags shows them in one list, without groups. */
 const maxUngrouped = 14;
 
 export function nameOf([flag]: FlagLine): string {

@@ -57,7 +57,7 @@ export function checkRepository(input: Input, now: () => number): CheckResult {
   return { ...checked, findings: withUndecided(checked.findings.filter(isReal), input.objects) };
 }
 
-/** Further variants of an object are not compiled, but their fields can still be checked. */
+/** If several overlays define an object, only the first is compiled. This validates the fields of the others. */
 export function variantErrors({ skipped = [], compiler }: Input): PlacedFinding[] {
   return skipped.flatMap(({ object }) => {
     if (object === undefined || !isOurs(object, compiler)) return [];

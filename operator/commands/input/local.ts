@@ -71,7 +71,7 @@ async function runningGateways(env: Terminal['env']): Promise<Found[]> {
       });
       return [{ ...localGateway.parse(await response.json()), address }];
     } catch (error) {
-      // Its gateway was killed.
+      // Nothing listens on the socket, so a gateway that was killed has left it behind.
       if (codeOf(error) === 'ECONNREFUSED') rmSync(file, { force: true });
       return [];
     }
@@ -79,7 +79,7 @@ async function runningGateways(env: Terminal['env']): Promise<Found[]> {
   return (await Promise.all(found)).flat();
 }
 
-/** Among several, the one that was started in the current folder or serves it. */
+/** If several gateways run, selects the one that was started in the current folder or serves it. */
 function chosen(all: readonly Found[]): Found | undefined {
   const here = all.length > 1 ? all.filter(({ cwd, files }) => [cwd, files].includes(process.cwd())) : all;
   if (here.length === 1 || all.length === 0) return here[0];

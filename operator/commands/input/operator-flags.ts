@@ -71,7 +71,10 @@ export const takenFlags = [
   '--waf',
 ];
 
-/** For a tenant, who cannot see the flags. With the defaults, its objects would be skipped or reported as missing. */
+/**
+ * Flags to assume if the user may not read the operator's. With the defaults, objects of optional features would be
+ * skipped or reported as missing.
+ */
 export function assumedFlags(namespaces: readonly string[]): string[] {
   const features = ['acme', 'ai-gateway', 'config-maps', 'consumers', 'gateway-api', 'http3', 'waf'].map(
     (name) => `--${name}=true`,

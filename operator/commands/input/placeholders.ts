@@ -37,7 +37,7 @@ export function placeholdersFor(objects: readonly RawObject[], options: ReadOpti
   };
   for (const object of objects) {
     visit(object.spec, '', object.namespace);
-    // ingress-nginx has its users under this key.
+    // ingress-nginx reads the users for basic authentication from the key `auth`.
     for (const key of referencesOf(object, options)) if (key.startsWith('Secret/')) want(key, 'auth');
   }
   return Array.from(wanted, ([key, parts]) => {

@@ -65,7 +65,7 @@ export async function readRepository(
     const isExpected = ({ file, relative }: InputFile): boolean =>
       file === '-' || (relative === '' && listings.length === 1);
     const left = listing.files.map((file) => ({ ...file, contents: sifter.sift(file, isExpected(file)) }));
-    // A folder with nothing but data is probably the wrong one.
+    // A folder that only holds data files is probably the wrong one, so it is reported as empty.
     const mayBeEmpty = sifter.skipped.slice(from).some(({ reason }) => reason !== 'data' || listings.length > 1);
     addAll(events, await eventsOf(table, { ...listing, files: left }, { mayBeEmpty }));
   }
@@ -114,13 +114,13 @@ function withoutUsedFiles(skipped: readonly Skipped[], events: readonly ObjectEv
   );
 }
 
-/** A file that was already read through another path does not count as empty. */
+/** Whether any file at or below `place` defines objects, including files that were read through another path. */
 function states(table: FileTable, place: string): boolean {
   const below = path.join(place, '-').slice(0, -1);
   return [...table.places].some((file) => (file === place || file.startsWith(below)) && table.states(file));
 }
 
-/** Otherwise a wrong folder, or a pipe whose producer failed, would look like success. */
+/** The error for an input without objects. Without it, a wrong folder or a failed pipe would look like success. */
 function nothingIn(place: string): ObjectEvent[] {
   const message = 'it contains no objects; correct the path after -f (in a folder, *.yaml, *.yml and *.json are read)';
   return [{ type: 'diagnostics', place, diagnostics: [aboutFile(place, { code: 'FileUnreadable', message })] }];

@@ -34,7 +34,7 @@ export interface Input {
   /** Findings about files and documents rather than objects. */
   readonly places: readonly PlacedFinding[];
   readonly skipped?: readonly Skipped[];
-  /** Those of `objects` that are made up, because something that was skipped may define them. */
+  /** The placeholders among `objects`. They stand for objects that a skipped file, such as a chart, may define. */
   readonly assumed?: readonly RawObject[];
   /** Status of a cluster's objects, by key. */
   readonly observed: ReadonlyMap<string, Observed>;

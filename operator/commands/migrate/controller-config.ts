@@ -70,7 +70,7 @@ function streamConfigs(all: readonly ConfigMap[]): StreamConfig[] {
   });
 }
 
-/** Those that were written by hand have no labels. */
+/** Finds `tcp-services` and `udp-services` by name, because ConfigMaps that no chart created have no labels. */
 async function staticServices(asked: CommandArguments, terminal: Terminal): Promise<ConfigMap[]> {
   using client = await openClientOrSay(asked, terminal);
   const lists = ['tcp', 'udp'].map((protocol) =>
@@ -94,7 +94,7 @@ function isOfController({ metadata: { name, labels } }: ConfigMap): boolean {
   return chartNames.includes(labels?.[nameLabel] ?? '') && name.endsWith('-controller');
 }
 
-/** Returns a message if they cannot be read. */
+/** The ConfigMaps in the files, or an error message if the files cannot be read. */
 async function inFiles(asked: CommandArguments, terminal: Terminal): Promise<ConfigMap[] | string> {
   const { events } = await readRepository(asked, terminal);
   const found = events.flatMap((event) => {

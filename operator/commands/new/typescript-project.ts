@@ -35,7 +35,7 @@ export async function typeScriptFiles(name: string): Promise<Readonly<Record<str
       // tsx compiles with esbuild, as the gateway does, and also on a Node that cannot run TypeScript.
       scripts: { start: 'easegress run .', test: 'tsx --test *.test.ts' },
       devDependencies: { '@types/node': '^24.0.0', easegress: `file:./${libraryFolder}`, tsx: '^4.20.0' },
-      // esbuild works without its script, and npm warns unless the project decides.
+      // esbuild needs no install script, but npm warns unless the project allows or denies it.
       allowScripts: { esbuild: false },
     }),
     'tsconfig.json': jsonText({ compilerOptions }),

@@ -18,7 +18,7 @@ export const objectSettings = z.strictObject({
 
 export interface ObjectArguments extends z.infer<typeof objectSettings> {
   readonly words: readonly string[];
-  /** `words` before `pipeline/web` was split. */
+  /** The arguments as typed. In `words`, one such as `pipeline/web` is split into kind and name. */
   readonly typed: readonly string[];
   readonly files: readonly string[];
   readonly all: boolean;

@@ -18,9 +18,9 @@ import { type Login, loginOf } from './logins.ts';
 export interface ApiSite {
   /** In the order in which they must be tried. */
   readonly paths: readonly Mapping[];
-  /** By name: the filters before the Proxy. */
+  /** The filters before the Proxy, by the name of the pipeline. */
   readonly pipelines: ReadonlyMap<string, readonly Mapping[]>;
-  /** What the user has to do to open operations. */
+  /** What the user must add before the closed operations can be called. */
   readonly notes: readonly string[];
 }
 
@@ -100,7 +100,10 @@ function keyNotes(logins: readonly Login[]): string[] {
   ];
 }
 
-/** The largest pipeline takes all other paths. Its operations only need routes where those of another would catch them. */
+/**
+ * The largest pipeline is the catch-all. Its operations only get routes where another pipeline's route would match
+ * them.
+ */
 function pathsOf(routes: readonly Route[], usual: string): Mapping[] {
   const others = routes.filter(({ backend }) => backend !== usual);
   const needed = routes.filter((route) => others.some((other) => mayOverlap(route, other))).toSorted(byPrecedence);
@@ -129,7 +132,7 @@ function mayOverlap(a: Route, b: Route): boolean {
   );
 }
 
-/** As OpenAPIValidator chooses. */
+/** Sorts operations in the order in which OpenAPIValidator matches them. */
 function byPrecedence(a: Route, b: Route): number {
   const differences = a.segments.map((segment, at) => specificity(b.segments[at] ?? '') - specificity(segment));
   return (

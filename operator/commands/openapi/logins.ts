@@ -10,7 +10,7 @@ export interface Login {
   readonly filters: readonly Mapping[];
   /** The schemes that `filters` verify. */
   readonly verified: readonly string[];
-  /** For each of the others, a filter to complete. */
+  /** For each scheme that is not verified, a suggested filter for the user to complete. */
   readonly missing: readonly (readonly [scheme: string, filter: string])[];
 }
 

@@ -7,7 +7,7 @@ import { isMapping, type Mapping, mappingOf } from '#proxy/common/primitives/map
 const aboutOtherThings: ReadonlySet<string> = new Set(['responses', 'callbacks', 'tags', 'encoding']);
 
 export function pruned({ root, used }: ApiDocument): Mapping {
-  /** Unless the value `isNeeded`, only what references lead to is kept. Undefined if nothing is. */
+  /** Copies a needed value. Of any other, it keeps only the parts that a `$ref` points to, or returns undefined. */
   const copy = (value: unknown, isNeeded: boolean): unknown => {
     if (Array.isArray(value)) {
       const items = value.map((item) => copy(item, isNeeded));

@@ -12,7 +12,7 @@ type Environment = Terminal['env'];
 /** The response of the action `gateway`. */
 export const localGateway = z.object({
   pid: z.number(),
-  /** Absolute, like `files`. */
+  /** The gateway's working directory. This path and `files` are absolute. */
   cwd: z.string(),
   files: z.string(),
   /** Its flags that change how objects are compiled. */
@@ -31,7 +31,7 @@ export function ownSocket(env: Environment): string {
   return file;
 }
 
-/** Includes those of gateways that were killed. */
+/** The sockets of this user's gateways, including stale ones that killed gateways left behind. */
 export function allSockets(env: Environment): string[] {
   const folder = folderOf(env);
   const names = isPrivate(folder) ? readdirSync(folder).filter((name) => name.endsWith('.sock')) : [];

@@ -69,7 +69,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
   const { logLevel, logFormat, portOffset } = options.proxy;
   const api = await prepareAdminApi(settings.apiAddr, createLogger({ level: logLevel, format: logFormat }));
   const { log } = api;
-  // The access log may have standard output for itself.
+  // Print to standard error, because standard output may be reserved for the access log.
   const print = linePrinter(logFormat, log, lineOutlet(2));
   const started = await startFolderControl(settings, { proxy: options.proxy, log, print });
   const control = run.use(started.control);

@@ -22,7 +22,7 @@ export interface RunArguments extends Pick<BesideProxyOptions, 'settings' | 'giv
 export const runFields = { ...besideProxySettings.shape, ...proxySettingsSchema.shape };
 
 export function readRunArguments(argv: readonly string[], env: Terminal['env']): RunArguments {
-  // `--port` is only known so that it gets a useful answer.
+  // `--port` is not a flag of `run`. It is parsed only to give a helpful error.
   const { words, several, given } = parseArguments(runFields, argv, {
     repeatable: ['--files', '--port'],
     isWord: existsSync,

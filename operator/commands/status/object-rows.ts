@@ -106,7 +106,10 @@ export function rowsOfCluster(input: Input, { statuses }: CheckResult): ObjectRo
   return (input.compiler.namespaces ?? []).length === 0 ? rows : rows.map(withoutRefutedErrors);
 }
 
-/** The operator also sees the other namespaces, so its verdict counts. */
+/**
+ * Drops errors found here if the stored status contradicts them. The operator sees namespaces that this command may
+ * not.
+ */
 function withoutRefutedErrors(row: ObjectRow): ObjectRow {
   const { conditions, findings, outdated } = row;
   const isProgrammed = !outdated && conditions.some(({ type }) => type === 'Programmed');

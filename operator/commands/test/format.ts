@@ -16,22 +16,22 @@ export interface Selector {
 export interface Answer {
   status: number;
   readonly headers: [string, string][];
-  /** Absent = a description of the request. */
+  /** Without a body, the stand-in responds with a description of the request. */
   body?: Buffer;
   delayMs: number;
 }
 
-/** The answers are given in turn, and the last one is repeated. Without any, the server is down. */
+/** How a stand-in server behaves. It gives the answers in turn and repeats the last one. Without any, it is down. */
 export interface Script extends Selector {
   readonly answers: Answer[];
 }
 
 export interface Expectation {
   readonly text: string;
-  /** Null = the response to the client. */
+  /** The requests to stand-ins that are checked. Null checks the response to the client instead. */
   readonly of: Selector | null;
   readonly kind: (typeof forms)[number][0];
-  /** Of a header, in lower case. */
+  /** The name of the header that is checked, in lower case. */
   readonly name: string;
   readonly value: string;
 }
@@ -48,12 +48,12 @@ export interface Test {
 
 export interface TestFile {
   readonly tests: Test[];
-  /** Those outside of a test. */
+  /** Server behaviour that is declared outside of any test, and so applies to all tests of the file. */
   readonly scripts: Script[];
   readonly errors: string[];
 }
 
-/** The first match counts. */
+/** The syntax of each kind of expectation. The first pattern that matches a line decides. */
 const forms = [
   ['status', /^(?<value>[1-5]\d\d)$/, 'client'],
   ['from', /^from server (?<value>\S+)$/, 'client'],

@@ -43,7 +43,7 @@ interface Start {
   readonly events: readonly ObjectEvent[];
   readonly settings: OperatorSettings & { readonly trustedPeers: string };
   readonly tests: readonly Test[];
-  /** For what filters fetch when they start. */
+  /** How stand-ins answer the requests that filters make while they start. */
   readonly scripts: readonly Script[];
   readonly log: Log;
 }
@@ -56,14 +56,14 @@ export class TestGateway implements AsyncDisposable {
   readonly tokens = new Tokens();
   /** Finished requests, by the port of the client. */
   readonly records = new Map<number, Redacted>();
-  /** What firewalls have said since the current test began. */
+  /** The verdicts of WAF filters since the current test began. */
   readonly verdicts: VerdictNotice[] = [];
   readonly detections: Promise<unknown>[] = [];
   /** `RULE INDEX` of each path that got a request. */
   readonly reached = new Set<string>();
   /** Key sets and discovery documents. */
   readonly documents: Script[] = [];
-  /** Calls that the gateway makes at times of its own choice. */
+  /** Calls that the gateway makes in the background, independently of any test. */
   readonly background: Selector[] = [];
   private readonly run = new AsyncDisposableStack();
   private control: Control | null = null;
@@ -228,7 +228,7 @@ export class TestGateway implements AsyncDisposable {
     };
   }
 
-  /** What is not ready yet. */
+  /** Lists the parts of the gateway that are not ready yet. */
   private awaited(control: Control): string[] {
     const { version = '', entries = {} } = this.runtime?.table() ?? {};
     const units = unitsOf(control);
@@ -243,7 +243,7 @@ export class TestGateway implements AsyncDisposable {
   }
 }
 
-/** Also ends when the time is over. */
+/** Polls until `isDone` is true or `maxMs` have passed. A timeout is not an error. */
 export async function until(isDone: () => boolean, maxMs: number): Promise<void> {
   const end = performance.now() + maxMs;
   do await sleep(5);

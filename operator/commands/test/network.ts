@@ -48,7 +48,7 @@ export function isolate(): Network {
   Object.assign(process.getBuiltinModule('node:dgram').Socket.prototype, { send: refuse, connect: refuse });
   const tls = process.getBuiltinModule('node:tls');
   const secure = tls.connect as (...values: unknown[]) => unknown;
-  // No stand-in has a certificate from the authority that an object trusts.
+  // Skip verification, because stand-ins have no certificate from the CAs that the objects trust.
   const trusting = (value: unknown) => (isMapping(value) ? { ...value, rejectUnauthorized: false } : value);
   Object.assign(tls, { connect: (...values: unknown[]) => secure(...values.map(trusting)) });
   syncBuiltinESMExports();
@@ -81,7 +81,7 @@ function replaceTcp(network: Network): void {
           return this.destroyed || connect.call(this, { host: loopback, port });
         })
         .catch((error: unknown) => this.destroy(asError(error)));
-      // Makes writes wait.
+      // Node buffers writes while `connecting` is set.
       return Object.assign(this, { connecting: true });
     },
   });

@@ -9,7 +9,7 @@ export function isTestFile(name: string): boolean {
   return /\.tests$/i.test(name);
 }
 
-/** `examples` are the places of requests in comments that expect nothing. */
+/** `examples` are the locations of curl commands in comments that have no expectations, and so are not tests. */
 export async function readTests(places: readonly string[]): Promise<{ files: TestFile[]; examples: string[] }> {
   const files: TestFile[] = [];
   const examples: string[] = [];

@@ -26,7 +26,7 @@ export async function addMissing({ compiler, store, loop }: Control, hosts: read
   for (let before = -1; before !== store.sequence; await loop.settled()) {
     before = store.sequence;
     for (const { code, message } of [...compiler.diagnostics().values()].flat()) {
-      // Only the finding about one of the chart's classes names the controller.
+      // Only the chart's own classes are created. The finding for such a class is the only one that names a controller.
       const [, className = '', controllerName] =
         /^GatewayClass (\S+) does not exist.*`controllerName: (\S+?)`/.exec(message) ?? [];
       if (controllerName !== undefined && !added.has(`GatewayClass ${className}`)) {

@@ -49,7 +49,7 @@ export function coverage(units: Units, reached: ReadonlySet<string>): { total: n
       for (const [index, title] of routesOf(units, rule).entries()) {
         const path = paths[index];
         if (path === undefined || path.redirect !== undefined) continue;
-        // A second way to the same function.
+        // Skip the route that selects a function by header, because it duplicates the function's own route.
         if (path.headers.some(({ key }) => key === 'X-FaaS-Func-Name')) continue;
         const key = JSON.stringify([title, path.headers, path.queries, path.pipeline]);
         routes.set(key, { title, isReached: routes.get(key)?.isReached === true || reached.has(`${rule} ${index}`) });

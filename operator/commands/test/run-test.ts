@@ -24,7 +24,9 @@ const maxLateMs = 2000;
 const maxShown = 1000;
 const usualStatus: Expectation = { text: '200', of: null, kind: 'status', name: '', value: '200' };
 
-/** `shared` are the scripts from outside the test. It has passed if there are no differences. */
+/**
+ * Runs one test, which passes if the result has no differences. `shared` are the scripts that apply to the whole file.
+ */
 export async function runTest(
   test: Test,
   shared: readonly Script[],
@@ -70,7 +72,9 @@ export async function runTest(
   return { differences: [...unknownServers(names, standIns), ...differences], record };
 }
 
-/** A misspelt server would get nothing, and its being down would change nothing. */
+/**
+ * Finds misspelt server names. A test that expects such a server to get nothing, or to be down, would pass by mistake.
+ */
 export function unknownServers(names: readonly string[], standIns: StandIns): string[] {
   const known = [...standIns.known.keys()];
   return [...new Set(names)]
@@ -105,7 +109,7 @@ function compare(
   const isLast = of.server === '' && of.path === '' && calls.some(({ server }) => server === from);
   const meant = isLast ? calls.filter(({ server }) => server === from) : calls;
   const verdicts = meant.map((call) => compareCall(expected, call));
-  // One request must have what is expected, but none may have what is ruled out.
+  // A positive expectation needs one request that meets it. A negative one, such as `no body`, must hold for all.
   const deciding = verdicts.find(([isMet]) => isMet !== (kind === 'noHeader' || expected.text.endsWith('no body')));
   return deciding ?? verdicts.at(-1) ?? [false, 'no request'];
 }
@@ -140,7 +144,7 @@ function compareMessage({ kind, name, value }: Expectation, { headers, body }: M
   return [kind === 'body' ? text === value : text.includes(value), shown];
 }
 
-/** Objects may have further members. */
+/** Whether the JSON value `found` matches `wanted`. Objects in `found` may have additional members. */
 function includes(found: unknown, wanted: unknown): boolean {
   if (Array.isArray(wanted))
     return (

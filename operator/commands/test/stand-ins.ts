@@ -34,7 +34,7 @@ const maxEchoedBytes = 1024;
 const webSocketId = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 
 export class StandIns implements Disposable {
-  /** Since the test began. */
+  /** The requests received since the current test began. */
   calls: Call[] = [];
   /** The servers that objects name or that were called, each with the Services that it belongs to. */
   readonly known = new Map<string, Set<string>>();

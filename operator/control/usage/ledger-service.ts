@@ -53,11 +53,11 @@ export class LedgerService implements AsyncDisposable {
     this.send = sharing.relayTo(this.deps.topic, this.take);
   }
 
-  /** The totals, on any replica. Those that do not lead see what was saved last. */
+  /** The totals, on any replica. A follower reads what the leader saved last. */
   async read(): Promise<Ledger> {
     if (this.ledger !== null) return this.ledger;
     const at = performance.now();
-    // With storage of its own, since reading changes the version on which the next write is based.
+    // Use separate Storage objects, because a read changes the version on which their next write is based.
     if (this.stored === null || at - this.stored.at > saveIntervalMs / 2)
       this.stored = { at, ledger: this.load(this.deps.names.map((name) => storageOf(this.deps, name))) };
     return this.stored.ledger;
@@ -113,7 +113,7 @@ export class LedgerService implements AsyncDisposable {
     if (leadership.leading) this.ledger = ledger;
   }
 
-  /** False if another replica has written, or may do so. */
+  /** Returns false if another replica has written a page, or if this one may no longer be the leader. */
   private async save(ledger: Ledger): Promise<boolean> {
     ledger.makeRoom();
     const snapshot = ledger.snapshot();
@@ -126,7 +126,7 @@ export class LedgerService implements AsyncDisposable {
   private async load([first, ...others]: readonly Storage[]): Promise<Ledger> {
     const { topic, cluster, consumerOf } = this.deps;
     const now = (): number => Math.floor(cluster?.client.serverClock.now() ?? Date.now());
-    // The first page says what is saved, so the others must not be older.
+    // Read page 0 first. It records which batches are saved, so the other pages must be at least as new.
     const texts = [(await first?.read()) ?? '', ...(await Promise.all(others.map((page) => page.read())))];
     return new Ledger(topic, texts, { now, consumerOf });
   }

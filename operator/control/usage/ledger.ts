@@ -1,7 +1,8 @@
 // The leader's totals of quotas and budgets (proxy/common/contract/reports/accounts.ts), and their stored form.
 //
-// Accounts fill one page after the other, and each page is stored by itself. The first page is written last, and says
-// which batches are saved. The others say which batches they include, so that a save that breaks off counts none twice.
+// Proxies (senders) report their usage in numbered batches. Accounts are divided into pages, which are stored
+// separately. Page 0 is written last, and records which batches are completely saved. Every other page records the
+// batches that it includes, so that none is counted twice after an interrupted save.
 
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
@@ -24,7 +25,7 @@ import { tryJson } from '#proxy/common/primitives/mapping.ts';
 
 /** The ledger remembers the proxies that have reported most recently. */
 const maxSenders = 2_000;
-/** A result of a ledger with pages has the changes of a few rounds. With one page, they must fit into a message. */
+/** Limits the changes in a result of a paged ledger, so that they fit into one message together with a whole page. */
 const paging = { rounds: 4, changesPerRound: 1_500 };
 
 const storedShape = z.object({
@@ -77,7 +78,7 @@ export class Ledger {
   private readonly pages: readonly Page[];
   private readonly pageSize: number;
   private readonly senders = new Map<string, ReturnType<typeof newSender>>();
-  /** Changed accounts that no result has had yet, oldest first. */
+  /** Accounts whose changes have not been sent to the proxies yet, oldest first. */
   private readonly unannounced = new Set<Account>();
   private readonly deps: LedgerDeps;
   private term = randomUUID();
@@ -106,7 +107,7 @@ export class Ledger {
     sender.heardAt = this.deps.now();
     sender.round = term === this.term ? round : 0;
     sender.page = term === this.term ? page : 0;
-    // It must first learn which of its earlier batches we lack.
+    // Ignore batches from another term: the proxy must first learn which of its earlier batches this ledger lacks.
     if (term !== this.term) return;
     for (const { number, entries } of batches) {
       if (number <= sender.counted) continue;
@@ -159,8 +160,8 @@ export class Ledger {
   }
 
   /**
-   * The totals of a removed consumer stay until room is short, so that a faulty edit resets nothing. Then the namespace
-   * that has removed the most loses them first.
+   * Once the ledger is 90% full, evicts unused accounts, and the deleted consumers of the namespace that has the most.
+   * Until then a deleted consumer keeps its totals, so that a faulty edit resets nothing.
    */
   makeRoom(): void {
     const { size } = this.accounts;
@@ -178,7 +179,7 @@ export class Ledger {
       page.accounts.delete(id);
       page.changes++;
     }
-    // Proxies get the whole list again.
+    // A new term makes the proxies fetch all totals again.
     if (this.accounts.size < size) this.term = randomUUID();
   }
 

@@ -43,7 +43,7 @@ export function storageOf(
   };
 }
 
-/** It is not watched, because a write must fail if it is not based on the version that the totals came from. */
+/** The ConfigMap is not watched, because a write must conflict if it has changed since the totals were loaded. */
 function configMap(client: ApiClient, namespace: string, name: string, fileName: string): Storage {
   const all = `/api/v1/namespaces/${encodeURIComponent(namespace)}/configmaps`;
   const fresh = {
@@ -72,7 +72,7 @@ function configMap(client: ApiClient, namespace: string, name: string, fileName:
     async write(text) {
       const data = { [fileName]: text };
       if (stored !== fresh && (await send({ method: 'PUT', body: { ...stored, data } })) === 200) return true;
-      // Also restores one that was deleted. It fails if the ConfigMap exists.
+      // Create the ConfigMap if it is new or was deleted. This fails if it exists.
       return (await send({ method: 'POST', path: all, body: { ...fresh, data } })) === 200;
     },
   };

@@ -30,7 +30,7 @@ const csvColumns = [
   'leftThisMonth',
 ] as const;
 
-/** RFC 4180, but lines end as in all output of commands. */
+/** Follows RFC 4180, except that lines end with LF. */
 export function usageCsv(rows: readonly UsageRow[]): string {
   const lines = [csvColumns, ...rows.map((row) => csvColumns.map((column) => csvField(row[column])))];
   return lines.map((fields) => `${fields.join(',')}\n`).join('');

@@ -26,7 +26,7 @@ const needless: Readonly<Record<string, string>> = {
 const customData =
   'put the data into a ConfigMap, and name it in `data` of the `HeaderLookup` filter; for a gateway with `--api-addr`, `easegress apply` stores the document';
 
-/** What replaces such an object. */
+/** Advice on what to use instead, by Easegress kind. */
 const replaced: Readonly<Record<string, string>> = {
   GRPCServer: 'use an HTTPServer, which also serves gRPC, and a `Proxy` with `h2c://` servers',
   FaaSController:

@@ -6,14 +6,17 @@ import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { isMapping, type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { absenceOf, metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
 
-/** `isExport`: Go wrote the object, with `null` and `""` for all that is unset, so those are no slips even in a restriction. */
+/**
+ * `isExport`: egctl wrote the object, with `null` and `""` for unset fields. Such values are then dropped even from
+ * fields that restrict access, where they would otherwise be reported as mistakes.
+ */
 export function withoutZeroValues(schema: z.ZodType, value: Mapping, isExport = false): Mapping {
   const fields = fieldsOf(schema, value);
   return Object.fromEntries(
     Object.entries(value).flatMap(([name, member]) => {
       const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
       if (field === undefined) return [[name, member]];
-      // Without certificates of its own, a server gets the default one, which opens nothing.
+      // Null `certs` and `keys` are safe to drop: the server then uses the default certificate.
       if (
         member === null &&
         ((isExport && shapeOf(field).type !== 'leaf') || ('certs' in fields && (name === 'certs' || name === 'keys')))

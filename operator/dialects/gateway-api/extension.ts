@@ -21,7 +21,7 @@ import { gatewayApiRules } from './rbac.ts';
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
-    /** Default: those for a folder of manifests. */
+    /** Defaults to the options for a folder of manifests. */
     readonly gateways?: GatewayOptions;
   }
 }

@@ -12,7 +12,10 @@ import { quotedClass, type WhyNotOurs } from '#operator/admin/explain/not-ours.t
 
 declare module '#operator/resources/kind.ts' {
   interface KindExplanation {
-    /** Called for objects of all kinds: the Services that one puts into a mesh, as `namespace/name`. The name may be `*`. */
+    /**
+     * The Services that an object adds to a mesh, as `namespace/name` or `namespace/*`. It is called for objects of all
+     * kinds.
+     */
     readonly parentServices?: (object: RawObject) => readonly string[];
   }
 }

@@ -22,7 +22,7 @@ import { knativeFields, knativeFault, servedKnativeClass, knativeGatewayOf } fro
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
-    /** The class to serve; null = none. Default: that of the Ingress class `easegress`. */
+    /** The Knative ingress class to serve; null for none. The default is derived from the Ingress class `easegress`. */
     readonly knativeClass?: string | null;
   }
 }

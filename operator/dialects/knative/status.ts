@@ -138,7 +138,7 @@ export function knativeWriter({ statuses, wallClock }: WriterDeps, gateway: Knat
       if (body === null) return write.settled();
       const left = ready === 'False' ? 0 : write.termWait();
       if (left > 0) return later(left);
-      // Until then, the previous observedGeneration tells Knative to wait.
+      // Delay an `Unknown` status. Meanwhile, the outdated observedGeneration tells Knative to wait.
       const wait = ready === 'Unknown' ? write.wait(pendingMs) : 0;
       return wait > 0 ? later(wait) : write.apply(body, id);
     },

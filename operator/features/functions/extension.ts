@@ -30,7 +30,7 @@ import { functionFields, functionsFault, functionOptionsOf } from './settings.ts
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions {
-    /** Default: those for a folder of manifests. */
+    /** Defaults to the options for a folder of manifests. */
     readonly functions?: FunctionOptions;
   }
 }

@@ -113,7 +113,7 @@ const message =
 // several proxies without a common store. Only status knows the number of proxies.
 class BrokerIndex implements KindStatus {
   readonly kinds = ['MQTTProxy'];
-  /** By unit. */
+  /** The state of each broker, by the name of its unit. */
   private readonly states = new Map<string, 'suspended' | 'local' | 'shared'>();
 
   take({ delta }: StatusChange): Iterable<string> {

@@ -11,7 +11,10 @@ import { type FieldPath, type Finding, formatPath, type Reading } from '../valid
 export const pemFields = [['certBase64'], ['keyBase64'], ['caCertBase64'], ['tls', 'crlBase64']];
 export const pemMaps = ['certs', 'keys'];
 
-/** Not PEM, so a missing file acts like invalid content: the previous certificate stays, and a client CA closes the server. */
+/**
+ * Replaces a missing file. It is invalid PEM, so the previous certificate stays, and a missing client CA closes the
+ * server.
+ */
 const unusable = 'AAAA';
 const privateKeys = /-----BEGIN [A-Z ]*PRIVATE KEY-----[^]*?(?:PRIVATE KEY-----|$)/g;
 const inCluster: FileValue = {

@@ -67,7 +67,7 @@ export interface FilterTarget {
   readonly sectionName?: string;
 }
 
-/** An invalid object with targets has neither pipeline. */
+/** An invalid GlobalFilter keeps its `targets`, and both of its pipelines are null. */
 export interface GlobalFilterSpec {
   readonly targets: readonly FilterTarget[];
   readonly beforePipeline: PipelineSpec | null;

@@ -244,7 +244,7 @@ export function isWithoutValue({ code, message }: Pick<Finding, 'code' | 'messag
 function longerName({ fields }: ObjectShape, name: string): string | null {
   const word = name.slice(0, 1).toUpperCase() + name.slice(1);
   const all = Object.entries(fields).filter(([known]) => known.endsWith(word));
-  // Among several, such as `pathPrefix` and `stripPrefix`, it is safer to assume the one that restricts.
+  // If several fields are similar, such as `pathPrefix` and `stripPrefix`, assume that the restricting one was meant.
   const [one, ...others] = all.length > 1 ? all.filter(([, field]) => metaOf(field).restricts === true) : all;
   return one === undefined || others.length > 0 || metaOf(one[1]).protects ? null : one[0];
 }

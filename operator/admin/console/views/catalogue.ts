@@ -84,7 +84,7 @@ export class Catalogue {
     return this.referrers.get(unit) ?? [];
   }
 
-  /** `units`: the pipelines or pools that the sentence is about. */
+  /** Replaces internal titles in `text` with readable labels. `units` are the pipelines or pools that it mentions. */
   withLabels(units: readonly string[], text: string): string {
     const names = units.flatMap((name) =>
       this.unit(name, 'upstream') === undefined ? name : this.usersOf(name).map((user) => user.name),

@@ -91,7 +91,10 @@ export async function routesWithTraffic(
   };
 }
 
-/** In the order in which they first run. A filter that the flow leaves out protects nothing, so it is not listed. */
+/**
+ * The route's filter kinds, in the order in which they first run. Filters that the flow omits never run, and are not
+ * listed.
+ */
 function filtersOf({ catalogue, rights }: ViewContext, { pipelines }: Route): string[] {
   const kinds = pipelines.flatMap((name) => {
     const unit = catalogue.unit(name, 'pipeline');
@@ -104,7 +107,10 @@ function filtersOf({ catalogue, rights }: ViewContext, { pipelines }: Route): st
   return [...new Set(kinds)];
 }
 
-/** Includes the pools, because a step only counts as failed if its request fails too, which an optional branch prevents. */
+/**
+ * Traffic of steps and of their pools. A failure in an optional branch does not fail the request, so only the pool
+ * shows it.
+ */
 export async function stepTraffic(
   { control }: ViewContext,
   pipelines: readonly Unit<'pipeline'>[],

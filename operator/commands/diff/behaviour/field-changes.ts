@@ -9,7 +9,7 @@ import { shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 export interface FieldChange {
   /** Such as `jwt.audiences`. Empty for the whole value. */
   readonly path: string;
-  /** `lost` is weaker by being removed. */
+  /** `lost` means that the protection is weaker because the field was removed. */
   readonly direction: Exclude<Direction, 'harmless'> | 'lost';
 }
 
@@ -50,14 +50,17 @@ export function fieldChanges(field: Field, [before, after]: Pair, parents: Paren
   return Object.entries(shape.fields).flatMap(([name, inner]) => below(name, { schema: inner, access: fields[name] }));
 }
 
-/** Among alternatives, such as pools, a new entry takes requests from any old one, and the reverse. */
+/**
+ * Pairs the old and new entries of a list for comparison. Among alternatives, such as pools, requests can move between
+ * an added or removed entry and any other.
+ */
 export function entryPairs<T>(before: readonly T[], after: readonly T[], areAlternatives: boolean): Pair<T>[] {
   const hasSameName = (old: T, now: T): boolean => memberOf(old, 'name') === memberOf(now, 'name');
   const pairs = paired(before, after, [sameValue, hasSameName, () => true]);
   return areAlternatives ? pairs.map(([old, now]) => [old ?? before[0], now ?? after[0]]) : pairs;
 }
 
-/** Pairs old and new entries by each test in turn. Those that remain have no partner. */
+/** Pairs old and new entries, trying each predicate in turn. Entries that are left over have no partner. */
 export function paired<T>(
   before: readonly T[],
   after: readonly T[],

@@ -13,7 +13,7 @@ import type { Difference, GuardedPath } from './settings.ts';
 
 export interface RouteFilter extends KnownFilter {
   readonly name: string;
-  /** How many servers a request can reach although the filter refuses it. Null unless it is a guard. */
+  /** How many servers a request can still reach after this filter refuses it. Null if the filter is not a guard. */
   readonly exposure: number | null;
   /** The only paths that it guards, if that is known. */
   readonly paths: GuardedPath[] | undefined;
@@ -47,7 +47,7 @@ export function exposureOf(name: string, { flow, filters, serverFollows }: Flow)
   return refused.filter((role) => role === 'forwarder').length + Number(guardsNothing);
 }
 
-/** An expression counts as the text that all its matches start with. */
+/** The paths that a filter protects. A regular expression is approximated by its literal prefix. */
 export function guardedPaths({ schema, spec }: KnownFilter): GuardedPath[] | undefined {
   const urls = schema.refusedPaths?.(spec) ?? schema.selectors?.(spec).map(({ url }) => url);
   return urls?.flatMap(({ exact, prefix, regex }) => {
@@ -57,7 +57,10 @@ export function guardedPaths({ schema, spec }: KnownFilter): GuardedPath[] | und
   });
 }
 
-/** If a split gains or loses backends, each needs every guard that any of them had. */
+/**
+ * Compares the guards of a route. If a split gains or loses backends, each new backend must have every guard that any
+ * old one had.
+ */
 export function accessDifferences(
   before: readonly RouteFilter[][],
   after: readonly RouteFilter[][],
@@ -95,7 +98,7 @@ function compared(old: RouteFilter | undefined, now: RouteFilter | undefined, ro
     if (now === undefined || now.exposure === null) return [weaker(`lost: ${title}`)];
     if (now.exposure > exposure) return [weaker(`requests can get past ${title}`)];
   } else if (old === undefined || now === undefined) {
-    // A filter that answers is a backend, and the adaptors of one backend say nothing about the needs of another.
+    // A filter that responds is compared as a backend. An adaptor that goes away together with its backend is no loss.
     const isBackend = (schema.role ?? 'adaptor') !== 'adaptor' && !Array.isArray(schema.access);
     if (isBackend || (now === undefined && !route.hasSameBackend)) return [];
   }

@@ -37,9 +37,9 @@ export interface Outcome {
   readonly treatment: Treatment | null;
   /** The protection that refuses or redirects it. */
   readonly stoppedBy?: string;
-  /** The route has an address list of its own, so others fall through to later routes. */
+  /** The route has its own IP filter, so clients with other addresses fall through to later routes. */
   readonly isListed?: boolean;
-  /** After the rewrite. */
+  /** The request's path after any rewrite. */
   readonly path?: string;
 }
 
@@ -54,7 +54,7 @@ export class Port {
   readonly listener: ListenerContent | null;
   /** By precedence. */
   readonly rules: Rule[] = [];
-  /** All that routing or certificates tell apart. */
+  /** Every host pattern that affects routing or the choice of a certificate. */
   readonly hosts: CompiledHost[] = [];
   private readonly state: State;
   private readonly table = new HostTable<PipelineContent>();
@@ -100,7 +100,7 @@ export class Port {
     return [...new Set(competing)].toSorted((a, b) => a.order - b.order);
   }
 
-  /** Equal in two states only if the rules treat all requests alike. */
+  /** A fingerprint of the rules. If it is equal in both states, they treat all requests alike. */
   versionOf(rules: readonly Rule[]): string {
     const versions = rules.map(({ name, owner: { content } }) => {
       const backends = content.stream?.backends.map(({ endpoints }) => endpoints) ?? [content.tls?.passthrough];
@@ -267,7 +267,7 @@ function addPath(
   treatment.addPipeline(path.pipeline ?? '', 'main');
   treatment.addPipeline(after, 'passive');
   for (const { pipeline } of path.after ?? []) treatment.addPipeline(pipeline, 'passive');
-  // Examples show all that the rewrite of a prefix does, but not what is made of captures.
+  // Sample requests fully show a prefix rewrite, but not one with capture groups, so its pattern is compared too.
   const pattern = owner.semantics === 'radix' ? path.path : path.pathRegexp;
   const usesCaptures = pattern !== '' && (rewriteTarget !== '' || Object.keys(setHeaders).length > 0);
   const backend = treatment.filters.length;

@@ -31,12 +31,12 @@ export interface GuardedPath {
 export interface Difference {
   readonly kind: ChangeKind;
   readonly text: string;
-  /** It only concerns these paths of the route. */
+  /** Set if the difference only concerns these paths of the route. */
   readonly paths?: readonly GuardedPath[] | undefined;
 }
 
 export interface Setting {
-  /** What a change of it counts as. */
+  /** The section of the report in which a change of this setting appears. */
   readonly kind: ChangeKind;
   readonly value: string;
   /** Null if the value must not be printed. */
@@ -74,7 +74,7 @@ export function addSettings(
 }
 
 export function settingDifferences(before: Settings, after: Settings): Difference[] {
-  // The line about the flow says that a filter came or went, so its fields need none.
+  // An added or removed filter already shows as a change of the flow, so its fields are not listed.
   const partOf = (name: string): string => /^[A-Z][^.]*/.exec(name)?.[0] ?? '';
   const parts = [before, after].map((side) => new Set(['', ...Array.from(side.keys(), partOf)]));
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((name) => {

@@ -1,4 +1,4 @@
-// One of the two states that are compared: its units, and what they stand for apart from any names.
+// The old or the new state of a diff: its compiled units, and identities for its backends that survive a rename.
 
 import { whyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { createCompiler } from '#operator/compile/compile.ts';
@@ -55,7 +55,7 @@ export class State {
     return contentOf(this.units.get(name ?? ''), kind);
   }
 
-  /** Changes with the unit and with all that it leads to. */
+  /** A fingerprint that changes whenever the unit, or any unit that it refers to, changes. */
   versionOf(name: string | null | undefined): string {
     const unit = this.units.get(name ?? '');
     if (unit === undefined) return '';
@@ -69,7 +69,7 @@ export class State {
     });
   }
 
-  /** A Service is the Pods that it selects, or its addresses. Its name only counts if it has neither. */
+  /** Identifies a Service by its selector or its addresses, and by its name only if it has neither. */
   service(endpoints: string | null | undefined): Backend {
     const content = this.content(endpoints, 'endpoints');
     if (content === null) return { identity: null, title: 'an invalid backend' };

@@ -17,14 +17,14 @@ import { type Backend, contentDigest, type State } from './state.ts';
 
 type Filter = KnownFilter & Pick<PipelineContent['filters'][number], 'upstreams' | 'retry' | 'consumers'>;
 
-/** `before`: further pipelines follow. `passive`: its refusals stop nothing. */
+/** `before`: further pipelines follow this one. `passive`: a request continues even if this pipeline refuses it. */
 type Stage = 'before' | 'main' | 'passive';
 
 export class Treatment {
   readonly settings: Settings = new Map();
   /** The filters of each backend of a weighted split. */
   readonly filters: RouteFilter[][] = [];
-  /** Protections outside of filters, and what counts as the loss of one. */
+  /** Protections that are not filters. Gaining one of the `weaknesses` counts like losing a protection. */
   readonly protections = new Set<string>();
   readonly weaknesses = new Set<string>();
   /** Headers with an identity that the route sets, so that clients cannot. */
@@ -43,7 +43,7 @@ export class Treatment {
     addSettings(this.settings, { kind, name: '' }, value, redacted);
   }
 
-  /** What is added from here on concerns this fraction of the requests. */
+  /** Starts the next backend of a weighted split, which gets this fraction of the requests. */
   begin(fraction: number, hasClientPath = false): void {
     this.filters.push([]);
     this.hasClientPath = hasClientPath;
@@ -92,7 +92,7 @@ export class Treatment {
     if (content === null) return undefined;
     const { plans, shards } = content;
     const all = shards.flatMap((shard) => this.state.content(shard, 'consumers')?.consumers ?? []);
-    // The rank has the time of creation, which files lack.
+    // Ignore `rank`: it contains the creation time, which objects from files lack.
     const consumers = all.map((one) => ({ ...one, rank: '' })).toSorted((a, b) => (a.name < b.name ? -1 : 1));
     this.add('other-limits', { plans: Object.fromEntries(plans.map(({ name, ...limits }) => [name, limits])) });
     this.append('consumers', 'other-filters', {
@@ -126,7 +126,7 @@ export class Treatment {
     return [[filter.name, { ...filter, schema, spec }]];
   }
 
-  /** Returns its pools. */
+  /** Records the settings of a filter, and returns its pools. */
   private addFilter(filter: Filter, namespace: string): Mapping[] {
     const { schema, upstreams, retry } = filter;
     const name = this.numbered(schema.kind);

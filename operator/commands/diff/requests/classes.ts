@@ -26,7 +26,7 @@ export interface Probe {
 export interface Matcher {
   readonly kind: 'exact' | 'prefix' | 'regexp';
   readonly text: string;
-  /** What all paths that it matches begin with, in lower case. */
+  /** The literal prefix of every matching path, in lower case. */
   readonly start: string;
   readonly path: PathContent;
 }
@@ -95,7 +95,7 @@ export function pathClasses(matchers: readonly Pick<Matcher, 'kind' | 'text'>[])
   return [...new Set([...stated, ...longer, ...below])].filter((text) => text.startsWith('/') && isPlain(text));
 }
 
-/** All combinations of what the paths ask of a request. More than `maxVariants` means that some are missing. */
+/** A probe for each combination of the paths' conditions. A result longer than `maxVariants` is incomplete. */
 export function variantsOf(plain: Probe, paths: readonly PathContent[]): Probe[] {
   let probes = [plain];
   const vary = (values: Iterable<string>, set: (probe: Probe, value: string) => Probe): void => {
@@ -132,7 +132,10 @@ export function variantsOf(plain: Probe, paths: readonly PathContent[]): Probe[]
   return probes;
 }
 
-/** A missing value counts as empty, and stands for all others unless a condition accepts it. */
+/**
+ * The values to try for a header or parameter. The empty value represents all unlisted ones, unless a condition accepts
+ * it.
+ */
 function valueClasses(conditions: PathContent['headers']): string[] {
   const stated = conditions.flatMap(({ values, regexp }) => [
     ...values,
@@ -143,7 +146,7 @@ function valueClasses(conditions: PathContent['headers']): string[] {
 
 const knownAddresses = new Map<string, readonly string[]>();
 
-/** One address for each combination of verdicts. */
+/** One client address for each way in which the IP filters together can allow or block. */
 export function addressClasses(lists: readonly IpFilterContent[]): readonly string[] {
   const distinct = new Map(lists.map((list) => [JSON.stringify(list), list]));
   return getOrInsert(knownAddresses, [...distinct.keys()].join(), () => {

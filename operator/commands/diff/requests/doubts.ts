@@ -1,4 +1,5 @@
-// Examples cannot show how two regular expressions overlap. This finds the overlaps that a change takes part in.
+// Sample requests cannot prove how regular expressions overlap. This finds the overlaps that involve a changed route,
+// so that `diff` can report them as undecided.
 
 import type { Matcher } from './classes.ts';
 import { expressionOf } from './expression.ts';
@@ -25,7 +26,7 @@ export function usesExpression({ kind, path }: Matcher): boolean {
   return kind === 'regexp' || [...path.headers, ...path.queries].some(({ regexp }) => regexp !== '');
 }
 
-/** At most one for each changed matcher. */
+/** Describes the possible overlaps, at most one for each changed matcher. */
 export function pathDoubts(changed: readonly Matcher[], all: readonly Matcher[]): string[] {
   const expressions = all.filter(usesExpression);
   return changed.flatMap((one) => {
@@ -53,13 +54,16 @@ function doubtOf(a: Matcher, b: Matcher): string {
   return rival === undefined ? '' : `the expressions for ${rival.key} at ${a.text} may overlap`;
 }
 
-/** An exact path is tried as it is, and a shorter prefix has examples both inside and outside the expression. */
+/**
+ * Whether the expression may overlap `other` in a way that probes miss. Probes fully cover an exact path, and a prefix
+ * that is shorter than the expression's own.
+ */
 function cuts(expression: Matcher, other: Matcher): boolean {
   if (!isOpenExpression(expression) || other.kind === 'exact') return false;
   return isOpenExpression(other) ? other.text !== expression.text : other.start.length + 1 >= expression.start.length;
 }
 
-/** False for the prefixes that the class nginx writes as expressions. */
+/** Whether the matcher is a real regular expression, and not just a prefix that the nginx class writes as one. */
 export function isOpenExpression({ kind, text }: Matcher): boolean {
   return kind === 'regexp' && !/^(?:\(\?i\))?\^[\w/-]*$/.test(text);
 }

@@ -6,7 +6,7 @@ import { compileRe2 } from '#proxy/common/primitives/text/regexp.ts';
 export interface Expression {
   /** What every match begins with, apart from letter case. */
   readonly literal: string;
-  /** Shortest first. They take every branch, up to `maxExamples`. */
+  /** Matching strings, shortest first. Together they cover every branch, unless that needs more than `maxExamples`. */
   readonly examples: readonly string[];
 }
 
@@ -51,7 +51,7 @@ function literalOf({ start, inst }: Program): string {
   return literal ?? '';
 }
 
-/** Breadth first. A way passes each instruction at most twice, which bounds repetitions. */
+/** Generates matching strings breadth first. Each visits an instruction at most twice, which bounds repetitions. */
 function walk({ start, inst }: Program): string[] {
   const found: string[] = [];
   const visits = new Uint8Array(inst.length);

@@ -9,13 +9,13 @@ import type { Skipped } from './skipped.ts';
 
 export function withAssumedObjects(input: Input): Input {
   const { objects, skipped = [], stored = [] } = input;
-  // A cluster knows what exists.
+  // With a cluster, we know which objects exist and need to assume none.
   if (skipped.length === 0 || stored.length > 0) return input;
   const isOpaque = skipped.some(mayDefineAnything);
   const setsNamespaces = skipped.some(({ reason }) => reason === 'kustomization');
   const mayExist = ({ kind, name }: RawObject): boolean =>
     (setsNamespaces && objects.some((other) => other.kind === kind && other.name === name)) ||
-    // A Deployment usually has the name of its Service, but does not create it.
+    // For a Service, a mention of its name proves nothing: its Deployment usually has the same name.
     (kind !== 'Service' && skipped.some(({ content }) => content.includes(JSON.stringify(name))));
   const assumed = placeholdersFor(objects, input.compiler).filter((object) => isOpaque || mayExist(object));
   return { ...input, objects: [...objects, ...assumed], assumed };

@@ -19,7 +19,7 @@ import { hasVariable, withoutVariables } from './variables.ts';
 
 export interface InputFile extends Pick<Skipped, 'file' | 'relative'> {
   readonly contents: FileText | FileProblem;
-  /** Only if they are not text. */
+  /** The raw contents, which are only set if the file is not text. */
   readonly bytes?: Buffer;
 }
 
@@ -30,7 +30,7 @@ const releaseKinds = /^(?:Helm(?:Release|Chart|ChartConfig)|Application(?:Set)?|
 export class Sifter {
   readonly skipped: Skipped[] = [];
   private readonly parsed = new Map<string, YamlText>();
-  /** Folders, outermost first. */
+  /** The folders of Helm charts, outermost first. */
   private readonly charts: string[] = [];
   private readonly patches = new Set<string>();
   /** The file with the first definition of each object. */
@@ -63,7 +63,7 @@ export class Sifter {
     };
     const yaml = this.parsed.get(file);
     if (yaml === undefined || !('text' in contents)) {
-      // Zero bytes are dropped for UTF-32.
+      // Dropping the zero bytes makes a manifest in UTF-32 recognisable.
       const text = bytes?.toString('latin1').replaceAll('\0', '');
       if (text === undefined || isExpected || resemblesManifestText(text, kinds)) return contents;
       skip(text.startsWith('GITCRYPT') ? 'encrypted' : 'data', sha256(text).toString('hex'));
@@ -99,7 +99,7 @@ export class Sifter {
       return objects.length === 1 && this.isVariant(object, file) ? { reason: 'variant', object } : { reason: null };
     const isObject = typeof kind === 'string' && typeof apiVersion === 'string';
     const foreign = releaseKinds.test(textOf(kind)) ? 'release' : 'foreign';
-    // Easegress's own kinds get advice.
+    // Easegress's own kinds are not skipped, because their findings say what to use instead.
     if (findings.every(({ code }) => code === 'ForeignKind'))
       return { reason: findings.length > 0 && isObject && !apiVersion.startsWith(ownGroup) ? foreign : null };
     if (!resemblesManifest(value, kinds)) return { reason: isObject ? foreign : 'data' };

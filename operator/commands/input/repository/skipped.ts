@@ -37,15 +37,15 @@ export type SkipReason = keyof typeof reasons;
 /** One document, or a whole file that is not text. */
 export interface Skipped {
   readonly reason: SkipReason;
-  /** As the user would type it. */
+  /** The path as the user would type it. */
   readonly file: string;
-  /** The file within the path that was named, which is the same on both sides of a diff. */
+  /** The path relative to the command's argument, so that it is the same on both sides of a diff. */
   readonly relative: string;
   /** What the summary calls it: its file, its chart or its kind. */
   readonly title: string;
   /** Without comments and layout if it could be parsed. May hold secrets. */
   readonly content: string;
-  /** For a variant. */
+  /** The parsed object, if it was skipped because another folder defines it too. */
   readonly object?: RawObject;
 }
 

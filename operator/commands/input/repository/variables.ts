@@ -15,7 +15,7 @@ export function withoutVariables(text: string): string {
   return text.replaceAll(variable, 'x');
 }
 
-/** Looks at a text, or at the texts of a list. */
+/** Whether a string, or any string in a list, contains a variable. */
 export function hasVariable(value: unknown): boolean {
   return [value].flat().some((text) => typeof text === 'string' && withoutVariables(text) !== text);
 }
@@ -24,7 +24,9 @@ export function variablesOf({ spec, annotations }: RawObject): string[] {
   return JSON.stringify([spec, annotations]).match(variable) ?? [];
 }
 
-/** Turns the errors that variables cause into warnings, and so those of objects that refer to an undecided one. */
+/**
+ * Turns errors that variables cause into warnings, including the errors of objects that refer to an affected object.
+ */
 export function withUndecided<F extends Diagnostic>(findings: readonly F[], objects: readonly RawObject[]): F[] {
   const byKey = new Map(objects.map((object) => [keyOf(object), object]));
   const causes = findings.filter((one) => one.severity === 'error' && isOfVariable(one, byKey.get(keyOf(one.object))));
@@ -39,7 +41,7 @@ export function withUndecided<F extends Diagnostic>(findings: readonly F[], obje
 }
 
 function isOfVariable({ code, path, message }: Diagnostic, object: RawObject | undefined): boolean {
-  // Nothing fills in an object that is in a cluster already, or that is in Easegress's form and so goes to none.
+  // Variables are never substituted in objects that come from a cluster, or that are written in Easegress's own format.
   if (object === undefined || object.imported || object.location === '') return false;
   // These concern the name of a field or annotation, whatever its value.
   if (/^Unknown|Protection|Snippet/.test(code)) return false;

@@ -26,7 +26,9 @@ interface Protection extends Pick<ForeignPolicySpec, 'id' | 'purposes'>, PolicyT
   readonly isAnnotation?: true;
 }
 
-/** Key: the object key of the target, without a name for selectors. The empty key has all of them. */
+/**
+ * Protections by the object key of their target, which has no name for a selector. The empty key lists all protections.
+ */
 const protections: InputKind<Group<Protection> | null> = { name: 'foreign-protections', level: 0, absent: null };
 
 /** True with `--foreign-protections warn`. Key: ``. */
@@ -113,7 +115,7 @@ function findingOf(read: Reader, chain: RequestChain, target: string, protection
   const path = isOwn && isAnnotation ? formatPath(['metadata', 'annotations', id]) : '';
   if (isMisplacedFilters(protection)) {
     const message = `${what} attaches no filters; set \`${filtersAnnotation}\` on an Ingress, or use an \`ExtensionRef\` filter or a GlobalFilter with \`targetRefs\``;
-    // A similar name may have another meaning, so it does not close the route.
+    // An annotation that only resembles `filters` may mean something else, so it does not close the route.
     return diagnostic(id === filtersAnnotation ? 'ForeignProtection' : code, chain.route, path, message);
   }
   return diagnostic(

@@ -10,10 +10,10 @@ import type { DocumentReader, ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 
-/** By the path of a field below `spec`. The empty path stands for every object of the kind. */
+/** The purpose of each field, by its path below `spec`. The empty path applies to every object of the kind. */
 type Purposes = Readonly<Record<string, Purpose>>;
 
-/** By group and versions, and then by kind. */
+/** The known policies, by API group with its versions, and then by kind. */
 const policies: Readonly<Record<string, Readonly<Record<string, Purposes>>>> = {
   'gateway.envoyproxy.io v1alpha1': {
     SecurityPolicy: {

@@ -107,7 +107,10 @@ const isSharedCell: CellKind<boolean> = {
   },
 };
 
-/** Keeps other edits of a route from settling all hosts of its domain again. Key: the route's object key. */
+/**
+ * The parents of a route, in a separate cell so that its other edits do not recompute host ownership. Key: its object
+ * key.
+ */
 const parentsCell: CellKind<readonly string[]> = {
   name: 'route-parents',
   level: levels.lookups,

@@ -50,7 +50,7 @@ export interface ListenerSetFacts extends Pick<GatewayFacts, 'unserved' | 'liste
 
 export type ListenerSetRefusal = 'Invalid' | 'NotAllowed' | 'ParentNotAccepted';
 
-/** The leader creates it (operator/dialects/gateway-api/services). */
+/** The Service that a Gateway needs. The leader creates it (operator/dialects/gateway-api/services). */
 export interface WantedService {
   /** The audience of the proxies behind it; `default` for the release's own. */
   readonly fleet: string;

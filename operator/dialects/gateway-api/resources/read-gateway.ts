@@ -50,8 +50,7 @@ function withCurrentNames({ spec, namespace }: Pick<RawObject, 'spec' | 'namespa
     Object.hasOwn(renamed, name) ? renamed[name] : name,
     value,
   ]);
-  // A policy has never applied to another namespace. With a kind other than Service, it gets a finding and blocks
-  // nothing.
+  // A policy cannot target another namespace. Such a target gets an unknown kind, so it is reported and has no effect.
   const targetRefs = [stated === namespace ? target : { ...target, kind: `Service in namespace ${String(stated)}` }];
   return { ...rest, targetRefs, validation: Object.fromEntries(validation) };
 }

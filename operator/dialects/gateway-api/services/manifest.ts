@@ -79,14 +79,14 @@ export function manifestOf(gateway: string, { release, wanted, fleet, ports, has
 }
 
 /**
- * The Service in the Gateway's own namespace that GEP-1762 asks for. It cannot select the proxies, which run elsewhere, so it
- * is another name of the real one. `domain`: the part of that one's DNS name after its own name.
+ * The Service in the Gateway's own namespace that GEP-1762 asks for. It cannot select the proxies, which run in another
+ * namespace, so it is an ExternalName for the real Service. `domain` is that Service's DNS suffix.
  */
 export function aliasOf(gateway: string, wanted: WantedService, domain: string) {
   const [, namespace = '', name = ''] = gateway.split('/');
   const service = gatewayServiceName(namespace, name);
   const labels = { ...wanted.labels, ...(name.length <= 63 ? { [nameLabel]: name } : {}) };
-  // Otherwise external-dns would publish the name inside the cluster.
+  // Without this annotation, external-dns would publish the cluster-internal name.
   const annotations = { ...wanted.annotations, 'external-dns.alpha.kubernetes.io/controller': 'none' };
   const spec = { type: 'ExternalName', externalName: `${service}.${domain}` };
   return { metadata: { name: service, labels, annotations }, spec };

@@ -36,7 +36,7 @@ export async function applyService(place: Place, manifest: Manifest): Promise<Pr
   return readService(readApiObject(await apply(client, path, { metadata, spec: manifest.spec })));
 }
 
-/** The Gateway owns the alias, so both are deleted together. Null deletes it earlier. */
+/** Writes the ExternalName Service beside a Gateway, or deletes it if given null. The Gateway is its owner. */
 export async function setAlias(
   client: Requester,
   gateway: string,

@@ -215,7 +215,7 @@ export class GatewayServices implements AsyncDisposable {
     this.requesting.set(gateway, addresses);
     try {
       await this.reporting(gateway, `Service ${manifest.metadata.name}`, async () => {
-        // The hash in the Service then shows that both are written.
+        // Write the alias first, so that the hash in the Service proves that both objects are up to date.
         if (this.hasAlias(gateway))
           await setAlias(client, gateway, aliasOf(gateway, wanted, `${namespace}.svc.${options.clusterDomain}`));
         const service = await applyService(this.place, manifest);

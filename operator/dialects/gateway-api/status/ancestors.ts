@@ -11,7 +11,10 @@ export interface Ancestor {
   readonly controller: string | undefined;
 }
 
-/** Both are `namespace/name`. The Gateway's is followed by a space and its controller, if that is not the operator's own. */
+/**
+ * A Service and a Gateway that routes to it, both as `namespace/name`. If the Gateway's controller is not the
+ * operator's own, a space and the controller's name follow.
+ */
 type Link = readonly [service: string, gateway: string];
 
 export class Ancestors {

@@ -49,7 +49,7 @@ export interface EntryStatus {
   readonly ref: Mapping;
   /** For a route: the position in `spec.parentRefs`. */
   readonly parent?: number;
-  /** Absent: the operator's own. */
+  /** The `controllerName` to report. Absent if it is the operator's own. */
   readonly controller?: string | undefined;
   readonly conditions: readonly Condition[];
 }
@@ -77,7 +77,9 @@ export function describeGateway(facts: GatewayFacts, input: ConditionInput): Des
   };
 }
 
-/** Unlike a Gateway, it needs a listener with a certificate, and Programmed repeats a refusal's reason. */
+/**
+ * Unlike a Gateway, a ListenerSet needs a listener with a certificate. If it is refused, Programmed repeats the reason.
+ */
 export function describeListenerSet(facts: ListenerSetFacts, input: ConditionInput): Description {
   const { generation } = input;
   const listeners = facts.listeners.map((listener) => describeListener(listener, facts, input));

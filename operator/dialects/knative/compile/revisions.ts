@@ -15,7 +15,9 @@ import { addressUses } from '#operator/compile/tenancy/addresses.ts';
 import { serviceEndpoints } from '#operator/compile/upstreams/endpoints.ts';
 import type { KnativeBackend } from '../routes.ts';
 
-/** The headers that a pool must set for this backend. Without either, an activator would go by the client's. */
+/**
+ * The headers that a pool must set for this backend. If one were missing, an activator would trust the client's value.
+ */
 export function revisionHeaders(read: Reader, namespace: string, backend: KnativeBackend): KnativeBackend['headers'] {
   const { service, headers } = backend;
   if (!isStrictRevision(read, namespace, service)) return headers;

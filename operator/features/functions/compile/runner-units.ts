@@ -125,7 +125,8 @@ function sourceFindings(read: Reader, { kind, namespace, name, spec }: InlineFun
   const { file, configMapRef: reference } = spec.source ?? {};
   const origin = { kind, namespace, name };
   if (file !== undefined) {
-    // After a failed look-up, the webhook would admit the function in case the file appears.
+    // Do not look the file up in a cluster: the webhook would take it for an object that may appear later, and admit
+    // the function.
     const isFolder = read.get(fleetInput, '') === null;
     const source = fileSource(file, isFolder ? read.get(namedFiles, keyOf(namedFileKey(keyOf(origin), file))) : null);
     return typeof source === 'string' ? [diagnostic('InvalidSource', origin, 'spec.source.file', source)] : [];

@@ -83,7 +83,10 @@ export class CronTriggers implements Disposable {
     this.ended.abort();
   }
 
-  /** Of several times that have passed at once, only the first runs. Returns a function that stops it. */
+  /**
+   * Calls `due` at each scheduled time, or only once if several have passed together. Returns a function that cancels
+   * it.
+   */
   private follow(schedule: Schedule, due: (scheduled: number) => void): () => void {
     const { clock, wallClock } = this.deps;
     let cancel = (): void => undefined;

@@ -113,7 +113,7 @@ export function knativeServiceOf(running: Running): Manifest {
   };
   const pod = {
     ...podOf(template, containerOf(template)),
-    // Its probes have no port.
+    // Use the container whose probes name no port.
     containers: [container],
     // Knative only accepts false.
     automountServiceAccountToken: serviceAccountName === '' ? false : undefined,

@@ -50,7 +50,7 @@ export function revisionSteps(known: KnownFunction, isUp: (revision: Revision) =
   return steps;
 }
 
-/** A name must never mean other code. If all revisions are lost, `traffic` may still name some of them. */
+/** The next revision number. Numbers are never reused, because `traffic` may still name a revision that was lost. */
 function nextNumber(known: KnownFunction): number {
   const {
     name,
@@ -66,7 +66,10 @@ function pinnedNames({ spec }: KnownFunction): string[] {
   return spec === null || spec.runtime === 'knative' ? [] : spec.traffic.flatMap(({ revision }) => revision ?? []);
 }
 
-/** Set if a pinned function was restored before its revisions. A new one would get their share, with the code that the pin avoids. */
+/**
+ * Set if a function that pins revisions was restored before them. Creating a revision now would send the pinned traffic
+ * to the latest code.
+ */
 export function awaitedRevision(known: KnownFunction): Problem | null {
   const [pinned] = known.lastRevision > 0 && known.revisions.length === 0 ? pinnedNames(known) : [];
   if (pinned === undefined) return null;

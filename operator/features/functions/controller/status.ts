@@ -141,7 +141,7 @@ function stateOf(spec: FunctionSpec | null, ready: Verdict, hasServed: boolean):
   return hasServed ? 'active' : 'initial';
 }
 
-/** Leaves out the number of instances, or each change of it would be a line. */
+/** A one-line summary of the status. It omits the number of instances, so that scaling does not print a new line. */
 export function functionSummary({ conditions, fields }: ObjectStatus): string | null {
   const ready = conditions.find(({ type }) => type === conditionTypes.ready);
   if (ready === undefined) return null;

@@ -13,7 +13,7 @@ import { hashLabel, workloadKinds, workloadsPath, type Workload, type WorkloadKi
 import type { RevisionStep } from './revisions.ts';
 import type { KnownFunction, Revision } from './table.ts';
 
-/** The label with the function's uid, which separates revisions from those of an earlier namesake. */
+/** The label with the function's uid. It tells revisions apart from those of a deleted function with the same name. */
 const ownerLabel = `${functionKind.group}/function-uid`;
 
 export interface Owner {
@@ -45,7 +45,10 @@ export function revisionWrite(step: RevisionStep, owner: Owner): Write {
   return { kind, name, request: metadataPatch(path, { labels: { [readyLabel]: 'true' } }) };
 }
 
-/** A restored revision has the uid of an earlier function too, but no owner. */
+/**
+ * Whether the revision belongs to a deleted function of the same name. A restored revision also has an old uid, but no
+ * owner.
+ */
 export function isOfNamesake({ raw, template }: Revision, { spec }: KnownFunction, { uid }: Owner): boolean {
   const creator = raw.labels[ownerLabel];
   const isOtherRuntime = template !== null && template.runtime !== spec?.runtime;

@@ -5,7 +5,7 @@ import type { RawObject } from '#operator/resources/object.ts';
 import { codeFault } from './code.ts';
 import { maxCodeLength } from './template.ts';
 
-/** A string says what is wrong. */
+/** The code, or an error message. */
 export type ReadSource = { readonly inline: string } | { readonly gzip: string } | string;
 
 export function inlineSource(inline: string): ReadSource {

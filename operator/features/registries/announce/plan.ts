@@ -13,7 +13,9 @@ const maxAnnouncements = 10_000;
 
 type Offered = Omit<Announcement, 'id'>;
 
-/** Whether a namespace's Service may be announced at the address. `isWritten`: it is not from Kubernetes. */
+/**
+ * Whether a namespace's Service may be announced at the address. `isWritten`: a user chose the address, not Kubernetes.
+ */
 export type AnnouncePolicy = (namespace: string, address: string, isWritten: boolean) => boolean;
 
 export interface ServiceProblem extends Problem {

@@ -3,7 +3,7 @@
 import type { Instance } from './driver.ts';
 import { RegistryError } from './registry-error.ts';
 
-/** Across all registries of a namespace. An instance counts once more for each KiB of its tags. */
+/** The limit for all registries of a namespace together. Each KiB of an instance's tags counts as one more instance. */
 export const maxInstancesPerNamespace = 100_000;
 
 export class NamespaceBudget {

@@ -8,7 +8,7 @@ import { useRead } from '../state/use-read.ts';
 import { Badge, Card, ObjectLink, Prose } from './basics.tsx';
 
 const tones = { failing: 'error', slower: 'warning', refusing: 'refused', slow: 'warning', recovered: 'ok' } as const;
-/** More would push the graph off the screen. */
+/** How many problems the collapsed list shows. More would push the graph off the screen. */
 const maxOpen = 2;
 
 export function Problems({ overview }: { readonly overview: Overview | null }) {

@@ -20,7 +20,7 @@ export function searchFailures(rows: readonly RequestRow[], query: string): Requ
   });
 }
 
-/** By path and cause, largest first. `rows` are newest first. */
+/** Groups failures by path and cause, largest group first. `rows` must be sorted newest first. */
 export function groupFailures(rows: readonly RequestRow[]): FailureGroup[] {
   const placeOf = ({ host, path }: RequestRow): string =>
     host + path.replace(/\?.*/, '').replaceAll(/(?<=\/)(?:\d+|[\da-f-]{16,})(?=\/|$)/gi, '*');

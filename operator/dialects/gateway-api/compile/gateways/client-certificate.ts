@@ -45,7 +45,10 @@ export const clientCertificateCell: CellKind<ClientCertificate | null> = {
   },
 };
 
-/** `namespace/name` of a Gateway with a client certificate, else ''. A route needs pipelines for each value. */
+/**
+ * The Gateway's `namespace/name` if it presents a client certificate to backends, else ''. Gateways with different
+ * results cannot share a route's pipelines.
+ */
 export function backendIdentity(read: Reader, gateway: string): string {
   return read.get(clientCertificateCell, gateway) === null ? '' : gateway;
 }

@@ -276,8 +276,8 @@ function lostHostname(
   if (object.kind === 'ListenerSet' && served.hostname.startsWith('*')) {
     return hostRefusal(read, { object, createdAt: gateway?.createdAt ?? '' }, hostMatchOf(served.hostname), path);
   }
-  // A Gateway's wildcard claims nothing, so any holder of that wildcard or a wider one counts. No real host has the
-  // label `-`.
+  // A Gateway does not hold its wildcard, so it loses to any holder of that wildcard or a wider one. To find those,
+  // look up a name with the label `-`, which no real host has.
   const name = served.hostname.replace('*', '-');
   const createdAt = name === served.hostname ? (gateway?.createdAt ?? '') : '9999';
   const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);

@@ -52,7 +52,7 @@ export interface ListenerState {
 
 export interface GatewayState extends Pick<GatewayFacts, 'refused' | 'unserved'> {
   readonly placement: Placement;
-  /** See ParentFacts. */
+  /** The `controllerName` of the Gateway's class, unless it is the operator's own. */
   readonly controller?: string;
   readonly listeners: readonly ListenerState[];
   readonly diagnostics: readonly Diagnostic[];
@@ -131,7 +131,9 @@ export const gatewayStateCell: CellKind<GatewayState | null> = {
   },
 };
 
-/** Files have no Services that map ports, so a fleet for each Gateway stands for its address. */
+/**
+ * When files are checked, no Service gives a separate Gateway its address. A fleet per Gateway keeps their ports apart.
+ */
 function placed(read: Reader, placement: Placement, gateway: string): Placement {
   const isAssumed = placement.kind === 'separate' && read.get(gatewayOptions, '').assumesChart === true;
   return isAssumed ? { kind: 'separate', fleet: gateway.replace('/', '.') } : placement;

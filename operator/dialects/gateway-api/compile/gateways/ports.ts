@@ -29,7 +29,7 @@ export interface WantedPort {
   readonly https: boolean;
   readonly clients: ClientValidation;
   readonly stream?: StreamContent['mode'] | undefined;
-  /** That of the Gateway. */
+  /** The namespace of the Gateway. */
   readonly namespace: string;
 }
 

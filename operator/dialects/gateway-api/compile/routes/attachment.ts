@@ -48,7 +48,7 @@ export interface ParentVerdict {
   readonly gateway: string;
   /** The object key of the Gateway or ListenerSet. */
   readonly parent: string;
-  /** See ParentFacts. */
+  /** The `controllerName` of the Gateway's class, unless it is the operator's own. */
   readonly controller: string | undefined;
   readonly reason: ParentReason;
   readonly message: string;

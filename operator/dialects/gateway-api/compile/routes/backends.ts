@@ -148,7 +148,7 @@ function protocolOf({ route }: BackendUse): string {
   return route.kind === 'UDPRoute' ? 'UDP' : 'TCP';
 }
 
-/** Follows an ExternalName to a Service of the cluster, but only one. */
+/** Resolves the port of a Service. An ExternalName that points to a Service in the cluster is followed for one hop. */
 function servicePortOf(
   read: Reader,
   ref: BackendReference,
@@ -167,7 +167,7 @@ function servicePortOf(
     return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, `${path}.name`, message));
   }
   const inner = service.type === 'ExternalName' ? serviceInCluster(service.externalName.toLowerCase()) : null;
-  // A BackendTLSPolicy of the alias would be lost.
+  // An ExternalName with its own BackendTLSPolicy is not followed, because that policy would be lost.
   const hasPolicy = (): boolean =>
     ['', ...service.ports.map(({ name }) => name)].some(
       (name) => backendTlsOf(read, target, { port: name, gateway: '' }) !== null,

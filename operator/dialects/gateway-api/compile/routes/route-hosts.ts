@@ -69,7 +69,7 @@ export function hostVerdict(read: Reader, hosted: Hosted<AnyRoute>): HostVerdict
   return { share: { except, yielding, closed }, ...found };
 }
 
-/** For the exact hostname of a solver (solvers.ts). Null if it may answer the challenges. */
+/** Why an ACME solver route (solvers.ts) may not answer challenges for its hostname, or null if it may. */
 export function challengeRefusal(read: Reader, hosted: Hosted): Diagnostic | null {
   const { origin, listener, hostname } = hosted;
   const isAllowed =

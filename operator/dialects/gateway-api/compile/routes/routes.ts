@@ -202,7 +202,7 @@ function coveredPaths(compiling: Compiling, listener: ServedListener, share: Hos
   return pathsOf(compiling, listener, share, closed).map((path) => covered(path, cover));
 }
 
-/** `closed`: by the index of the rule. */
+/** The paths of a route on one listener. `closed` is indexed by the position of the rule. */
 function pathsOf(
   { read, route, actions, excess }: Compiling,
   listener: ServedListener,

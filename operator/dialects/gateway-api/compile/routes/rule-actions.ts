@@ -43,7 +43,7 @@ export interface RulePlace extends PublicListener {
   readonly gateway: string;
 }
 
-/** With `Accepted`, the rule is invalid and responds with 500. */
+/** `type` is the condition that becomes false. With `Accepted`, the rule is invalid and responds with 500. */
 export type RuleProblem = { readonly rule: number; readonly message: string } & (
   | { readonly type: 'ResolvedRefs'; readonly reason: RouteReference }
   | { readonly type: 'Accepted'; readonly reason: FilterFault['reason'] }

@@ -5,7 +5,7 @@ import { challengePrefix } from '#operator/dialects/ingress/resources/read-ingre
 import { hostMatchOf } from '../hostnames.ts';
 import { type Match, matchesOf, type RouteObject } from './matches.ts';
 
-/** For a wildcard or for any host, it is an ordinary route. */
+/** Whether the route only answers ACME challenges for this exact hostname. On a wildcard it is an ordinary route. */
 export function isSolver(route: RouteObject, hostname: string): boolean {
   const { matches } = matchesOf(route);
   return matches.length > 0 && matches.every(isChallenge) && hostMatchOf(hostname)?.kind === 'exact';

@@ -119,7 +119,7 @@ function backendsOf(
   );
 }
 
-/** Also adds the finding. */
+/** Whether an older route has the same port or hostname. If so, a finding is added to `diagnostics`. */
 function hasOlderRival({ read, route, source, diagnostics }: Compiling, unit: string, hostname: string): boolean {
   const [group = ''] = rivalryKeys(route.kind, route.spec.hostnames.includes(hostname) ? [hostname] : []);
   const own = keyOf(route);

@@ -61,8 +61,8 @@ function followAll(link: Link, watch: Watch): Promise<void> {
     const outcome = now - roundAt < maxGapMs ? await applyChanges(link, copy) : 'unknown';
     if (outcome !== 'equal' || now - fullAt >= fullIntervalMs) {
       const { entries } = await fullListing(link);
-      // Nothing announced this loss, so the server has restarted. A failure makes the watcher keep the instances.
-      // The list is seldom empty then, because a server usually registers itself.
+      // If half the instances vanish without a reported change, the server has restarted. Failing makes the watcher
+      // keep them. A check for an empty list would miss this, because a server usually registers itself.
       const known = [...copy.values()].reduce((sum, { size }) => sum + size, 0);
       if (outcome === 'different' && known > 0 && entries.length * 2 <= known) {
         throw new RegistryError('BadResponse', 'Eureka has lost most of its instances');
