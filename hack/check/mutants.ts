@@ -67,7 +67,7 @@ const mutants = selected.filter((mutant) => !moved.includes(mutant));
 const trees = Array.from({ length: lanes }, copyTree);
 let missed: readonly Mutant[] = [];
 try {
-  if (!values['after-tests']) await demandGreen([...new Set(mutants.map((mutant) => mutant.test))]);
+  if (!values['after-tests']) await requirePassingTests([...new Set(mutants.map((mutant) => mutant.test))]);
   const queue = [...mutants];
   missed = (await Promise.all(trees.map((tree) => work(tree, queue)))).flat();
   // On a busy machine a flood may end before it has any effect, so these mutants run alone.
@@ -88,7 +88,7 @@ function whereMoved({ file, find, replace, test }: Mutant): string | null {
 }
 
 /** A test that already fails would catch every mutant. */
-async function demandGreen(tests: readonly string[]): Promise<void> {
+async function requirePassingTests(tests: readonly string[]): Promise<void> {
   const { passed, output } = await runTests(trees[0] ?? '', tests, allLimitMs);
   if (!passed) throw new Error(`the tests of the mutants fail even without a mutant:\n${output}`);
 }

@@ -8,9 +8,9 @@
 #   lifecycle    one node without the chart: `npm run deploy`, and a restore
 #   ipv6         one node that has only IPv6
 #
-# With KUBECONFIG the ring "cluster" uses that cluster, from where we are. Its nodes must be able to pull EASEGRESS_IMAGE and
-# EASEGRESS_ECHO_IMAGE, and something must give addresses to Services of type LoadBalancer. What takes a node apart fails
-# there.
+# With KUBECONFIG the ring "cluster" uses that cluster instead. Its nodes must be able to pull EASEGRESS_IMAGE and
+# EASEGRESS_ECHO_IMAGE, and something must give addresses to Services of type LoadBalancer. Tests that stop the programs
+# of a node fail there.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 ring=$1

@@ -39,10 +39,10 @@ const usual = [
   { ...route('shop', 'ours'), apiVersion: 'gateway.networking.k8s.io/v1beta1' },
   route('foreign', 'theirs', 'missing'),
 ];
-const textOf = (more: readonly object[]): string =>
+const manifestsWith = (more: readonly object[]): string =>
   [...usual, ...more].map((document) => JSON.stringify(document)).join('\n---\n');
 const run = (command: Parameters<typeof runCommand>[0], ...more: object[]) =>
-  runCommand(command, ['-f', '-'], textOf(more));
+  runCommand(command, ['-f', '-'], manifestsWith(more));
 const explained = (url: string, ...more: object[]) =>
   run((argv, terminal) => explainCommand([url, ...argv], terminal, explain), ...more);
 
@@ -60,7 +60,7 @@ describe('commands and the Gateway API', () => {
     const { out } = await runCommand(
       validate,
       ['-', '--external-names', allowed],
-      textOf([alias, route('a', 'ours', 'alias')]),
+      manifestsWith([alias, route('a', 'ours', 'alias')]),
     );
     expect(out).toContain(expected);
   });

@@ -33,7 +33,7 @@ export function placeOf({ kind, namespace, name }: ObjectKey, location: string):
 }
 
 /** Reports the files and documents that the result omits to standard error. Returns how many are unreadable. */
-export function tellUnread(
+export function reportUnread(
   { places, skipped = [] }: { readonly places: readonly PlacedFinding[]; readonly skipped?: readonly Skipped[] },
   { err }: Pick<Terminal, 'err'>,
 ): number {

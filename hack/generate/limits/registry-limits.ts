@@ -2,7 +2,7 @@
 
 import { maxRegistries } from '#operator/features/registries/compile/admitted.ts';
 import { maxInstances, maxTags } from '#operator/features/registries/discovery/instances.ts';
-import { maxResponseBytes } from '#operator/features/registries/discovery/link.ts';
+import { maxResponseBytes } from '#operator/features/registries/discovery/transport.ts';
 import { maxInstancesPerNamespace } from '#operator/features/registries/discovery/namespace-budget.ts';
 
 type Format = (value: number) => string;

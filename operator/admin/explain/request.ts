@@ -52,7 +52,7 @@ export function askListeners(
   const publicOf = (unit: Unit<'listener'>): number => publicPorts?.get(portOf(unit)) ?? portOf(unit);
   const at = (port: number | null): Unit<'listener'>[] =>
     listeners.filter(
-      (unit) => (port === null || port === publicOf(unit) || port === portOf(unit)) && suits(unit, place),
+      (unit) => (port === null || port === publicOf(unit) || port === portOf(unit)) && acceptsScheme(unit, place),
     );
   const bound = at(place.port === null ? null : place.port - portOffset);
   const stated = statedHost(request);
@@ -151,7 +151,7 @@ function portOf({ name }: Unit<'listener'>): number {
 }
 
 /** A TCP or UDP port takes any host, so it only counts if the question names its port or its protocol. */
-function suits({ content: { protocol, streams } }: Unit<'listener'>, { port, scheme }: Place): boolean {
+function acceptsScheme({ content: { protocol, streams } }: Unit<'listener'>, { port, scheme }: Place): boolean {
   if (streams === 'tcp' || streams === 'udp') return scheme === null ? port !== null : scheme === streams;
   return scheme === null || scheme === protocol;
 }

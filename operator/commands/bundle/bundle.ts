@@ -16,7 +16,7 @@ import { readCommandLine, SettingsError } from '#proxy/common/process/flags.ts';
 import { existingPath, settingField } from '../input/arguments.ts';
 import { readPlaces } from '../input/read-files.ts';
 import { placeFindings } from '../input/read-input.ts';
-import { tellUnread } from '../print.ts';
+import { reportUnread } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import { attachFiles } from './attach-files.ts';
 
@@ -49,7 +49,7 @@ export async function bundleCommand(argv: readonly string[], terminal: Terminal)
       ...(attached === null ? {} : { spec: attached.spec }),
     });
   }
-  if (tellUnread({ places: findings }, terminal) > 0) return 1;
+  if (reportUnread({ places: findings }, terminal) > 0) return 1;
   // kubectl applies in order, and a namespace must exist before its objects.
   const ordered = manifests.toSorted((a, b) => Number(b['kind'] === 'Namespace') - Number(a['kind'] === 'Namespace'));
   terminal.out(ordered.map((manifest) => writeYaml(manifest)).join('---\n'));

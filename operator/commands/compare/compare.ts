@@ -7,7 +7,7 @@ import { SettingsError } from '#proxy/common/process/flags.ts';
 import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
 import { readHeader } from '../explain/explain.ts';
 import { readNginxInput } from '../migrate/nginx-input.ts';
-import { lines, printed, tellUnread } from '../print.ts';
+import { lines, printed, reportUnread } from '../print.ts';
 import type { Input } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 import { type Difference, differences, lastingDifferences, statusOf } from './differences.ts';
@@ -80,7 +80,7 @@ export async function compareCommand(argv: readonly string[], terminal: Terminal
   if (Object.values(headers).some((value) => /[^\t -~]/.test(value)))
     throw new SettingsError('--header: values must be printable ASCII');
   const input = await readIngresses(asked, terminal);
-  const unread = input === null ? 0 : tellUnread(input, terminal);
+  const unread = input === null ? 0 : reportUnread(input, terminal);
   const { probes, notes } = await selectProbes(settings, new IngressPaths(input), terminal);
   terminal.err(lines(notes.map((note) => `note: ${note}`)));
   if (probes.length === 0) throw new Error('there are no requests to send; check --requests, --host and --nginx-class');

@@ -9,7 +9,7 @@ import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
-import { lines, placeOf, printed, tellUnread } from '../print.ts';
+import { lines, placeOf, printed, reportUnread } from '../print.ts';
 import { type Input, readInput } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 import { convertIngress } from './ingress-objects.ts';
@@ -42,7 +42,7 @@ export async function convertCommand(argv: readonly string[], terminal: Terminal
     throw new SettingsError('name the kind to convert: `easegress convert ingress` or `easegress convert openapi`');
   const asked = readArguments(convertFields, rest, terminal);
   const input = await readInput(forConversion(asked, terminal), terminal);
-  const unread = tellUnread(input, terminal);
+  const unread = reportUnread(input, terminal);
   const { gateway, ports, fromClass, output } = asked.settings;
   const { ingresses, notes } = ingressesOf(input, fromClass.split(','));
   const context = {

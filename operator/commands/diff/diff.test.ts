@@ -175,7 +175,7 @@ it.each<[string, Fields[], Fields[]]>([
   ['lost: setHeaders.x-user', web(route('/', 'open', { setHeaders: { 'X-User': 'guest' } })), web(route('/', 'open'))],
   ['lost: the binding', guarded, through([login(), proxy()], {}, { address: '' })],
   ['lost: bans', broker({ rules: [{ when: { packetType: 'Connect' }, pipeline: 'bans' }] }), broker({})],
-])('%#: less protected in one direction only: %s', async (text, before, after) => {
+])('%#: reports a change as less protected, but not its reverse: %s', async (text, before, after) => {
   expect(JSON.stringify((await reportOf(before, after)).changes[0])).toMatch(new RegExp(`less-protected.*${text}`));
   expect((await diff(before, after, ['--fail-on', 'less-protected'])).code).toBe(1);
   expect(await diff(after, before, ['--fail-on', 'less-protected'])).toMatchObject({ code: 0 });
@@ -333,7 +333,7 @@ function udp(): Fields[] {
   return ['old', 'new'].map((name) => ({ apiVersion: 'v1', kind: 'Service', metadata: { name }, spec }));
 }
 
-it('shows nothing for other names of objects and filters', async () => {
+it('reports no change if objects and filters are only renamed', async () => {
   const named = (name: string) => [
     server(
       name,

@@ -18,7 +18,7 @@ import { readRequests } from '../compare/request-list.ts';
 import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
 import { placeholdersFor } from '../input/placeholders.ts';
 import { type Input, readInput } from '../input/read-input.ts';
-import { asNotes, lines, printed, tellUnread } from '../print.ts';
+import { asNotes, lines, printed, reportUnread } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 import { changeKinds } from './behaviour/settings.ts';
 import { State } from './behaviour/state.ts';
@@ -73,7 +73,7 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
     throw new SettingsError('only one of -f and --requests can read standard input');
   const logged = await loggedRequests(asked.settings, terminal);
   const input = assumingChart(await readInput(asked, terminal));
-  if (tellUnread(input, terminal) > 0) return 2;
+  if (reportUnread(input, terminal) > 0) return 2;
   const old = from === '' ? storedIn(input) : await readOld(asked, terminal);
   const assumed =
     from === '' || asked.cluster ? [] : placeholdersFor([...old.objects, ...input.objects], input.compiler);
@@ -92,7 +92,7 @@ async function diff(asked: CommandArguments<Settings>, terminal: Terminal): Prom
     ...variableEdits(before, after),
     ...skippedEdits(old.skipped, input.skipped ?? []),
   ];
-  if (tellUnread({ places: old.places }, terminal) > 0) undecided.push('some of the old manifests cannot be read');
+  if (reportUnread({ places: old.places }, terminal) > 0) undecided.push('some of the old manifests cannot be read');
   // A route with a missing file was closed in the old state. It would show as newly served even if it has lost a login.
   const stillUnread = unreadFiles(input);
   const unread = [...unreadFiles(old)].filter((name) => !stillUnread.has(name));

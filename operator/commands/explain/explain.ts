@@ -31,7 +31,7 @@ import { callText } from '#operator/admin/explain/function-calls.ts';
 import { hostsOfListener, claimsByObject } from '#operator/admin/explain/host-claims.ts';
 import { checkInput, checkRepository, type CheckResult } from '../input/check-input.ts';
 import type { PlacedFinding } from '../input/placed-finding.ts';
-import { asNotes, findingLines, lines, printed, tellUnread } from '../print.ts';
+import { asNotes, findingLines, lines, printed, reportUnread } from '../print.ts';
 import { routeFindings } from '#operator/admin/explain/route-findings.ts';
 import { debugAddresses, readPage, readRejections, readStates } from '../input/read-debug.ts';
 import { type Input, readInput } from '../input/read-input.ts';
@@ -74,7 +74,7 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const given = await withAnnounced(isRunning ? read : withAssumedObjects(read), asked.settings.debug);
   const pods = from === '' || asked.cluster ? [] : assumedPods(given.objects, given.compiler.className);
   const input = { ...given, objects: [...given.objects, ...pods] };
-  tellUnread(input, terminal);
+  reportUnread(input, terminal);
   const live = await readLive(asked.settings.debug);
   const rejections = await readRejections(asked.settings.debug);
   const checked = (isRunning ? checkInput : checkRepository)({ ...input, checked: new Set(input.keys) }, terminal.now);
@@ -112,14 +112,14 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const stated =
     from !== '' || shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, checked);
   const text = (): string => {
-    const said = shown.length === 0 ? `${none}\n` : shown.map((one) => textOf(one, method, terminal.now())).join('\n');
+    const said = shown.length === 0 ? `${none}\n` : shown.map((one) => formatAnswer(one, method, terminal.now())).join('\n');
     return stated.length === 0
       ? said
       : `${said}\n${lines(['objects that name the host', ...stated.map((line) => `  ${line}`)])}`;
   };
   terminal.out(printed(output, { method, answers: shown, stated }, text));
   return (
-    from === '' ? isWell(shown) : shown.every((one) => (one.isRelayed === true ? one.status === null : isServed(one)))
+    from === '' ? isSuccess(shown) : shown.every((one) => (one.isRelayed === true ? one.status === null : isServed(one)))
   )
     ? 0
     : 1;
@@ -147,7 +147,7 @@ function onPath(
 }
 
 /** Whether a listener serves the request, and every other listener either serves it too or answers 404. */
-function isWell(answers: readonly Answer[]): boolean {
+function isSuccess(answers: readonly Answer[]): boolean {
   return answers.some(isServed) && answers.every((one) => isServed(one) || one.status === 404);
 }
 
@@ -159,7 +159,7 @@ export function readHeader(text: string): [name: string, value: string] {
   return header;
 }
 
-function textOf(answer: Answer, method: string, now: number): string {
+function formatAnswer(answer: Answer, method: string, now: number): string {
   const { pipeline, before, after, functions = [], rejected = [] } = answer;
   const through = [
     before,

@@ -47,7 +47,7 @@ export async function withLocalGateway(
     throw new SettingsError(`--local and ${other} exclude each other; keep one of them`);
   const isAsked = isStated || env['EASEGRESS_LOCAL'] === 'true';
   if (other !== undefined || (!isAsked && (hasCluster(env) || targetVariables.some((name) => env[name])))) return rest;
-  const gateway = chosen(await runningGateways(env));
+  const gateway = selectGateway(await runningGateways(env));
   if (gateway === undefined && !isAsked) return rest;
   if (gateway === undefined) throw new Error('no `easegress run` of this user was found; start one, or omit --local');
   terminal.err(`gateway: ${titleOf(gateway)}\n`);
@@ -80,7 +80,7 @@ async function runningGateways(env: Terminal['env']): Promise<Found[]> {
 }
 
 /** If several gateways run, selects the one that was started in the current folder or serves it. */
-function chosen(all: readonly Found[]): Found | undefined {
+function selectGateway(all: readonly Found[]): Found | undefined {
   const here = all.length > 1 ? all.filter(({ cwd, files }) => [cwd, files].includes(process.cwd())) : all;
   if (here.length === 1 || all.length === 0) return here[0];
   const lines = all.map((gateway) => `  --debug ${gateway.address}  ${titleOf(gateway)}`);

@@ -94,7 +94,7 @@ async function eventsOf(
     const at = path.join(place, where);
     read.push({ type: 'diagnostics', place: at, diagnostics: [aboutFile(at, problem)] });
   }
-  if (read.length === 0) return mayBeEmpty || states(table, place) ? [] : nothingIn(place);
+  if (read.length === 0) return mayBeEmpty || states(table, place) ? [] : emptyInputError(place);
   return [...read, ...(await readNamedFiles(read, place === '-' ? '.' : place, { kinds, portable }))];
 }
 
@@ -121,12 +121,12 @@ function states(table: FileTable, place: string): boolean {
 }
 
 /** The error for an input without objects. Without it, a wrong folder or a failed pipe would look like success. */
-function nothingIn(place: string): ObjectEvent[] {
+function emptyInputError(place: string): ObjectEvent[] {
   const message = 'it contains no objects; correct the path after -f (in a folder, *.yaml, *.yml and *.json are read)';
   return [{ type: 'diagnostics', place, diagnostics: [aboutFile(place, { code: 'FileUnreadable', message })] }];
 }
 
-function textOf(bytes: Buffer): FileText | FileProblem {
+function decodeInput(bytes: Buffer): FileText | FileProblem {
   if (bytes.length <= maxFileBytes) return decodeText(bytes);
   return { code: 'FileTooLarge', message: `standard input has more than ${sizeText(maxFileBytes)}; split it` };
 }
@@ -137,7 +137,7 @@ function rendered(place: string, text: string): Listing {
 
 async function listPlace(place: string, { stdin }: Pick<Terminal, 'stdin'>): Promise<Listing> {
   const itself = { file: place, relative: '' };
-  if (place === '-') return { place, files: [{ ...itself, contents: textOf(await stdin()) }] };
+  if (place === '-') return { place, files: [{ ...itself, contents: decodeInput(await stdin()) }] };
   const real = await realpath(place).catch(() => null);
   if (real === null) return { place, files: [{ ...itself, contents: missing }] };
   if (!(await stat(real)).isDirectory())

@@ -46,7 +46,7 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   const { files, cluster } = asked;
   const store = createStore();
   const { events, skipped } = await readRepository(asked, terminal);
-  const known = cluster ? await readClusterOrSay(asked, terminal, events) : null;
+  const known = cluster ? await readClusterOrExplain(asked, terminal, events) : null;
   const { compiler, settings } = known ?? asked.adopt([]);
   store.apply((known?.objects ?? []).map((object) => ({ type: 'upsert', object })));
   store.takeChanges();
@@ -85,12 +85,12 @@ function isFile(event: ObjectEvent): boolean {
 
 type Known = ClusterReading & ReturnType<CommandArguments['adopt']>;
 
-async function readClusterOrSay(
+async function readClusterOrExplain(
   asked: CommandArguments,
   terminal: Terminal,
   events: readonly ObjectEvent[],
 ): Promise<Known> {
-  using client = await openClientOrSay(asked, terminal);
+  using client = await openClientOrExplain(asked, terminal);
   const { flags, note, place, unreadable } = await readOperatorFlags(client, asked.settings.release);
   const tell = (text: string): void => terminal.err(lines([`note: ${text}`]));
   if (note !== '') tell(note);
@@ -122,7 +122,7 @@ function namespacesIn(flags: readonly string[]): string[] {
   return (flag?.slice('--namespace='.length) ?? '').split(',').filter((name) => name !== '');
 }
 
-export async function openClientOrSay(
+export async function openClientOrExplain(
   { settings, clusterNamed }: CommandArguments,
   terminal: Terminal,
 ): Promise<ApiClient> {

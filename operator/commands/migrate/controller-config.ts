@@ -7,7 +7,7 @@ import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
 import type { Annotations } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
 import type { CommandArguments } from '../input/arguments.ts';
 import { readRepository } from '../input/read-files.ts';
-import { openClientOrSay } from '../input/read-input.ts';
+import { openClientOrExplain } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 
 export type ControllerConfig = { readonly streams: readonly StreamConfig[] } & (
@@ -72,7 +72,7 @@ function streamConfigs(all: readonly ConfigMap[]): StreamConfig[] {
 
 /** Finds `tcp-services` and `udp-services` by name, because ConfigMaps that no chart created have no labels. */
 async function staticServices(asked: CommandArguments, terminal: Terminal): Promise<ConfigMap[]> {
-  using client = await openClientOrSay(asked, terminal);
+  using client = await openClientOrExplain(asked, terminal);
   const lists = ['tcp', 'udp'].map((protocol) =>
     list(client, { fieldSelector: `metadata.name=${protocol}-services` }).catch(() => []),
   );
@@ -108,7 +108,7 @@ async function inFiles(asked: CommandArguments, terminal: Terminal): Promise<Con
 }
 
 async function inCluster(asked: CommandArguments, terminal: Terminal, title: string): Promise<ConfigMap[] | string> {
-  using client = await openClientOrSay(asked, terminal);
+  using client = await openClientOrExplain(asked, terminal);
   const [namespace = '', name] = title.split('/');
   try {
     if (name !== undefined)

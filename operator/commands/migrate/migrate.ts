@@ -6,7 +6,7 @@ import { hasNginxClass, statedClass } from '#operator/dialects/ingress/nginx/ann
 import { keyOf } from '#operator/resources/object.ts';
 import { optionalValue, SettingsError } from '#proxy/common/process/flags.ts';
 import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
-import { lines, printed, tellUnread } from '../print.ts';
+import { lines, printed, reportUnread } from '../print.ts';
 import type { Input } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 import { assess, type Assessment, canMove } from './assess.ts';
@@ -63,7 +63,7 @@ async function printIngresses(found: ControllerConfig, asked: Asked, terminal: T
     '--waf=true',
   ];
   const input = await readNginxInput(asked, terminal, assumed);
-  const unread = tellUnread({ places: input.places }, terminal);
+  const unread = reportUnread({ places: input.places }, terminal);
   if (unread > 0 && input.checked.size === 0) return 1;
   const ingresses = assess(input, asked.cluster, terminal.now);
   const errors = configErrors(chart, input);

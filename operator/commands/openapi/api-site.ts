@@ -104,8 +104,8 @@ function keyNotes(logins: readonly Login[]): string[] {
  * The largest pipeline is the catch-all. Its operations only get routes where another pipeline's route would match
  * them.
  */
-function pathsOf(routes: readonly Route[], usual: string): Mapping[] {
-  const others = routes.filter(({ backend }) => backend !== usual);
+function pathsOf(routes: readonly Route[], catchAll: string): Mapping[] {
+  const others = routes.filter(({ backend }) => backend !== catchAll);
   const needed = routes.filter((route) => others.some((other) => mayOverlap(route, other))).toSorted(byPrecedence);
   const listed = Map.groupBy(needed, ({ segments, backend }) => `${backend} ${segments.join('/')}`);
   const paths = [...listed.values()].flatMap(([first, ...rest]): Mapping[] => {
@@ -121,7 +121,7 @@ function pathsOf(routes: readonly Route[], usual: string): Mapping[] {
       },
     ];
   });
-  return [...paths, { pathPrefix: '/', backend: usual }];
+  return [...paths, { pathPrefix: '/', backend: catchAll }];
 }
 
 function mayOverlap(a: Route, b: Route): boolean {

@@ -57,7 +57,7 @@ it.each([
   ['example.com', false],
   ['notlocalhost', false],
   ['192.0.2.1', false],
-])('has a CA that is kept, and whose certificate for %s is trusted: %s', async (host, isTrusted) => {
+])('reuses its local CA; clients trust its certificate for %s: %s', async (host, isTrusted) => {
   const state = folderWith({});
   await issueLocal(state, 'first.test');
   const ca = readFileSync(caFileIn(state));

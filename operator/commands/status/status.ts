@@ -6,7 +6,7 @@ import { SettingsError } from '#proxy/common/process/flags.ts';
 import { commandFields, readArguments } from '../input/arguments.ts';
 import { checkInput, type CheckResult } from '../input/check-input.ts';
 import { type ObjectRow, rowsOfCluster, rowsOfFiles, rowsOfOperator } from './object-rows.ts';
-import { aligned, lines, printed, tellUnread } from '../print.ts';
+import { aligned, lines, printed, reportUnread } from '../print.ts';
 import { debugAddresses, type OperatorPages, readOperator, readStates } from '../input/read-debug.ts';
 import { readInput } from '../input/read-input.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
@@ -56,7 +56,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
     unread = files.filter(({ severity }) => severity === 'error').length;
   } else {
     const input = await readInput(asked, terminal);
-    unread = tellUnread(input, terminal);
+    unread = reportUnread(input, terminal);
     checked = checkInput(input, terminal.now);
     objects = asked.files.length > 0 ? rowsOfFiles(input, checked) : rowsOfCluster(input, checked);
   }
@@ -67,7 +67,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   const states = live === null ? [] : stateLines(live, terminal.now());
   const mesh = checked === null || asked.files.length > 0 ? [] : meshRows(checked.units);
   const text = (): string =>
-    textOf(objects, operators.length > 0 ? proxies : null) +
+    formatStatus(objects, operators.length > 0 ? proxies : null) +
     meshTable(mesh) +
     (states.length === 0 ? '' : `\n${lines(states)}`);
   terminal.out(
@@ -138,7 +138,7 @@ function objectsOf(unit: string, checked: CheckResult | null): string {
   return origins.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`).join(', ');
 }
 
-function textOf(objects: readonly ObjectRow[], proxies: readonly ProxyRow[] | null): string {
+function formatStatus(objects: readonly ObjectRow[], proxies: readonly ProxyRow[] | null): string {
   const table =
     objects.length === 0 ? 'no objects that have a status\n' : aligned([objectTitles, ...objects.map(objectCells)]);
   const further = objects.flatMap(furtherLines);

@@ -61,7 +61,7 @@ export function coverage(units: Units, reached: ReadonlySet<string>): { total: n
 }
 
 /** Returns a function that hides the values of Secrets and the credentials of `Authorization`. */
-export function hiding(objects: readonly RawObject[]): (text: string) => string {
+export function createRedactor(objects: readonly RawObject[]): (text: string) => string {
   const valuesOf = (data: unknown): string[] => Object.values(mappingOf(data)).map(textOf);
   const secrets = objects
     .filter(({ kind }) => kind === 'Secret')

@@ -17,7 +17,7 @@ import type { TestFile } from './format.ts';
 import { TestGateway } from './gateway.ts';
 import type { Network } from './network.ts';
 import { isTestFile, readTests } from './read-tests.ts';
-import { coverage, flowLines, hiding, junitXml, type Result } from './report.ts';
+import { coverage, flowLines, createRedactor, junitXml, type Result } from './report.ts';
 import { runTest, unknownServers } from './run-test.ts';
 import { testSettings } from './settings.ts';
 
@@ -77,7 +77,7 @@ async function runAll(files: readonly TestFile[], run: Run): Promise<void> {
       !event.diagnostics[0]?.message.includes('it contains no objects') ||
       event.place === '-',
   );
-  const hide = hiding(events.flatMap((event) => (event.type === 'upsert' ? [event.object] : [])));
+  const hide = createRedactor(events.flatMap((event) => (event.type === 'upsert' ? [event.object] : [])));
   const logged: string[] = [];
   const log = logTo((level, fields, message) => {
     if (level === 'debug' || logged.length >= maxLogLines) return;

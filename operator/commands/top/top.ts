@@ -58,7 +58,7 @@ export async function topCommand(
     await runInteractive({ screen, source, query, page, intervalMs: interval, now: terminal.now });
     return 0;
   }
-  const text = (): string => lines(textOf(page, query, { isWide: output === 'wide', now: terminal.now() }));
+  const text = (): string => lines(formatPage(page, query, { isWide: output === 'wide', now: terminal.now() }));
   terminal.out(printed(output === 'json' || output === 'yaml' ? output : 'text', page, text));
   return lacksProxies(page) || page.missing.length > 0 ? 1 : 0;
 }
@@ -74,7 +74,7 @@ function objectIn(words: readonly string[]): Pick<TopQuery, 'kind' | 'name'> {
   throw new SettingsError(`${text} is not an object; write it as in: easegress top pipeline/cart -n shop`);
 }
 
-function textOf(
+function formatPage(
   page: TopPage,
   query: TopQuery,
   { isWide, now }: { readonly isWide: boolean; readonly now: number },

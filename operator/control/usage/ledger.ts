@@ -67,7 +67,7 @@ export interface LedgerDeps {
 const newSender = (counted = 0) => ({
   counted,
   saved: counted,
-  heardAt: -Infinity,
+  lastReportAt: -Infinity,
   round: 0,
   page: undefined as number | undefined,
   last: {} as AccountEntries,
@@ -104,7 +104,7 @@ export class Ledger {
     this.senders.delete(name);
     this.senders.set(name, sender);
     if (this.senders.size > maxSenders) this.senders.delete(this.senders.keys().next().value ?? '');
-    sender.heardAt = this.deps.now();
+    sender.lastReportAt = this.deps.now();
     sender.round = term === this.term ? round : 0;
     sender.page = term === this.term ? page : 0;
     // Ignore batches from another term: the proxy must first learn which of its earlier batches this ledger lacks.
@@ -129,8 +129,8 @@ export class Ledger {
     const wanted = new Set<number>();
     let since = this.round;
     for (const [name, sender] of this.senders) {
-      if (time - sender.heardAt > reservationGraceMs) this.release(sender);
-      if (time - sender.heardAt > ledgerSilenceMs) continue;
+      if (time - sender.lastReportAt > reservationGraceMs) this.release(sender);
+      if (time - sender.lastReportAt > ledgerSilenceMs) continue;
       senders[name] = { counted: sender.counted, saved: sender.saved };
       since = Math.min(since, sender.round);
       if (isPaged && sender.page !== undefined) wanted.add(sender.page);

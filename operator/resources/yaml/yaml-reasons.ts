@@ -7,21 +7,21 @@
 
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 
-export interface Told {
+export interface YamlMistake {
   /** One-based. */
   readonly line: number;
   readonly message: string;
 }
 
 /** `line`: the one-based line where the parser stopped. */
-export function toldOf(reason: string, line: number, source: string): Told {
+export function explainParseError(reason: string, line: number, source: string): YamlMistake {
   // The parser reports truncated input after its last line.
   const lines = source.trimEnd().split('\n');
   const at = Math.min(line, lines.length);
   const text = lines[at - 1] ?? '';
   if (reason === 'duplicated mapping key') return { line: at, message: repeatedKey };
   if (text.includes('{{')) return { line: at, message: template };
-  return (vague.has(reason) ? slipNear(lines, at) : null) ?? { line: at, message: reasonOf(reason) };
+  return (vague.has(reason) ? mistakeNear(lines, at) : null) ?? { line: at, message: reasonOf(reason) };
 }
 
 const repeatedKey = 'the mapping already has the key of this line; remove one of them';
@@ -29,16 +29,16 @@ const template =
   'the file contains a template; render it first, for example with `helm template`, or put the value in quotes';
 
 /** Looks for a mistake in the line where the parser stopped, or in the line before it. */
-function slipNear(lines: readonly string[], at: number): Told | null {
-  const here = slipOf(lines[at - 1] ?? '', lineSlips);
+function mistakeNear(lines: readonly string[], at: number): YamlMistake | null {
+  const here = mistakeIn(lines[at - 1] ?? '', lineMistakes);
   if (here !== null) return { line: at, message: here };
   let before = at - 1;
   while (before > 0 && /^ *$/.test(lines[before - 1] ?? '')) before--;
-  const message = slipOf(lines[before - 1] ?? '', slipsWithEffect);
+  const message = mistakeIn(lines[before - 1] ?? '', slipsWithEffect);
   return message === null ? null : { line: before, message };
 }
 
-function slipOf(text: string, slips: typeof lineSlips): string | null {
+function mistakeIn(text: string, slips: typeof lineMistakes): string | null {
   return slips.find(([form]) => form.test(text))?.[1] ?? null;
 }
 
@@ -66,7 +66,7 @@ const slipsWithEffect: readonly Slip[] = [
   [/^[ -]*[\w"']+：/, 'this line has a full-width colon; use `:` followed by a space'],
 ];
 
-const lineSlips: readonly Slip[] = [
+const lineMistakes: readonly Slip[] = [
   ...slipsWithEffect,
   [new RegExp(`(?:^|[ :,[{])[${quotes}]`), wrongQuote],
   [new RegExp(`^ *[${dashes}] `), wrongDash],
@@ -152,9 +152,9 @@ function reasonOf(reason: string): string {
 
 export interface Pasted {
   /** A key that cannot be intended, because the document parses differently from how it looks. */
-  readonly wrong: Told | null;
+  readonly wrong: YamlMistake | null;
   /** A value that may be intended. */
-  readonly doubtful: Told | null;
+  readonly doubtful: YamlMistake | null;
 }
 
 const asPasted: Pasted = { wrong: null, doubtful: null };
@@ -192,7 +192,7 @@ function lineOf(text: string, lines: readonly string[]): number {
 }
 
 /** Finds the first suspicious value that is not in plain quotes. Plain quotes would show that it is intended. */
-function doubtfulValue(texts: ReadonlySet<string>, lines: readonly string[]): Told | null {
+function doubtfulValue(texts: ReadonlySet<string>, lines: readonly string[]): YamlMistake | null {
   for (const [index, line] of lines.entries()) {
     const value = plainValue(line);
     const quoted = quotedValue.test(value);
@@ -216,7 +216,7 @@ function plainValue(line: string): string {
 }
 
 /** YAML would read a comment in JSON as part of a key or value, and the field after it would be lost. */
-export function jsonComment(source: string): Told | null {
+export function jsonComment(source: string): YamlMistake | null {
   if (!/^(?:---)?\s*(?:[{[]|\/[/*])/.test(source)) return null;
   let first = -1;
   const token = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"?|\/\/.*|\/\*[^]*?(?:\*\/|$)/g;

@@ -16,7 +16,7 @@ import {
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { withoutMembers } from './egctl-export.ts';
-import { jsonComment, pastedInto, type Told, toldOf } from './yaml-reasons.ts';
+import { jsonComment, pastedInto, type YamlMistake, explainParseError } from './yaml-reasons.ts';
 
 export const maxFileBytes = 8 * 1024 * 1024;
 
@@ -161,10 +161,10 @@ function parsePart(source: string): YamlPart {
   return { values, offset: contentOffset(source), problem, doubt };
 }
 
-function whatIsWrong(error: unknown, source: string): Told {
+function whatIsWrong(error: unknown, source: string): YamlMistake {
   if (error instanceof YAMLException) {
     const reason = typeof error.reason === 'string' ? error.reason : 'not readable';
-    return toldOf(reason, (error.mark?.line ?? 0) + 1, source);
+    return explainParseError(reason, (error.mark?.line ?? 0) + 1, source);
   }
   // The parser's documentation says to catch every error. A range error on hostile input is a finding, not a crash.
   return { line: 1, message: error instanceof Error ? error.message : 'not readable' };

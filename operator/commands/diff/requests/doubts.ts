@@ -44,7 +44,7 @@ export function pathDoubts(changed: readonly Matcher[], all: readonly Matcher[])
 }
 
 function doubtOf(a: Matcher, b: Matcher): string {
-  if (cuts(a, b) || cuts(b, a)) return `the paths ${[a.text, b.text].toSorted().join(' and ')} may overlap`;
+  if (mayOverlap(a, b) || mayOverlap(b, a)) return `the paths ${[a.text, b.text].toSorted().join(' and ')} may overlap`;
   const [ofA = [], ofB = []] = [a, b].map(({ path }) =>
     [...path.headers, ...path.queries].filter(({ regexp }) => regexp !== ''),
   );
@@ -58,7 +58,7 @@ function doubtOf(a: Matcher, b: Matcher): string {
  * Whether the expression may overlap `other` in a way that probes miss. Probes fully cover an exact path, and a prefix
  * that is shorter than the expression's own.
  */
-function cuts(expression: Matcher, other: Matcher): boolean {
+function mayOverlap(expression: Matcher, other: Matcher): boolean {
   if (!isOpenExpression(expression) || other.kind === 'exact') return false;
   return isOpenExpression(other) ? other.text !== expression.text : other.start.length + 1 >= expression.start.length;
 }

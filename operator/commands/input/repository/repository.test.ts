@@ -82,7 +82,7 @@ describe('validate', () => {
     expect((await check({ 'values.yaml': 'a: 1', ...files })).code).toBe(1);
   });
 
-  it('leaves a variable undecided, also for the object that refers to it', async () => {
+  it('reports no error for an unsubstituted variable, nor for objects that refer to its object', async () => {
     const { code, out } = await check({
       'w.yaml': server,
       'p.yaml': pipeline('kind: Proxy, pools: [{ servers: [{ url: "${URL}" }] }]'),
@@ -96,7 +96,7 @@ describe('migrate', () => {
     [ingress('shop.${DOMAIN}'), 'undecided'],
     [ingress('shop.example', 'allowlist-source-range: "${OFFICE}"'), 'undecided'],
     [ingress('shop.${DOMAIN}', 'fastcgi-index: index.php'), 'incomplete'],
-  ])('judges what it can, and says that it skipped a release: %#', async (text, outcome) => {
+  ])('assesses an Ingress beside a Helm release, and reports the release as skipped: %#', async (text, outcome) => {
     const { out } = await runCommand(migrateCommand, [
       'nginx',
       folderWith({ 'i.yaml': text, 'r.yaml': release }),
@@ -151,7 +151,7 @@ describe('diff', () => {
     [{ 'p.yaml': '- { op: remove, path: /spec/tls }' }, 'p.yaml (patch) changes'],
     [{ 'c.yaml': settings('b') }, 'changes the variable DOMAIN'],
     [{ 'v.yaml': '' }, 'Ingress default/v changes and has variables'],
-  ])('leaves undecided what it cannot see in %j', async (edit, expected) => {
+  ])('reports edits that need rendering as undecided: %j', async (edit, expected) => {
     const { out } = await runCommand(diffCommand, [
       '--from',
       folderWith(old),

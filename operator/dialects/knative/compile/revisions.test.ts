@@ -87,7 +87,7 @@ it('gives activators to the revisions of a function', () => {
   expect(pipelines.match(/"knative-serving-namespace":"default"/g)).toHaveLength(2);
 });
 
-it('gives none to an ordinary Ingress, whose clients could choose the namespace', () => {
+it('gives no activators to an ordinary Ingress, whose clients could choose the namespace', () => {
   const plain = ingress('plain', { rules: [hostRule('b.test', { '/': 'a' })] });
   expect(compiled([plain], activator).allowed).toEqual([]);
 });

@@ -18,7 +18,7 @@ import { containerWorkloads, instancesOf, knativeWorkloads } from './workloads.t
 import {
   hashOf,
   historyWrites,
-  isOfNamesake,
+  belongsToPredecessor,
   revisionWrite,
   workloadAdoptions,
   workloadWrites,
@@ -150,7 +150,7 @@ export class ClusterBackend implements Backend {
         owner,
       );
     }
-    const inherited = revisions.filter((revision) => isOfNamesake(revision, known, owner));
+    const inherited = revisions.filter((revision) => belongsToPredecessor(revision, known, owner));
     const steps: readonly RevisionStep[] =
       inherited.length > 0
         ? inherited.map((revision) => ({ type: 'delete', revision }))

@@ -49,7 +49,7 @@ export function revisionWrite(step: RevisionStep, owner: Owner): Write {
  * Whether the revision belongs to a deleted function of the same name. A restored revision also has an old uid, but no
  * owner.
  */
-export function isOfNamesake({ raw, template }: Revision, { spec }: KnownFunction, { uid }: Owner): boolean {
+export function belongsToPredecessor({ raw, template }: Revision, { spec }: KnownFunction, { uid }: Owner): boolean {
   const creator = raw.labels[ownerLabel];
   const isOtherRuntime = template !== null && template.runtime !== spec?.runtime;
   return creator !== uid && (raw.owned === true || creator === undefined || isOtherRuntime);

@@ -1,7 +1,7 @@
 // Announces Services in registries while this replica is the leader. Entries are withdrawn only when objects require
 // it, never because the operator stops or loses leadership.
 //
-//   store ─▶ plan ─▶ a keeper for each ServiceRegistry ─▶ its driver
+//   store ─▶ plan ─▶ a reconciler for each ServiceRegistry ─▶ its driver
 
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
@@ -15,7 +15,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import type { ServiceRegistrySpec } from '../resources/service-registry.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import type { Store } from '#operator/control/store.ts';
-import { AnnouncementKeeper } from './keeper.ts';
+import { AnnouncementReconciler } from './reconciler.ts';
 import { emptyPlan, planOf, type AnnouncePolicy, type Plan, type ServiceProblem } from './plan.ts';
 import { identified, registriesOf } from './wanted.ts';
 
@@ -47,7 +47,7 @@ export interface Outcome {
 interface Kept {
   readonly access: Access;
   readonly owner: string;
-  keeper: AnnouncementKeeper | null;
+  reconciler: AnnouncementReconciler | null;
   wanted: readonly Announcement[];
   /** Undefined before the first attempt. */
   failure: RegistryError | null | undefined;
@@ -60,7 +60,7 @@ const withdrawMs = 600_000;
 export class Announcements implements AsyncDisposable {
   private readonly deps: AnnouncementsDeps;
   private readonly kept = new Map<string, Kept>();
-  /** Keepers that only withdraw entries, by owner and location, each with its stop function. */
+  /** Reconcilers that only withdraw entries, by owner and location, each with its stop function. */
   private readonly leaving = new Map<string, () => void>();
   private readonly closing = new Set<Promise<unknown>>();
   private readonly stops: readonly (() => void)[];
@@ -101,11 +101,11 @@ export class Announcements implements AsyncDisposable {
     readonly written: number;
     readonly refused: number;
   }[] {
-    return [...this.kept].flatMap(([key, { access, wanted, keeper }]) => {
+    return [...this.kept].flatMap(([key, { access, wanted, reconciler }]) => {
       const refused = this.plan.problems.filter(({ registry }) => registry === key).length;
       return access.spec.announce.length === 0
         ? []
-        : { registry: nameOf(key), wanted: wanted.length, written: keeper?.size ?? 0, refused };
+        : { registry: nameOf(key), wanted: wanted.length, written: reconciler?.size ?? 0, refused };
     });
   }
 
@@ -136,9 +136,9 @@ export class Announcements implements AsyncDisposable {
     const { store, log, onProblem, onOutcome } = this.deps;
     const { accesses } = this.deps.registries;
     for (const key of new Set([...this.kept.keys(), ...accesses.keys()])) this.track(key);
-    const told = new Set(this.plan.problems.map(textOf));
+    const told = new Set(this.plan.problems.map(formatProblem));
     this.plan = planOf(store, (key) => accesses.get(key)?.spec, this.plan, this.deps.allows);
-    for (const problem of this.plan.problems.filter((each) => !told.has(textOf(each)))) {
+    for (const problem of this.plan.problems.filter((each) => !told.has(formatProblem(each)))) {
       const { service, registry, reason, message: detail } = problem;
       log.warn(
         { object: `Service ${service.namespace}/${service.name}`, registry: nameOf(registry), reason, detail },
@@ -150,9 +150,9 @@ export class Announcements implements AsyncDisposable {
       if (!accesses.has(key)) continue;
       const instances = (this.plan.instances.get(key) ?? []).map((each) => identified(each, kept.owner));
       const wanted = [...new Map(instances.map((each) => [each.id, each])).values()];
-      if (kept.failure === undefined && kept.keeper === null)
-        kept.keeper = this.keeperOf(kept, wanted, (failure) => this.ended(key, kept, failure));
-      else if (!sameValue(wanted, kept.wanted)) kept.keeper?.want(wanted);
+      if (kept.failure === undefined && kept.reconciler === null)
+        kept.reconciler = this.reconcilerOf(kept, wanted, (failure) => this.ended(key, kept, failure));
+      else if (!sameValue(wanted, kept.wanted)) kept.reconciler?.want(wanted);
       kept.wanted = wanted;
       onOutcome(key);
     }
@@ -165,8 +165,8 @@ export class Announcements implements AsyncDisposable {
     const access = registries.accesses.get(key);
     if (former !== undefined && former.access === access && store.get(key) !== undefined) return;
     if (former !== undefined) {
-      this.close(former.keeper);
-      former.keeper = null;
+      this.close(former.reconciler);
+      former.reconciler = null;
       former.failure = undefined;
     }
     if (store.get(key) === undefined) {
@@ -179,7 +179,7 @@ export class Announcements implements AsyncDisposable {
       const owner = digest(
         announcerId === undefined ? [uidOf(key), key] : { announcerId, namespace: key.split('/')[1] },
       );
-      const next: Kept = { access, owner, keeper: null, wanted: [], failure: undefined };
+      const next: Kept = { access, owner, reconciler: null, wanted: [], failure: undefined };
       if (former !== undefined && placeOf(former) !== placeOf(next)) this.withdraw(key, former);
       this.leaving.get(placeOf(next))?.();
       this.kept.set(key, next);
@@ -196,8 +196,8 @@ export class Announcements implements AsyncDisposable {
     }
     // A registry without rules is only checked for entries that earlier rules have left.
     if (!isUsed && failure?.reason !== 'Unreachable') {
-      this.close(kept.keeper);
-      kept.keeper = null;
+      this.close(kept.reconciler);
+      kept.reconciler = null;
     }
     this.deps.onOutcome(key);
   }
@@ -207,10 +207,10 @@ export class Announcements implements AsyncDisposable {
     const place = placeOf(former);
     const end = (): void => {
       cancel();
-      this.close(keeper);
+      this.close(reconciler);
       this.leaving.delete(place);
     };
-    const keeper = this.keeperOf(former, [], (failure) => {
+    const reconciler = this.reconcilerOf(former, [], (failure) => {
       if (failure === null) end();
     });
     const cancel = this.deps.clock.timer(withdrawMs, () => {
@@ -221,14 +221,14 @@ export class Announcements implements AsyncDisposable {
     this.leaving.set(place, end);
   }
 
-  private keeperOf(
+  private reconcilerOf(
     { access, owner }: Kept,
     wanted: readonly Announcement[],
     onRound: (failure: RegistryError | null) => void,
-  ): AnnouncementKeeper {
+  ): AnnouncementReconciler {
     const { announcerOf, leadership, clock } = this.deps;
     const announcer = (): Promise<Announcer> => announcerOf(access.spec);
-    return new AnnouncementKeeper(
+    return new AnnouncementReconciler(
       { ...access, owner, clock, announcer, mayWrite: () => leadership.mayWrite(), onRound },
       wanted,
     );
@@ -236,14 +236,14 @@ export class Announcements implements AsyncDisposable {
 
   private stop(): void {
     for (const end of this.leaving.values()) end();
-    for (const { keeper } of this.kept.values()) this.close(keeper);
+    for (const { reconciler } of this.kept.values()) this.close(reconciler);
     this.kept.clear();
     this.plan = emptyPlan;
   }
 
-  private close(keeper: AnnouncementKeeper | null): void {
-    if (keeper === null) return;
-    const closed: Promise<unknown> = keeper[Symbol.asyncDispose]().then(() => this.closing.delete(closed));
+  private close(reconciler: AnnouncementReconciler | null): void {
+    if (reconciler === null) return;
+    const closed: Promise<unknown> = reconciler[Symbol.asyncDispose]().then(() => this.closing.delete(closed));
     this.closing.add(closed);
   }
 }
@@ -264,7 +264,7 @@ function placeOf({ access: { spec }, owner }: Pick<Kept, 'access' | 'owner'>): s
   return JSON.stringify([owner, spec.type, parts[spec.type]]);
 }
 
-function textOf({ service, registry, message }: ServiceProblem): string {
+function formatProblem({ service, registry, message }: ServiceProblem): string {
   return `${keyOf(service)} ${registry} ${message}`;
 }
 

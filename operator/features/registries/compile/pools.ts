@@ -12,7 +12,7 @@ import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { type CellKind, type InputKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import type { Discovery } from '#operator/compile/hooks.ts';
 import { find, type Place } from '#operator/compile/engine/inputs.ts';
-import { isTenants } from './registry.ts';
+import { isTenantRegistry } from './registry.ts';
 
 /** By the key of the DiscoveredService. Null if this replica has no data for the service yet. */
 export const discovered: InputKind<readonly DiscoveredAddress[] | null> = {
@@ -125,7 +125,7 @@ const discoveryCell: CellKind<Output> = {
       if (source !== undefined) sources.set(registry, source);
       const all = read.get(discovered, keyOf(discoveredKey(registry, wanted)));
       const tagged = (all ?? []).filter((each) => isTagged(each, tags));
-      shares.push(...sharesOf(tagged, { from, ...(isTenants(read, namespace) && { outside: true }) }));
+      shares.push(...sharesOf(tagged, { from, ...(isTenantRegistry(read, namespace) && { outside: true }) }));
       return { registry, service: wanted, known: all !== null };
     });
     const [first, ...others] = sources.values();

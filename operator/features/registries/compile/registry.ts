@@ -13,7 +13,7 @@ import { optionalText } from '#operator/compile/pipelines/values.ts';
 import { admittedRegistries, maxRegistries } from './admitted.ts';
 
 /** With `tenancy: strict`, only registries in the operator's namespace may point into the cluster. */
-export function isTenants(read: Reader, namespace: string): boolean {
+export function isTenantRegistry(read: Reader, namespace: string): boolean {
   return read.get(tenancyInput, '') === 'strict' && namespace !== read.get(operatorNamespace, '');
 }
 
@@ -46,7 +46,7 @@ export const registryCell: CellKind<Output> = {
       else faults.push(diagnostic('ValueNotFound', origin, `spec.${section}.${field}.valueFrom`, text.missing));
     }
     let outside = false;
-    for (const [index, written] of isTenants(read, namespace) ? spec.endpoints.entries() : []) {
+    for (const [index, written] of isTenantRegistry(read, namespace) ? spec.endpoints.entries() : []) {
       const place = { object: origin, path: `spec.endpoints[${index}]` };
       const reach = reachOf(read, registryEndpoint(written)?.host ?? '', origin, place);
       if ('refused' in reach) faults.push(reach.refused);

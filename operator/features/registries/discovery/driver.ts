@@ -1,7 +1,7 @@
 // The interface between a registry's driver and the operator. A driver only speaks its protocol. Back-off, rotation of
 // endpoints, confirmation of sudden loss, validation, bounds, status and metrics are in watcher.ts.
 
-import type { Link } from './link.ts';
+import type { Transport } from './transport.ts';
 
 /** A routable instance as the registry lists it. Instances with an unusable address or port are dropped later. */
 export interface Instance {
@@ -22,7 +22,7 @@ export interface Instance {
 export interface Watch {
   /** The services that pools currently name, spelled as in the pools. */
   readonly services: ReadonlySet<string>;
-  /** Calls `listener` after `services` has changed, until the link closes. */
+  /** Calls `listener` after `services` has changed, until the transport closes. */
   onServices(listener: () => void): void;
   /**
    * All routable instances of a service; none if the registry does not know it. Each session reports every service once,
@@ -43,37 +43,37 @@ export interface Announcement extends Instance {
 /** `owner` marks what this gateway has written for one ServiceRegistry. Nothing written needs a heartbeat. */
 export interface Announcer {
   /** Lists all entries with the mark, in all services. */
-  list(link: Link, owner: string): Promise<readonly Announcement[]>;
+  list(transport: Transport, owner: string): Promise<readonly Announcement[]>;
   /** Creates or replaces the entry. */
-  put(link: Link, owner: string, announcement: Announcement): Promise<void>;
+  put(transport: Transport, owner: string, announcement: Announcement): Promise<void>;
   /** Succeeds if the entry is already gone. */
-  remove(link: Link, owner: string, announcement: Announcement): Promise<void>;
+  remove(transport: Transport, owner: string, announcement: Announcement): Promise<void>;
 }
 
 export interface Driver {
   /**
-   * One session with one endpoint. It starts with a full read and runs until `link.signal` aborts. If it rejects, the
+   * One session with one endpoint. It starts with a full read and runs until `transport.signal` aborts. If it rejects, the
    * last state stays and a new session follows after a back-off. If it resolves, a new session follows shortly.
    */
-  watch(link: Link, watch: Watch): Promise<void>;
-  /** Reads a service afresh, on the link of the running session. It confirms a sudden loss of instances. */
-  read(link: Link, service: string): Promise<readonly Instance[]>;
+  watch(transport: Transport, watch: Watch): Promise<void>;
+  /** Reads a service afresh, on the transport of the running session. It confirms a sudden loss of instances. */
+  read(transport: Transport, service: string): Promise<readonly Instance[]>;
   readonly announcer: Announcer;
 }
 
 /**
  * For registries with one request or subscription per service. Runs `follow` for each service, and aborts its signal when
- * no pool names it any more. Rejects as soon as one of them does, and resolves when the link closes.
+ * no pool names it any more. Rejects as soon as one of them does, and resolves when the transport closes.
  */
 export function eachService(
-  link: Pick<Link, 'signal'>,
+  transport: Pick<Transport, 'signal'>,
   watch: Pick<Watch, 'services' | 'onServices'>,
   follow: (service: string, signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const running = new Map<string, AbortController>();
   const update = (): void => {
-    const wanted = link.signal.aborted ? new Set<string>() : watch.services;
+    const wanted = transport.signal.aborted ? new Set<string>() : watch.services;
     for (const [service, own] of running) {
       if (wanted.has(service)) continue;
       running.delete(service);
@@ -87,10 +87,10 @@ export function eachService(
         if (!own.signal.aborted) reject(error);
       });
     }
-    if (link.signal.aborted) resolve();
+    if (transport.signal.aborted) resolve();
   };
   watch.onServices(update);
-  link.signal.addEventListener('abort', update, { once: true });
+  transport.signal.addEventListener('abort', update, { once: true });
   update();
   return promise;
 }

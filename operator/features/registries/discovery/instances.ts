@@ -44,7 +44,7 @@ export function checkInstances(listed: readonly Instance[]): Checked {
 }
 
 /** Merges both lists. If both have the same address and port, `current` wins. */
-export function together(former: readonly Instance[], current: readonly Instance[]): readonly Instance[] {
+export function mergeInstances(former: readonly Instance[], current: readonly Instance[]): readonly Instance[] {
   const places = new Set(current.map(({ address, port }) => `${address} ${port}`));
   return checkInstances([...current, ...former.filter(({ address, port }) => !places.has(`${address} ${port}`))])
     .instances;

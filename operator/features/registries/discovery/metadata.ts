@@ -15,7 +15,7 @@ const internalKey = /^(?:easegress-|preserved\.|@class$|tags$)/;
 export const leaseSeconds = 7 * 24 * 3600;
 
 /** Older servers send numbers and booleans as strings, so all scalars are read as text. */
-export function textOf(value: unknown): string {
+export function scalarText(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
 }
 
@@ -27,11 +27,11 @@ export function unexpected(product: string): RegistryError {
 /** Each entry is the tag `key=value`, and the entry `tags` lists further tags. */
 export function tagsOf(metadata: Fields): string[] {
   const pairs = Object.entries(metadata).filter(([key]) => !internalKey.test(key));
-  return [...listedTags(metadata), ...pairs.map(([key, value]) => `${key}=${textOf(value)}`)];
+  return [...listedTags(metadata), ...pairs.map(([key, value]) => `${key}=${scalarText(value)}`)];
 }
 
 export function weightOf(value: unknown): number | undefined {
-  const weight = Number(textOf(value));
+  const weight = Number(scalarText(value));
   return Number.isFinite(weight) && weight > 0 ? weight : undefined;
 }
 
@@ -57,11 +57,11 @@ export function announcementOf(
   if (metadata[ownerKey] !== owner) return null;
   const tags = listedTags(metadata);
   return {
-    service: textOf(metadata[serviceKey]),
-    id: textOf(metadata[idKey]),
+    service: scalarText(metadata[serviceKey]),
+    id: scalarText(metadata[idKey]),
     address,
     port,
-    ...('secure' in metadata && { scheme: textOf(metadata['secure']) === 'true' ? 'https' : 'http' }),
+    ...('secure' in metadata && { scheme: scalarText(metadata['secure']) === 'true' ? 'https' : 'http' }),
     ...('weight' in metadata && { weight: Number(metadata['weight']) }),
     ...(tags.length > 0 && { tags }),
   };
@@ -87,6 +87,6 @@ export async function inBatches<T, R>(items: Iterable<T>, task: (item: T) => Pro
 }
 
 function listedTags(metadata: Fields): string[] {
-  const tags = textOf(metadata['tags']).split(',');
+  const tags = scalarText(metadata['tags']).split(',');
   return tags.map((tag) => tag.trim()).filter((tag) => tag !== '');
 }

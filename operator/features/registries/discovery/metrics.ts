@@ -1,10 +1,10 @@
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
-import type { Followed } from './followed.ts';
+import type { TrackedRegistry } from './tracked-registry.ts';
 import type { Registries } from './registries.ts';
 
-export function registerRegistryMetrics(metrics: Metrics, { followed }: Registries): void {
-  const gauge = (name: string, help: string, read: (each: Followed) => number): void =>
-    metrics.gauge({ name, help }, () => Array.from(followed, ([registry, each]): Sample => [{ registry }, read(each)]));
+export function registerRegistryMetrics(metrics: Metrics, { tracked }: Registries): void {
+  const gauge = (name: string, help: string, read: (each: TrackedRegistry) => number): void =>
+    metrics.gauge({ name, help }, () => Array.from(tracked, ([registry, each]): Sample => [{ registry }, read(each)]));
   gauge('easegress_registry_live', '1 if the instances of a registry are current, else 0.', ({ state }) =>
     Number(state?.state === 'live'),
   );
@@ -35,7 +35,7 @@ export function registerRegistryMetrics(metrics: Metrics, { followed }: Registri
     ({ watcher }) => watcher?.counts().expired ?? 0,
   );
   metrics.counter({ name: 'easegress_registry_failures_total', help: 'Failed reads of a registry, by reason.' }, () =>
-    [...followed].flatMap(([registry, { failures }]) =>
+    [...tracked].flatMap(([registry, { failures }]) =>
       Array.from(failures, ([reason, count]): Sample => [{ registry, reason }, count]),
     ),
   );

@@ -11,7 +11,7 @@ import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import type { Driver, Instance, Watch } from './driver.ts';
 import { type FailureReason, RegistryError } from './registry-error.ts';
-import type { Link } from './link.ts';
+import type { Transport } from './transport.ts';
 import { registerRegistryMetrics } from './metrics.ts';
 import { Registries } from './registries.ts';
 import { createCompiler, type TestOptions, createStatusTable } from '#test/support/extensions.ts';
@@ -26,12 +26,12 @@ const at = (...addresses: string[]): Instance[] => addresses.map((address) => ({
 
 async function start(objects: readonly RawObject[], listed: Record<string, Instance[]>, options?: TestOptions) {
   const [clock, store, compiler, log] = [new FakeClock(), createStore(), createCompiler(options), logTo(() => {})];
-  const sessions: { link: Link; watch: Watch; fail: (error: unknown) => void }[] = [];
+  const sessions: { transport: Transport; watch: Watch; fail: (error: unknown) => void }[] = [];
   const fault: { reason?: FailureReason } = {};
   const driver: Driver = {
-    watch(link, watch) {
+    watch(transport, watch) {
       const { promise, reject } = Promise.withResolvers<void>();
-      sessions.push({ link, watch, fail: reject });
+      sessions.push({ transport, watch, fail: reject });
       if (fault.reason !== undefined) return Promise.reject(new RegistryError(fault.reason, 'it fails'));
       const report = (): void => watch.services.forEach((service) => watch.report(service, listed[service] ?? []));
       watch.onServices(report);
@@ -241,7 +241,7 @@ describe('pools with a registry', () => {
     world.store.apply(objects.map((key) => ({ type: 'delete', key })));
     await world.pass();
     expect([world.store.list(), world.registries.followed.size]).toEqual([[], 0]);
-    expect(world.sessions[0]?.link.signal.aborted).toBe(true);
+    expect(world.sessions[0]?.transport.signal.aborted).toBe(true);
   });
 });
 
@@ -251,7 +251,7 @@ describe('a ServiceRegistry', () => {
     const auth = { token: { valueFrom: { secretKeyRef: { name: 's', key: 'token' } } } };
     const world = await start([registry({ auth }), secret({ token: 'one\n' }), pool('a')], { a: at('10.0.0.1') });
     await world.apply(secret({ token: 'two' }));
-    expect(world.sessions.map(({ link }) => link.credentials.token)).toEqual(['one', 'two']);
+    expect(world.sessions.map(({ transport }) => transport.credentials.token)).toEqual(['one', 'two']);
     await world.apply(secret({}));
     expect([world.ips('a'), world.reasons()]).toEqual([['10.0.0.1'], ['Accepted', 'ValueNotFound', 'Refused']]);
     await world.pass(60_000);

@@ -17,14 +17,14 @@ import type { Store } from '#operator/control/store.ts';
 import { AddressBook, type AddressBookOptions } from './addresses.ts';
 import type { Driver } from './driver.ts';
 import { type Drivers, drivers } from './drivers.ts';
-import { Followed } from './followed.ts';
-import type { LinkOptions } from './link.ts';
+import { TrackedRegistry } from './tracked-registry.ts';
+import type { TransportOptions } from './transport.ts';
 import { NamespaceBudget } from './namespace-budget.ts';
 import { RegistryError } from './registry-error.ts';
 import { describeRegistry, type FurtherCondition, remarksOf, registrySummary } from './status.ts';
 import { RegistryWatcher, type Timing } from './watcher.ts';
 
-export type Access = Pick<LinkOptions, 'spec' | 'credentials' | 'allows'>;
+export type Access = Pick<TransportOptions, 'spec' | 'credentials' | 'allows'>;
 
 export interface RegistriesOptions {
   /** The connect policy. `outside`: a tenant has supplied the address. By default everything is allowed. */
@@ -52,7 +52,7 @@ export class Registries implements KindStatus, AsyncDisposable {
   /** The registries that can be used, by object key. */
   readonly accesses = new Map<string, Access>();
   /** By `namespace/name`. */
-  readonly followed = new Map<string, Followed>();
+  readonly tracked = new Map<string, TrackedRegistry>();
   private readonly deps: RegistriesDeps;
   /** Endpoints unit → what it looks up. */
   private readonly lookups = new Map<string, readonly { readonly registry: string; readonly service: string }[]>();
@@ -107,47 +107,47 @@ export class Registries implements KindStatus, AsyncDisposable {
       this.stateChanged(registry);
       if (watcher !== null || uses.size > 0) continue;
       book[Symbol.dispose]();
-      this.followed.delete(registry);
+      this.tracked.delete(registry);
     }
   }
 
   describe(key: string, input: ConditionInput, stored: readonly Condition[]): Described | null {
-    const followed = this.followed.get(key.slice(kind.length + 1));
+    const tracked = this.tracked.get(key.slice(kind.length + 1));
     const further = (this.further.get(key) ?? []).map((each): Condition => {
       return { ...each, observedGeneration: input.generation };
     });
-    const [counts, type] = [followed?.watcher?.counts(), this.accesses.get(key)?.spec.type];
-    let state = followed?.state ?? null;
+    const [counts, type] = [tracked?.watcher?.counts(), this.accesses.get(key)?.spec.type];
+    let state = tracked?.state ?? null;
     if (state?.state === 'live' && counts !== undefined && type !== undefined) {
-      const dropped = counts.dropped + (followed?.book.dropped ?? 0);
+      const dropped = counts.dropped + (tracked?.book.dropped ?? 0);
       state = { ...state, message: remarksOf(type, { ...counts, dropped }) };
     }
-    return describeRegistry({ ...input, previous: stored }, state, followed?.uses.size ?? 0, further);
+    return describeRegistry({ ...input, previous: stored }, state, tracked?.uses.size ?? 0, further);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.ended = true;
     this.cancel?.();
-    for (const followed of this.followed.values()) {
-      this.stop(followed);
-      followed.book[Symbol.dispose]();
+    for (const tracked of this.tracked.values()) {
+      this.stop(tracked);
+      tracked.book[Symbol.dispose]();
     }
     await Promise.all(this.closing);
   }
 
   private count(unit: string, step: 1 | -1, touched: Set<string>): void {
     for (const { registry, service } of this.lookups.get(unit) ?? []) {
-      const followed = this.entry(registry);
-      const { uses } = followed;
+      const tracked = this.entry(registry);
+      const { uses } = tracked;
       const count = (uses.get(service) ?? 0) + step;
       if (count > 0) uses.set(service, count);
-      else if (uses.delete(service)) followed.set(service, null);
+      else if (uses.delete(service)) tracked.set(service, null);
       touched.add(registry);
     }
   }
 
-  private entry(registry: string): Followed {
-    const known = this.followed.get(registry);
+  private entry(registry: string): TrackedRegistry {
+    const known = this.tracked.get(registry);
     if (known !== undefined) return known;
     const { policy, lookup, clock, log } = this.deps;
     const book = new AddressBook({
@@ -161,43 +161,43 @@ export class Registries implements KindStatus, AsyncDisposable {
       log,
     });
     const namespace = registry.slice(0, registry.indexOf('/') + 1);
-    const [, sibling] = [...this.followed].find(([name]) => name.startsWith(namespace)) ?? [];
-    const followed = new Followed(book, sibling?.budget ?? new NamespaceBudget(), clock);
-    this.followed.set(registry, followed);
-    return followed;
+    const [, sibling] = [...this.tracked].find(([name]) => name.startsWith(namespace)) ?? [];
+    const tracked = new TrackedRegistry(book, sibling?.budget ?? new NamespaceBudget(), clock);
+    this.tracked.set(registry, tracked);
+    return tracked;
   }
 
   private connect(registry: string, given: RegistryAccess | null): void {
-    const followed = this.entry(registry);
-    this.stop(followed);
+    const tracked = this.entry(registry);
+    this.stop(tracked);
     this.accesses.delete(`${kind}/${registry}`);
     if (given === null) return;
     const { spec, credentials, outside } = given;
     const { policy, timing, clock, log } = this.deps;
     const access: Access = { spec, credentials, allows: (address) => policy?.allows(address, outside) ?? true };
     this.accesses.set(`${kind}/${registry}`, access);
-    followed.watcher = new RegistryWatcher({
+    tracked.watcher = new RegistryWatcher({
       ...access,
       driver: lazyDriver((this.deps.drivers ?? drivers)[spec.type]),
       name: registry,
       onInstances(service, instances, certain) {
-        if (certain) followed.set(service, instances);
+        if (certain) tracked.set(service, instances);
       },
-      refusalOf: (service, instances) => followed.budget.refusalOf(followed.book.listed(service), instances),
+      refusalOf: (service, instances) => tracked.budget.refusalOf(tracked.book.listed(service), instances),
       onChange: () => this.stateChanged(registry),
-      onFailure: (reason) => void followed.failures.set(reason, (followed.failures.get(reason) ?? 0) + 1),
+      onFailure: (reason) => void tracked.failures.set(reason, (tracked.failures.get(reason) ?? 0) + 1),
       timing,
       clock,
       log,
     });
   }
 
-  private stop(followed: Followed): void {
-    const closed = followed.watcher?.[Symbol.asyncDispose]().then(() => {
+  private stop(tracked: TrackedRegistry): void {
+    const closed = tracked.watcher?.[Symbol.asyncDispose]().then(() => {
       if (closed !== undefined) this.closing.delete(closed);
     });
     if (closed !== undefined) this.closing.add(closed);
-    followed.watcher = null;
+    tracked.watcher = null;
   }
 
   private stateChanged(registry: string): void {
@@ -216,7 +216,7 @@ export class Registries implements KindStatus, AsyncDisposable {
     this.changedStates = new Set();
     const events: ObjectEvent[] = [];
     for (const [registry, services] of changedServices) {
-      const book = this.followed.get(registry)?.book;
+      const book = this.tracked.get(registry)?.book;
       for (const service of services) {
         const key = discoveredKey(registry, service);
         const addresses = book?.addressesOf(service) ?? null;
@@ -225,7 +225,7 @@ export class Registries implements KindStatus, AsyncDisposable {
       }
     }
     this.deps.store.apply(events);
-    for (const key of changedStates) this.followed.get(key.slice(kind.length + 1))?.review();
+    for (const key of changedStates) this.tracked.get(key.slice(kind.length + 1))?.review();
     if (changedStates.size > 0) this.deps.refresh([...changedStates]);
   }
 }
@@ -234,10 +234,10 @@ function lazyDriver(load: Drivers[keyof Drivers]): Pick<Driver, 'watch' | 'read'
   const loaded = (): Promise<Driver> =>
     load?.() ?? Promise.reject(new RegistryError('BadResponse', 'this build has no driver for the registry'));
   return {
-    watch: async (link, watch) => {
+    watch: async (transport, watch) => {
       const driver = await loaded();
-      if (!link.signal.aborted) await driver.watch(link, watch);
+      if (!transport.signal.aborted) await driver.watch(transport, watch);
     },
-    read: async (link, service) => (await loaded()).read(link, service),
+    read: async (transport, service) => (await loaded()).read(transport, service),
   };
 }

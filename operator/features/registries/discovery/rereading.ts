@@ -3,7 +3,7 @@
 
 import type { Instance, Watch } from './driver.ts';
 import { RegistryError } from './registry-error.ts';
-import type { Link } from './link.ts';
+import type { Transport } from './transport.ts';
 
 export interface Reader {
   /** The instances of each of the services, or why that service cannot be read. Rejects if the session has failed. */
@@ -18,14 +18,14 @@ const restMs = 50;
 const fullReadMs = 300_000;
 
 export class Rereading {
-  private readonly link: Link;
+  private readonly transport: Transport;
   private readonly watch: Watch;
   private readonly current = new Set<string>();
   private readonly failed = new Set<string>();
   private wake = new AbortController();
 
-  constructor(link: Link, watch: Watch) {
-    this.link = link;
+  constructor(transport: Transport, watch: Watch) {
+    this.transport = transport;
     this.watch = watch;
     watch.onServices(() => {
       for (const service of this.current) if (!watch.services.has(service)) this.current.delete(service);
@@ -37,25 +37,25 @@ export class Rereading {
     if (this.current.delete(service)) this.wake.abort();
   }
 
-  /** Runs until the link closes. Notifications must already be enabled. */
+  /** Runs until the transport closes. Notifications must already be enabled. */
   async run(reader: Reader): Promise<void> {
-    const { link, watch, current, failed } = this;
-    let [probeAt, fullReadAt] = [0, link.clock.now() + fullReadMs];
-    while (!link.signal.aborted) {
-      if (link.clock.now() >= probeAt) {
+    const { transport, watch, current, failed } = this;
+    let [probeAt, fullReadAt] = [0, transport.clock.now() + fullReadMs];
+    while (!transport.signal.aborted) {
+      if (transport.clock.now() >= probeAt) {
         await reader.probe();
         watch.alive();
-        probeAt = link.clock.now() + link.syncIntervalMs;
+        probeAt = transport.clock.now() + transport.syncIntervalMs;
         for (const service of failed) current.delete(service);
         failed.clear();
       }
-      if (link.clock.now() >= fullReadAt) {
+      if (transport.clock.now() >= fullReadAt) {
         current.clear();
-        fullReadAt = link.clock.now() + fullReadMs;
+        fullReadAt = transport.clock.now() + fullReadMs;
       }
       this.wake = new AbortController();
       const due = [...watch.services].filter((service) => !current.has(service));
-      if (due.length === 0) await link.pause(Math.max(1, probeAt - link.clock.now()), this.wake.signal);
+      if (due.length === 0) await transport.pause(Math.max(1, probeAt - transport.clock.now()), this.wake.signal);
       else await this.read(due, reader);
     }
   }
@@ -69,6 +69,6 @@ export class Rereading {
         this.watch.fail(service, result);
       } else this.watch.report(service, result);
     }
-    await this.link.pause(restMs);
+    await this.transport.pause(restMs);
   }
 }

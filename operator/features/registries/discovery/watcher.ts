@@ -12,8 +12,8 @@ import { type Clock, pause, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Driver, Instance, Watch } from './driver.ts';
 import { type FailureReason, RegistryError } from './registry-error.ts';
-import { checkInstances, together } from './instances.ts';
-import { Link, type LinkOptions } from './link.ts';
+import { checkInstances, mergeInstances } from './instances.ts';
+import { Transport, type TransportOptions } from './transport.ts';
 
 export interface RegistryState {
   readonly state: 'syncing' | 'live' | 'stale';
@@ -43,7 +43,7 @@ const productTiming: Timing = {
   startMs: 90_000,
 };
 
-export interface WatcherOptions extends Pick<LinkOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
+export interface WatcherOptions extends Pick<TransportOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
   readonly driver: Pick<Driver, 'watch' | 'read'>;
   readonly log: Log;
   /** `namespace/name`, for the log. */
@@ -77,7 +77,7 @@ export interface Counts {
 }
 
 interface Session {
-  readonly link: Link;
+  readonly transport: Transport;
   readonly fail: (error: unknown) => void;
   readonly listeners: (() => void)[];
   /** Services that the session has not reported yet. */
@@ -172,17 +172,17 @@ export class RegistryWatcher implements AsyncDisposable {
     const { promise: broken, resolve, reject: fail } = Promise.withResolvers<void>();
     const end = (): void => resolve();
     this.ended.signal.addEventListener('abort', end, { once: true });
-    const link = new Link({ ...this.options, turn, signal: closed.signal });
+    const transport = new Transport({ ...this.options, turn, signal: closed.signal });
     const awaited = new Set(this.wanted);
-    const session: Session = { link, fail, listeners: [], awaited, afterFailure: this.failedEndpoints.size > 0 };
+    const session: Session = { transport, fail, listeners: [], awaited, afterFailure: this.failedEndpoints.size > 0 };
     this.session = session;
     try {
-      await Promise.race([broken, this.options.driver.watch(link, this.watchOf(session))]);
+      await Promise.race([broken, this.options.driver.watch(transport, this.watchOf(session))]);
       return null;
     } catch (error) {
-      const failure = asFailure(link, error);
-      const isClear = this.options.spec.endpoints.length === 1 || failure.message.includes(link.authority);
-      return isClear ? failure : new RegistryError(failure.reason, `${link.authority}: ${failure.message}`);
+      const failure = asFailure(transport, error);
+      const isClear = this.options.spec.endpoints.length === 1 || failure.message.includes(transport.authority);
+      return isClear ? failure : new RegistryError(failure.reason, `${transport.authority}: ${failure.message}`);
     } finally {
       this.session = null;
       this.ended.signal.removeEventListener('abort', end);
@@ -208,7 +208,7 @@ export class RegistryWatcher implements AsyncDisposable {
       fail: (service, error) => {
         if (!isCurrent() || !this.known.has(service)) return;
         session.awaited.delete(service);
-        this.failService(service, asFailure(session.link, error));
+        this.failService(service, asFailure(session.transport, error));
         this.updateState();
       },
       alive: () => {
@@ -239,7 +239,7 @@ export class RegistryWatcher implements AsyncDisposable {
     if (instances.length >= enough) {
       this.accept(service, known, instances);
     } else {
-      if (kept !== undefined) this.deliver(service, known, together(kept, instances));
+      if (kept !== undefined) this.deliver(service, known, mergeInstances(kept, instances));
       if (known.doubt !== null) known.doubt.reports++;
       else {
         if (before === null) this.options.onInstances(service, [], false);
@@ -253,7 +253,7 @@ export class RegistryWatcher implements AsyncDisposable {
   private doubt(session: Session, service: string, known: Known, ms: number): void {
     const confirm = async (): Promise<void> => {
       const { reports } = doubt;
-      const { instances } = checkInstances(await this.options.driver.read(session.link, service));
+      const { instances } = checkInstances(await this.options.driver.read(session.transport, service));
       if (known.doubt !== doubt || this.known.get(service) !== known) return;
       // A push during the read may be newer than its result.
       if (doubt.reports !== reports && instances.length > 0) return confirm();
@@ -347,8 +347,8 @@ function summaryOf(failures: ReadonlyMap<number, RegistryError>): Pick<RegistryE
 }
 
 /** Other errors come from a driver that met data it cannot read. Their messages may quote that data. */
-function asFailure(link: Link, error: unknown): RegistryError {
-  const known = error instanceof Error && 'code' in error ? link.failure(error) : error;
+function asFailure(transport: Transport, error: unknown): RegistryError {
+  const known = error instanceof Error && 'code' in error ? transport.failure(error) : error;
   if (known instanceof RegistryError) return known;
   return new RegistryError('BadResponse', 'the response has an unexpected form; check `endpoints` and `type`', {
     cause: error,

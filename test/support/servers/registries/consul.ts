@@ -3,7 +3,7 @@
 
 import { EventEmitter, once } from 'node:events';
 import { crc32 } from 'node:zlib';
-import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
@@ -39,7 +39,7 @@ export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | 
       void (await send('catalog/deregister', { Node: nodeOf(service), ServiceID: `${service}#${id}` })),
     async list(service) {
       const services = (await entries(service)).map((entry) => mappingOf(mappingOf(entry)['Service']));
-      return services.map(({ Address, Port }) => `${textOf(Address)}:${textOf(Port)}`);
+      return services.map(({ Address, Port }) => `${scalarText(Address)}:${scalarText(Port)}`);
     },
     async forget(service) {
       for (const { Node, Service } of (await entries(service)).map(mappingOf)) {
@@ -83,7 +83,7 @@ export async function startFakeConsul(): Promise<FakeConsul> {
     if (body !== '') {
       const { Node, Address, Service, ServiceID, Check = [] } = mappingOf(JSON.parse(body));
       const service = mappingOf(Service);
-      const key = `${textOf(Node)}/${textOf(ServiceID ?? service['ID'])}`;
+      const key = `${scalarText(Node)}/${scalarText(ServiceID ?? service['ID'])}`;
       if (path.endsWith('/deregister')) catalog.delete(key);
       else catalog.set(key, { node: { Node, Address }, service, checks: [Check].flat() });
       return changed(index + 1);
@@ -104,7 +104,7 @@ export async function startFakeConsul(): Promise<FakeConsul> {
       return reply(shown.map(({ node, service, checks }) => ({ Node: node, Service: service, Checks: checks })));
     }
     if (fake.hasInternalApi && path === '/v1/catalog/services') {
-      return reply(Object.fromEntries(shown.map(({ service }) => [textOf(service['Service']), []])));
+      return reply(Object.fromEntries(shown.map(({ service }) => [scalarText(service['Service']), []])));
     }
     if (kind === 'health/state') {
       const checks = shown.flatMap(({ node, service, checks: own }) =>
@@ -114,7 +114,7 @@ export async function startFakeConsul(): Promise<FakeConsul> {
     }
     const nodes = Map.groupBy(shown, ({ node }) => node['Node']);
     if (kind === 'catalog/node') {
-      const services = nodes.get(name)?.map(({ service }) => [textOf(service['ID']), service] as const);
+      const services = nodes.get(name)?.map(({ service }) => [scalarText(service['ID']), service] as const);
       return reply(services === undefined ? null : { Node: { Node: name }, Services: Object.fromEntries(services) });
     }
     if (!fake.hasInternalApi) return { status: 404 };

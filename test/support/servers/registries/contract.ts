@@ -3,7 +3,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { trimHeap } from '#proxy/common/process/trim.ts';
-import { AnnouncementKeeper } from '#operator/features/registries/announce/keeper.ts';
+import { AnnouncementReconciler } from '#operator/features/registries/announce/reconciler.ts';
 import type { Announcement } from '#operator/features/registries/discovery/driver.ts';
 import { serviceRegistrySchema } from '#operator/features/registries/resources/service-registry.ts';
 import { isFullRun } from '#test/support/full-run.ts';
@@ -269,11 +269,11 @@ function security(server: Server): void {
 
 function announcements(server: Server): void {
   const entry = (service: string, n: number): Announcement => ({ ...instance(n), id: `${service}-${n}`, service });
-  const keeper = (owner: string, wanted: readonly Announcement[]): AnnouncementKeeper => {
+  const reconciler = (owner: string, wanted: readonly Announcement[]): AnnouncementReconciler => {
     const spec = serviceRegistrySchema.parse(server().spec({ tls: false, portOf: (port) => port }));
     const announcer = async () => (await driverOf(spec)).announcer;
     const always = { allows: () => true, mayWrite: () => true, onRound: () => undefined };
-    return new AnnouncementKeeper({ spec, credentials: {}, owner, announcer, compareMs: 100, ...always }, wanted);
+    return new AnnouncementReconciler({ spec, credentials: {}, owner, announcer, compareMs: 100, ...always }, wanted);
   };
   const lists = (service: string, places: readonly string[]): Promise<void> =>
     expect.poll(async () => (await server().list(service)).toSorted(), soon).toEqual(places);
@@ -281,14 +281,14 @@ function announcements(server: Server): void {
   test('announces beyond its own end, and a successor withdraws only its own entries', async () => {
     await fill(server(), 'd7', 1);
     {
-      await using _ours = keeper('one', [entry('d7', 2), entry('d7', 3), entry('d7-gone', 3)]);
-      await using _theirs = keeper('two', [entry('d7', 4)]);
+      await using _ours = reconciler('one', [entry('d7', 2), entry('d7', 3), entry('d7-gone', 3)]);
+      await using _theirs = reconciler('two', [entry('d7', 4)]);
       await lists('d7', at(1, 2, 3, 4));
       await lists('d7-gone', at(3));
     }
     await using seen = await follow(server(), ['d7']);
     await seen.has('d7', at(1, 2, 3, 4));
-    await using successor = keeper('one', [entry('d7', 2)]);
+    await using successor = reconciler('one', [entry('d7', 2)]);
     await lists('d7', at(1, 2, 4));
     await lists('d7-gone', []);
     await seen.has('d7', at(1, 2, 4));
@@ -298,7 +298,7 @@ function announcements(server: Server): void {
   });
 
   test('announces again when the registry has forgotten', async () => {
-    await using _keeper = keeper('three', [entry('again', 1)]);
+    await using _reconciler = reconciler('three', [entry('again', 1)]);
     await lists('again', at(1));
     await server().forget('again');
     await within(100 + changeMs, lists('again', at(1)));

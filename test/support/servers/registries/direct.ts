@@ -1,14 +1,14 @@
 // Single calls of a driver, without a watcher around it.
 
 import type { Driver } from '#operator/features/registries/discovery/driver.ts';
-import { type Credentials, Link } from '#operator/features/registries/discovery/link.ts';
+import { type Credentials, Transport } from '#operator/features/registries/discovery/transport.ts';
 import { serviceRegistrySchema } from '#operator/features/registries/resources/service-registry.ts';
 import { driverOf } from './followed.ts';
 import type { RegistryServer } from './registry-server.ts';
 
 export interface Direct extends Disposable {
   readonly driver: Driver;
-  readonly link: Link;
+  readonly transport: Transport;
 }
 
 /** `settings` are added to the spec of the server. */
@@ -19,6 +19,6 @@ export async function direct(
 ): Promise<Direct> {
   const spec = serviceRegistrySchema.parse({ ...server.spec({ tls: false, portOf: (port) => port }), ...settings });
   const closed = new AbortController();
-  const link = new Link({ spec, credentials, turn: 0, allows: (to) => to === '127.0.0.1', signal: closed.signal });
-  return { driver: await driverOf(spec), link, [Symbol.dispose]: () => closed.abort() };
+  const transport = new Transport({ spec, credentials, turn: 0, allows: (to) => to === '127.0.0.1', signal: closed.signal });
+  return { driver: await driverOf(spec), transport, [Symbol.dispose]: () => closed.abort() };
 }

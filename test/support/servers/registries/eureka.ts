@@ -1,7 +1,7 @@
 // Eureka for the contract suite: a stand-in with full lists and recent changes, and a client that fills either the
 // stand-in or a real server.
 
-import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
@@ -49,9 +49,9 @@ export function eurekaClient(port: number): Omit<EurekaServer, 'breakHistory' | 
         status: routable ? 'UP' : 'DOWN',
       }),
     list: async (service) =>
-      (await instances(service)).map((each) => `${textOf(each['ipAddr'])}:${textOf(mappingOf(each['port'])['$'])}`),
+      (await instances(service)).map((each) => `${scalarText(each['ipAddr'])}:${scalarText(mappingOf(each['port'])['$'])}`),
     async forget(service) {
-      for (const { instanceId } of await instances(service)) await remove(service, textOf(instanceId));
+      for (const { instanceId } of await instances(service)) await remove(service, scalarText(instanceId));
     },
   };
 }
@@ -74,7 +74,7 @@ export async function startFakeEureka(): Promise<FakeEureka> {
 
   const many = (items: readonly unknown[]): unknown => (fake.isOld && items.length === 1 ? items[0] : items);
   const listing = (listed: Iterable<Fields>): Reply => {
-    const statuses = Map.groupBy(registry.values(), ({ status }) => textOf(status));
+    const statuses = Map.groupBy(registry.values(), ({ status }) => scalarText(status));
     const counts = [...statuses].map(([status, all]) => `${status}_${all.length}_`);
     const apps = [...Map.groupBy(listed, ({ app }) => app)].map(([name, all]) => ({ name, instance: many(all) }));
     return { body: { applications: { apps__hashcode: counts.toSorted().join(''), application: many(apps) } } };
@@ -84,7 +84,7 @@ export async function startFakeEureka(): Promise<FakeEureka> {
     const [app = '', id = ''] = path.split('/').slice(3).map(decodeURIComponent);
     if (method === 'POST') {
       const instance = mappingOf(mappingOf(JSON.parse(body))['instance']);
-      const key = `${app}/${textOf(instance['instanceId'])}`;
+      const key = `${app}/${scalarText(instance['instanceId'])}`;
       for (const each of [registry, changes]) each.set(key, { ...instance, actionType: 'ADDED' });
       return { status: 204 };
     }

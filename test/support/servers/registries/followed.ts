@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { logTo, type LogFields } from '#proxy/common/process/log.ts';
 import type { Driver } from '#operator/features/registries/discovery/driver.ts';
 import { drivers } from '#operator/features/registries/discovery/drivers.ts';
-import type { Credentials } from '#operator/features/registries/discovery/link.ts';
+import type { Credentials } from '#operator/features/registries/discovery/transport.ts';
 import { RegistryWatcher } from '#operator/features/registries/discovery/watcher.ts';
 import {
   serviceRegistrySchema,

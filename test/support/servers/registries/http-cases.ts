@@ -11,18 +11,18 @@ import type { RegistryServer } from './registry-server.ts';
 export function announcesEveryField(server: () => RegistryServer): void {
   test('announces scheme, weight and tags, and removes an entry twice without an error', async () => {
     using own = await direct(server());
-    const { driver, link } = own;
+    const { driver, transport } = own;
     const listed = { address: '192.0.2.7', port: 8443, scheme: 'https', weight: 3 } as const;
     const announcement: Announcement = { ...listed, service: 'Full', id: 'shop/full:ü', tags: ['blue', 'v=2'] };
-    await driver.announcer.put(link, 'gateway/shop', announcement);
+    await driver.announcer.put(transport, 'gateway/shop', announcement);
     // Nacos lists a change half a second later.
-    const announced = () => driver.announcer.list(link, 'gateway/shop');
+    const announced = () => driver.announcer.list(transport, 'gateway/shop');
     await expect.poll(announced, soon).toEqual([announcement]);
-    expect(await driver.read(link, 'Full')).toMatchObject([
+    expect(await driver.read(transport, 'Full')).toMatchObject([
       { ...listed, tags: expect.arrayContaining(['blue', 'v=2']) as unknown },
     ]);
-    await driver.announcer.remove(link, 'gateway/shop', announcement);
-    await driver.announcer.remove(link, 'gateway/shop', announcement);
+    await driver.announcer.remove(transport, 'gateway/shop', announcement);
+    await driver.announcer.remove(transport, 'gateway/shop', announcement);
     await expect.poll(announced, soon).toEqual([]);
   });
 }
@@ -38,7 +38,7 @@ export function consulCases(server: () => ConsulServer): void {
     await server().register({ Service: { ...Service, ID: 'b', Port: 2, Tags: null, Meta: null }, Check });
     const read = async (consul: object) => {
       using own = await direct(server(), { consul });
-      return await own.driver.read(own.link, 'fields');
+      return await own.driver.read(own.transport, 'fields');
     };
     const a = { address: '192.0.2.200', port: 1, scheme: 'https', weight: 10, tags: ['blue', 'secure=true'] };
     expect(await read({})).toMatchObject([a]);
@@ -114,7 +114,7 @@ export function eurekaCases(server: () => EurekaServer): void {
     await server().register('fields', { instanceId: 'b', ipAddr: '192.0.2.2', ...ports, status: 'OUT_OF_SERVICE' });
     const read = async (eureka: object) => {
       using own = await direct(server(), { eureka });
-      return await own.driver.read(own.link, 'Fields');
+      return await own.driver.read(own.transport, 'Fields');
     };
     const tags = expect.arrayContaining(['blue', 'green', 'zone=z1']) as unknown;
     expect(await read({})).toEqual([{ id: 'a', address: '192.0.2.1', port: 8443, scheme: 'https', weight: 5, tags }]);
@@ -123,7 +123,7 @@ export function eurekaCases(server: () => EurekaServer): void {
 
   test('announces with a lease of a week', async () => {
     using own = await direct(server());
-    await own.driver.announcer.put(own.link, 'lease', { service: 'lease', id: 'a', address: '192.0.2.1', port: 1 });
+    await own.driver.announcer.put(own.transport, 'lease', { service: 'lease', id: 'a', address: '192.0.2.1', port: 1 });
     expect(await server().instances('lease')).toMatchObject([{ status: 'UP', leaseInfo: { durationInSecs: 604_800 } }]);
   });
 }

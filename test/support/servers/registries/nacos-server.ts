@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { accepts } from '#test/bench/processes.ts';
 import { until } from '#test/support/gateway/fleet.ts';
@@ -62,7 +62,7 @@ function nacosClient(
   };
   const list = async (service: string): Promise<string[]> => {
     const hosts = listOf(await send('GET', 'client/ns/instance/list', named(service))).map(mappingOf);
-    return hosts.map((host) => `${textOf(host['ip'])}:${textOf(host['port'])}`);
+    return hosts.map((host) => `${scalarText(host['ip'])}:${scalarText(host['port'])}`);
   };
   const write = async (method: string, service: string, place: string, more = {}): Promise<void> => {
     const [ip = '', at = ''] = place.split(':');

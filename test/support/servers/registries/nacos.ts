@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives/nacos-payload.ts';
-import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Fields, scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
 
@@ -89,12 +89,12 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
     if (type === 'HealthCheckRequest') return ['HealthCheckResponse', {}];
     if (token !== null && headers?.['accessToken'] !== token) return failure(403);
     const { groupName, serviceName, subscribe, instance, type: verb } = mappingOf(body);
-    const key = `${textOf(groupName)}@@${textOf(serviceName)}`;
+    const key = `${scalarText(groupName)}@@${scalarText(serviceName)}`;
     if (type === 'ServiceListRequest') return ['ServiceListResponse', { serviceNames: names(groupName) }];
     if (type === 'ServiceQueryRequest') return ['QueryServiceResponse', { serviceInfo: info(key) }];
     if (type === 'InstanceRequest') {
       const host = mappingOf(instance);
-      set(key, `${textOf(host['ip'])}:${textOf(host['port'])}`, verb === 'registerInstance' ? host : null);
+      set(key, `${scalarText(host['ip'])}:${scalarText(host['port'])}`, verb === 'registerInstance' ? host : null);
       return ['InstanceResponse', { type: verb }];
     }
     if (type !== 'SubscribeServiceRequest') return failure(302);
@@ -155,7 +155,7 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
       set(service, id, null);
       return Promise.resolve();
     },
-    list: (service) => Promise.resolve(hosts(service).map(({ ip, port }) => `${textOf(ip)}:${textOf(port)}`)),
+    list: (service) => Promise.resolve(hosts(service).map(({ ip, port }) => `${scalarText(ip)}:${scalarText(port)}`)),
     forget(service) {
       for (const id of services.get(keyOf(service))?.keys() ?? []) set(service, id, null);
       return Promise.resolve();

@@ -64,8 +64,8 @@ export async function zookeeperAt(running: ZooKeeperProcess): Promise<RegistrySe
   const { port } = running;
   const socket = connect({ port, host: '127.0.0.1', noDelay: true });
   await once(socket, 'connect');
-  const link = { authority: 'ZooKeeper', clock: systemClock, credentials: zookeeperUser, timeoutMs: 10_000 };
-  const session = await Session.open({ ...link, failure: (error) => error }, socket);
+  const transport = { authority: 'ZooKeeper', clock: systemClock, credentials: zookeeperUser, timeoutMs: 10_000 };
+  const session = await Session.open({ ...transport, failure: (error) => error }, socket);
   const send = (operation: number, ...fields: Field[]): Promise<number> =>
     session.request(operation, fields, ({ error }) => error);
   const names = (service: string): Promise<readonly string[]> => childrenOf(session, `/services/${service}`, false);

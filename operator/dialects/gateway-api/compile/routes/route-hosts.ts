@@ -59,7 +59,7 @@ export function hostVerdict(read: Reader, hosted: Hosted<AnyRoute>): HostVerdict
   if (refusal !== null) return { share: null, diagnostics: [refusal] };
   const server = serverBefore(read, listener.port, hostMatchOf(hostname));
   if (server !== '') {
-    const message = `HTTPServer ${server} also serves ${textOf(hostname)} on port ${listener.port} and takes precedence, so this route gets no requests there; use another hostname`;
+    const message = `HTTPServer ${server} also serves ${describeHostname(hostname)} on port ${listener.port} and takes precedence, so this route gets no requests there; use another hostname`;
     const diagnostics = [diagnostic('HostConflict', hosted.origin, fieldOf(hosted), message)];
     return { share: alone, diagnostics, isTaken: true };
   }
@@ -86,7 +86,7 @@ function tenancyRefusal(read: Reader, hosted: Hosted<AnyRoute>): Diagnostic | nu
   if (!isStrict(read)) return null;
   const { route, origin, listener, hostname } = hosted;
   if (route.spec.hostnames.length === 0 && hostMatchOf(hostname)?.kind !== 'exact') {
-    const message = `a route for ${textOf(hostname)} would get the requests that other namespaces do not match, so it is not served on Gateway ${listener.gateway} with \`tenancy: strict\`; set \`hostnames\``;
+    const message = `a route for ${describeHostname(hostname)} would get the requests that other namespaces do not match, so it is not served on Gateway ${listener.gateway} with \`tenancy: strict\`; set \`hostnames\``;
     return diagnostic('HostNotGranted', origin, 'spec.hostnames', message);
   }
   const match = hostMatchOf(hostname);
@@ -135,19 +135,19 @@ function amongIngresses(read: Reader, hosted: Hosted): Omit<HostShare, 'except'>
     const winner = taken.get(matchKey(match));
     if (winner === undefined) continue;
     yielding.push(index);
-    const message = `${memberTitle(winner)} has the same path of ${textOf(hostname)} and takes precedence; remove the path there to move its requests to this route`;
+    const message = `${memberTitle(winner)} has the same path of ${describeHostname(hostname)} and takes precedence; remove the path there to move its requests to this route`;
     diagnostics.push(
       ...lostByAge(read, diagnostic('PathConflict', origin, match.field, message), memberOrigin(winner)),
     );
   }
   if (guard !== null) {
-    const message = `${memberTitle(guard)} protects all of ${textOf(hostname)} with annotations that only apply to Ingresses, so this route answers 503; use another hostname`;
+    const message = `${memberTitle(guard)} protects all of ${describeHostname(hostname)} with annotations that only apply to Ingresses, so this route answers 503; use another hostname`;
     diagnostics.push(diagnostic('ForeignProtection', origin, fieldOf(hosted), message));
   }
   const claims = members.map(([, claim]) => claim);
   const bypasses = guard === null ? bypassesOf(route, claims, yielding) : [];
   for (const { field, ingress, path } of bypasses) {
-    const message = `Ingress ${ingress} restricts access to ${path} of ${textOf(hostname)}, but not for the requests that this match takes from it; unless they are public, add an \`ExtensionRef\` to a Pipeline that checks them`;
+    const message = `Ingress ${ingress} restricts access to ${path} of ${describeHostname(hostname)}, but not for the requests that this match takes from it; unless they are public, add an \`ExtensionRef\` to a Pipeline that checks them`;
     diagnostics.push(diagnostic('ProtectionBypassed', origin, field, message));
   }
   return { yielding, closed: guard !== null, diagnostics, bypasses };
@@ -158,6 +158,6 @@ function fieldOf({ route, hostname }: Hosted<AnyRoute>): string {
   return index === -1 ? 'spec.hostnames' : `spec.hostnames[${index}]`;
 }
 
-function textOf(hostname: string): string {
+function describeHostname(hostname: string): string {
   return hostname === '' ? 'any host' : hostname;
 }

@@ -2,12 +2,12 @@
 // or removes them while the operator is away.
 
 import type { Announcement, Announcer } from '#operator/features/registries/discovery/driver.ts';
-import { expectSuccess, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
+import { expectSuccess, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
 import {
   announcementOf,
   markedMetadata,
   safeName,
-  textOf,
+  scalarText,
   unexpected,
 } from '#operator/features/registries/discovery/metadata.ts';
 import { isMapping, listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
@@ -16,21 +16,21 @@ import { request } from './api.ts';
 const maxWeight = 65_535;
 
 export const announcer: Announcer = {
-  async list(link, owner) {
-    const json = jsonOf(await request(link, { path: `/v1/catalog/node/${safeName(owner)}` }));
+  async list(transport, owner) {
+    const json = jsonOf(await request(transport, { path: `/v1/catalog/node/${safeName(owner)}` }));
     if (json === null) return [];
     if (!isMapping(json) || !('Node' in json)) throw unexpected('Consul');
     const services = Object.values(mappingOf(json['Services'])).map(mappingOf);
     return services.flatMap((service) => {
-      const metadata = { ...mappingOf(service['Meta']), tags: listOf(service['Tags']).map(textOf).join(',') };
-      const target = { address: textOf(service['Address']), port: Number(service['Port']) };
+      const metadata = { ...mappingOf(service['Meta']), tags: listOf(service['Tags']).map(scalarText).join(',') };
+      const target = { address: scalarText(service['Address']), port: Number(service['Port']) };
       return announcementOf(owner, metadata, target) ?? [];
     });
   },
 
-  put(link, owner, announcement) {
+  put(transport, owner, announcement) {
     const { service, address, port, weight = 1, tags = [] } = announcement;
-    return write(link, 'register', {
+    return write(transport, 'register', {
       Node: safeName(owner),
       // A node needs an address, but each service has its own.
       Address: '0.0.0.0',
@@ -47,12 +47,12 @@ export const announcer: Announcer = {
     });
   },
 
-  async remove(link, owner, announcement) {
+  async remove(transport, owner, announcement) {
     try {
-      await write(link, 'deregister', { Node: safeName(owner), ServiceID: idOf(announcement) });
+      await write(transport, 'deregister', { Node: safeName(owner), ServiceID: idOf(announcement) });
     } catch (error) {
       // With ACLs, Consul refuses to remove a service that it does not know.
-      const left = await announcer.list(link, owner);
+      const left = await announcer.list(transport, owner);
       if (left.some((each) => idOf(each) === idOf(announcement))) throw error;
     }
   },
@@ -62,9 +62,9 @@ function idOf({ service, id }: Announcement): string {
   return safeName(id, service);
 }
 
-async function write(link: Link, verb: string, body: object): Promise<void> {
-  const json = { Datacenter: link.spec.consul.datacenter, ...body };
-  const answer = await request(link, { method: 'PUT', path: `/v1/catalog/${verb}`, json });
+async function write(transport: Transport, verb: string, body: object): Promise<void> {
+  const json = { Datacenter: transport.spec.consul.datacenter, ...body };
+  const answer = await request(transport, { method: 'PUT', path: `/v1/catalog/${verb}`, json });
   expectSuccess(answer);
   if (answer.text.trim() !== 'true') throw unexpected('Consul');
 }

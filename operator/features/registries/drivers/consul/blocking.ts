@@ -1,6 +1,6 @@
 // Consul's blocking queries: a request that names the last index is held until something changes.
 
-import { type Answer, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
+import { type Answer, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
 import { unexpected } from '#operator/features/registries/discovery/metadata.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { request } from './api.ts';
@@ -21,22 +21,22 @@ export class RewoundError extends RegistryError {}
 
 /** Yields the current response, and then a new one after each change or wait. */
 export async function* changes(
-  link: Link,
+  transport: Transport,
   { path, waitMs, gapMs, signal }: Query,
 ): AsyncGenerator<{ readonly answer: Answer; readonly index: bigint }> {
   let index = 0n;
   while (!signal.aborted) {
-    const started = link.clock.now();
+    const started = transport.clock.now();
     // Consul adds up to a sixteenth to the wait.
     const blocking = { query: { index: String(index), wait: `${waitMs}ms` }, waitMs: (waitMs * 17) / 16 };
-    const answer = await request(link, { path, signal, ...(index > 0n && blocking) }).catch((error: unknown) => {
+    const answer = await request(transport, { path, signal, ...(index > 0n && blocking) }).catch((error: unknown) => {
       if (!signal.aborted) throw error;
       return null;
     });
     if (answer === null) return;
     index = indexOf(answer, index);
     yield { answer, index };
-    await link.pause(Math.max(0, started + gapMs - link.clock.now()), signal);
+    await transport.pause(Math.max(0, started + gapMs - transport.clock.now()), signal);
   }
 }
 

@@ -46,14 +46,14 @@ test('does not treat a service as empty if ACLs hide it and it has no query of i
 test('sends datacenter, namespace and partition', async () => {
   await using server = await startFakeConsul();
   using own = await direct(server, { consul: { datacenter: 'east', namespace: 'shop', partition: 'p 1' } });
-  await own.driver.read(own.link, 'orders');
+  await own.driver.read(own.transport, 'orders');
   expect(Object.fromEntries(server.calls[0]?.query ?? [])).toEqual({ dc: 'east', ns: 'shop', partition: 'p 1' });
 });
 
 test('sends user and password to a proxy in front of Consul', async () => {
   await using server = await startFakeConsul();
   using own = await direct(server, {}, { username: 'me', password: 'secret' });
-  await own.driver.read(own.link, 'orders');
+  await own.driver.read(own.transport, 'orders');
   expect(server.calls[0]?.headers.authorization).toBe(`Basic ${btoa('me:secret')}`);
 });
 
@@ -68,5 +68,5 @@ test.each([
   await using server = await startJsonServer(() => ({ status, body }));
   using own = await direct({ spec: () => ({ type: 'consul', endpoints: [`127.0.0.1:${server.port}`] }) });
   const message = expect.stringContaining(words) as unknown;
-  await expect(own.driver.read(own.link, 'orders')).rejects.toMatchObject({ reason, message });
+  await expect(own.driver.read(own.transport, 'orders')).rejects.toMatchObject({ reason, message });
 });

@@ -3,7 +3,7 @@
 // changed lately. The others share three queries (shared-watch.ts).
 
 import { type Driver, eachService, type Watch } from '#operator/features/registries/discovery/driver.ts';
-import type { Link } from '#operator/features/registries/discovery/link.ts';
+import type { Transport } from '#operator/features/registries/discovery/transport.ts';
 import { announcer } from './announcer.ts';
 import { fitsInPath, healthPath, readService, reportHealth } from './api.ts';
 import { changes, maxWaitMs } from './blocking.ts';
@@ -15,27 +15,27 @@ const serviceGapMs = 100;
 const keepMs = 60_000;
 
 export const consul: Driver = {
-  watch: (link, watch) => new Session(link, watch).run(),
+  watch: (transport, watch) => new Session(transport, watch).run(),
   read: readService,
   announcer,
 };
 
 class Session {
-  private readonly link: Link;
+  private readonly transport: Transport;
   private readonly watch: Watch;
   private readonly shared: SharedWatch;
   /** The services with their own query, and when each last changed. */
   private readonly own = new Map<string, number>();
   private onOwn: (() => void) | undefined;
 
-  constructor(link: Link, watch: Watch) {
-    this.link = link;
+  constructor(transport: Transport, watch: Watch) {
+    this.transport = transport;
     this.watch = watch;
-    this.shared = new SharedWatch(link, watch, (service) => this.promote(service));
+    this.shared = new SharedWatch(transport, watch, (service) => this.promote(service));
   }
 
   async run(): Promise<void> {
-    const { link, watch, own } = this;
+    const { transport, watch, own } = this;
     watch.onServices(() => this.assign());
     this.assign();
     const owners = {
@@ -45,17 +45,17 @@ class Session {
       onServices: (listener: () => void) => void (this.onOwn = listener),
     };
     await Promise.all([
-      eachService(link, owners, (service, signal) => this.follow(service, signal)),
+      eachService(transport, owners, (service, signal) => this.follow(service, signal)),
       this.shared.run(),
     ]);
   }
 
   private assign(): void {
-    const { own, link } = this;
+    const { own, transport } = this;
     const { services } = this.watch;
     for (const service of own.keys()) if (!services.has(service)) own.delete(service);
     for (const service of services) {
-      if (own.size >= link.spec.consul.maxWatches) break;
+      if (own.size >= transport.spec.consul.maxWatches) break;
       if (!own.has(service) && fitsInPath(service)) own.set(service, -Infinity);
     }
     this.shared.want(new Set([...services].filter((service) => !own.has(service))));
@@ -63,7 +63,7 @@ class Session {
   }
 
   private promote(service: string): void {
-    const now = this.link.clock.now();
+    const now = this.transport.clock.now();
     let quietest: string | undefined;
     let since = now - keepMs;
     for (const [other, changedAt] of this.own) if (changedAt < since) [quietest, since] = [other, changedAt];
@@ -74,16 +74,16 @@ class Session {
   }
 
   private async follow(service: string, signal: AbortSignal): Promise<void> {
-    const { link, watch, own } = this;
+    const { transport, watch, own } = this;
     // A query with an index that Consul has not reached blocks for the whole wait, so a restore can go unnoticed for
     // that long.
-    const waitMs = Math.min(link.syncIntervalMs, maxWaitMs);
+    const waitMs = Math.min(transport.syncIntervalMs, maxWaitMs);
     const query = { path: healthPath(service), waitMs, gapMs: serviceGapMs, signal };
     let previous: bigint | undefined;
-    for await (const { answer, index } of changes(link, query)) {
+    for await (const { answer, index } of changes(transport, query)) {
       if (signal.aborted) return;
-      const hasInstances = reportHealth(link, watch, service, answer);
-      if (hasInstances && index !== (previous ?? index)) own.set(service, link.clock.now());
+      const hasInstances = reportHealth(transport, watch, service, answer);
+      if (hasInstances && index !== (previous ?? index)) own.set(service, transport.clock.now());
       previous = index;
     }
   }

@@ -6,8 +6,8 @@
 // Consul does not report which service a catalog change affects. A probe for an index has an empty body.
 
 import type { Watch } from '#operator/features/registries/discovery/driver.ts';
-import { type Answer, expectSuccess, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import { inBatches, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Answer, expectSuccess, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
+import { inBatches, scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { fitsInPath, healthPath, isFiltered, readService, reportHealth, request } from './api.ts';
@@ -23,7 +23,7 @@ const refreshMs = 60_000;
 const matchesNothing = 'Node.Node == ""';
 
 export class SharedWatch {
-  private readonly link: Link;
+  private readonly transport: Transport;
   private readonly watch: Watch;
   private readonly onChanged: (service: string) => void;
   /** The index of each service at its last read, or 0. */
@@ -37,8 +37,8 @@ export class SharedWatch {
   private wake = new AbortController();
 
   /** `onChanged` is called when a service with instances has changed. */
-  constructor(link: Link, watch: Watch, onChanged: (service: string) => void) {
-    this.link = link;
+  constructor(transport: Transport, watch: Watch, onChanged: (service: string) => void) {
+    this.transport = transport;
     this.watch = watch;
     this.onChanged = onChanged;
   }
@@ -53,16 +53,16 @@ export class SharedWatch {
     this.wake.abort();
   }
 
-  /** Runs until the link closes. It makes no request while it has no services. */
+  /** Runs until the transport closes. It makes no request while it has no services. */
   async run(): Promise<void> {
-    const { link } = this;
-    while (!link.signal.aborted) {
+    const { transport } = this;
+    while (!transport.signal.aborted) {
       if (this.indexes.size === 0) {
         await this.sleep(refreshMs);
         continue;
       }
       const done = new AbortController();
-      const signal = AbortSignal.any([link.signal, done.signal]);
+      const signal = AbortSignal.any([transport.signal, done.signal]);
       await Promise.all([
         this.work().finally(() => done.abort()),
         this.listen('/v1/catalog/services', signal, () => (this.mayHaveChanged = true)),
@@ -74,53 +74,53 @@ export class SharedWatch {
 
   /** One loop makes all reads, so that an older response never overtakes a newer one. */
   private async work(): Promise<void> {
-    const { link, toRead } = this;
-    while (!link.signal.aborted && this.indexes.size > 0) {
+    const { transport, toRead } = this;
+    while (!transport.signal.aborted && this.indexes.size > 0) {
       const due = [...toRead];
       toRead.clear();
       await inBatches(due, (service) => this.read(service));
       await inBatches(this.toProbe.splice(0, probesAtOnce), (service) => this.probe(service));
       if (toRead.size > 0 || this.toProbe.length > 0) continue;
-      const leftMs = this.probedAt + this.intervalMs() - link.clock.now();
+      const leftMs = this.probedAt + this.intervalMs() - transport.clock.now();
       if (leftMs > 0) await this.sleep(leftMs);
-      else [this.toProbe, this.probedAt, this.mayHaveChanged] = [[...this.indexes.keys()], link.clock.now(), false];
+      else [this.toProbe, this.probedAt, this.mayHaveChanged] = [[...this.indexes.keys()], transport.clock.now(), false];
     }
   }
 
   private intervalMs(): number {
-    const { syncIntervalMs } = this.link;
+    const { syncIntervalMs } = this.transport;
     if (this.mayHaveChanged) return Math.max(gapMs, Math.min(syncIntervalMs, this.indexes.size * probeCostMs));
     return this.unanswered.size > 0 ? syncIntervalMs : Math.max(syncIntervalMs, refreshMs);
   }
 
   private sleep(ms: number): Promise<void> {
     this.wake = new AbortController();
-    return this.link.pause(ms, this.wake.signal);
+    return this.transport.pause(ms, this.wake.signal);
   }
 
   private async probe(service: string): Promise<void> {
     const known = this.indexes.get(service) ?? 0n;
     if (known > 0n) {
-      const answer = await request(this.link, { path: healthPath(service), query: { filter: matchesNothing } });
+      const answer = await request(this.transport, { path: healthPath(service), query: { filter: matchesNothing } });
       if (answer.status === 200 && !isFiltered(answer) && indexOf(answer, known) === known) return;
     }
     await this.read(service);
   }
 
   private async read(service: string): Promise<void> {
-    const { link, watch, indexes } = this;
+    const { transport, watch, indexes } = this;
     const known = indexes.get(service);
     if (known === undefined) return;
     if (!fitsInPath(service)) {
-      return readService(link, service).then(
+      return readService(transport, service).then(
         (instances) => watch.report(service, instances),
         (error: unknown) => watch.fail(service, error),
       );
     }
-    const answer = await request(link, { path: healthPath(service) });
+    const answer = await request(transport, { path: healthPath(service) });
     if (!indexes.has(service)) return;
     const index = indexOf(answer, known);
-    const hasInstances = reportHealth(link, watch, service, answer);
+    const hasInstances = reportHealth(transport, watch, service, answer);
     // New permissions do not move the index, so a hidden service is read instead of probed.
     indexes.set(service, hasInstances || !isFiltered(answer) ? index : 0n);
     if (hasInstances && known > 0n && index > known) this.onChanged(service);
@@ -130,7 +130,7 @@ export class SharedWatch {
     while (!signal.aborted) {
       try {
         let previous = 0n;
-        for await (const { answer, index } of changes(this.link, { path, waitMs: maxWaitMs, gapMs, signal })) {
+        for await (const { answer, index } of changes(this.transport, { path, waitMs: maxWaitMs, gapMs, signal })) {
           expectSuccess(answer);
           if (index !== previous) take(answer);
           previous = index;
@@ -142,7 +142,7 @@ export class SharedWatch {
         if (isOfServer || error instanceof RewoundError) throw error;
         this.unanswered.add(path);
         this.wake.abort();
-        await this.link.pause(refreshMs, signal);
+        await this.transport.pause(refreshMs, signal);
       }
     }
   }
@@ -153,7 +153,7 @@ export class SharedWatch {
     return (answer) => {
       const checks = listOf(jsonOf(answer)).map(mappingOf);
       const now = new Map(
-        checks.map((check) => [JSON.stringify([check['Node'], check['CheckID']]), textOf(check['ServiceName'])]),
+        checks.map((check) => [JSON.stringify([check['Node'], check['CheckID']]), scalarText(check['ServiceName'])]),
       );
       const names = new Set<string>();
       for (const [key, name] of now) if (before?.has(key) === false) names.add(name.toLowerCase());

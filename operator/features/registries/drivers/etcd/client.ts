@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import { jsonOf, maxResponseBytes, type Answer, type Link } from '#operator/features/registries/discovery/link.ts';
+import { jsonOf, maxResponseBytes, type Answer, type Transport } from '#operator/features/registries/discovery/transport.ts';
 
 export interface Pair {
   readonly key: string;
@@ -30,14 +30,14 @@ const watchLineSchema = z.object({
   }),
 });
 
-/** The login of each link. The token is empty if none is needed. */
-const logins = new WeakMap<Link, Promise<string>>();
+/** The login of each transport. The token is empty if none is needed. */
+const logins = new WeakMap<Transport, Promise<string>>();
 
 /** Calls `take` for each pair whose key starts with `prefix`, as of one revision. */
-export async function scan(link: Link, prefix: string, take: (pair: Pair) => void): Promise<void> {
+export async function scan(transport: Transport, prefix: string, take: (pair: Pair) => void): Promise<void> {
   let page: object = {};
   for (let previous: Buffer = Buffer.alloc(0); ;) {
-    const { header, kvs, more } = await call(link, 'range', { ...rangeOf(prefix), limit: pageSize, ...page });
+    const { header, kvs, more } = await call(transport, 'range', { ...rangeOf(prefix), limit: pageSize, ...page });
     for (const { key, value } of kvs) take({ key: key.toString(), value: value?.toString() ?? '' });
     const last = kvs.at(-1)?.key;
     if (!more) return;
@@ -48,29 +48,29 @@ export async function scan(link: Link, prefix: string, take: (pair: Pair) => voi
 }
 
 /** A read needs a quorum, so this fails on a member that is cut off. */
-export async function probe(link: Link, prefix: string): Promise<void> {
-  await call(link, 'range', { key: rangeOf(prefix).key, count_only: true });
+export async function probe(transport: Transport, prefix: string): Promise<void> {
+  await call(transport, 'range', { key: rangeOf(prefix).key, count_only: true });
 }
 
-export async function put(link: Link, { key, value }: Pair): Promise<void> {
-  await call(link, 'put', { key: base64(key), value: base64(value) });
+export async function put(transport: Transport, { key, value }: Pair): Promise<void> {
+  await call(transport, 'put', { key: base64(key), value: base64(value) });
 }
 
-export async function remove(link: Link, key: string): Promise<void> {
-  await call(link, 'deleterange', { key: base64(key) });
+export async function remove(transport: Transport, key: string): Promise<void> {
+  await call(transport, 'deleterange', { key: base64(key) });
 }
 
 /**
  * Yields the keys below `prefix` that change. The first list is empty and signals that the watch is active. Ends when
  * etcd cancels the watch because its history was compacted.
  */
-export async function* changedKeys(link: Link, prefix: string): AsyncGenerator<readonly string[], void> {
+export async function* changedKeys(transport: Transport, prefix: string): AsyncGenerator<readonly string[], void> {
   // This call reports refused credentials and servers other than etcd in the usual way, and renews the token.
-  await call(link, 'range', { ...rangeOf(prefix), limit: 1, keys_only: true });
-  const headers = { ...authorization(await tokenOf(link)), 'grpc-metadata-hasleader': 'true' };
-  const response = await link.stream({ path: '/v3/watch', headers, json: { create_request: rangeOf(prefix) } });
-  const silent = new RegistryError('Unreachable', `${link.authority} has not confirmed the watch in time`);
-  const cancel = link.clock.timer(link.timeoutMs, () => response.destroy(silent));
+  await call(transport, 'range', { ...rangeOf(prefix), limit: 1, keys_only: true });
+  const headers = { ...authorization(await tokenOf(transport)), 'grpc-metadata-hasleader': 'true' };
+  const response = await transport.stream({ path: '/v3/watch', headers, json: { create_request: rangeOf(prefix) } });
+  const silent = new RegistryError('Unreachable', `${transport.authority} has not confirmed the watch in time`);
+  const cancel = transport.clock.timer(transport.timeoutMs, () => response.destroy(silent));
   try {
     if (response.statusCode !== 200) throw new RegistryError('BadResponse', `etcd answered ${response.statusCode}`);
     for await (const line of linesOf(response.setEncoding('utf8'))) {
@@ -81,9 +81,9 @@ export async function* changedKeys(link: Link, prefix: string): AsyncGenerator<r
       cancel();
       yield result.events.map(({ kv }) => kv.key.toString());
     }
-    throw new RegistryError('Unreachable', `${link.authority} has closed the watch`);
+    throw new RegistryError('Unreachable', `${transport.authority} has closed the watch`);
   } catch (error) {
-    throw link.failure(error);
+    throw transport.failure(error);
   } finally {
     cancel();
   }
@@ -100,14 +100,14 @@ async function* linesOf(chunks: AsyncIterable<string>): AsyncGenerator<string, v
   }
 }
 
-async function call(link: Link, method: string, json: object): Promise<z.infer<typeof responseSchema>> {
+async function call(transport: Transport, method: string, json: object): Promise<z.infer<typeof responseSchema>> {
   const send = async (token: Promise<string>): Promise<Answer> =>
-    link.request({ path: `/v3/kv/${method}`, headers: authorization(await token), json });
-  const used = tokenOf(link);
+    transport.request({ path: `/v3/kv/${method}`, headers: authorization(await token), json });
+  const used = tokenOf(transport);
   let answer = await send(used);
-  if (link.credentials.username !== undefined && needsLogin(answer)) {
-    if (logins.get(link) === used) logins.delete(link);
-    answer = await send(tokenOf(link));
+  if (transport.credentials.username !== undefined && needsLogin(answer)) {
+    if (logins.get(transport) === used) logins.delete(transport);
+    answer = await send(tokenOf(transport));
   }
   if (needsLogin(answer)) throw unauthorized('requires a valid user name and password');
   if (answer.status === 400 && answer.text.includes('CommonName')) {
@@ -123,16 +123,16 @@ function needsLogin({ status, text }: Answer): boolean {
   return status === 401 || (status === 400 && /user name is empty|revision of auth store is old/.test(text));
 }
 
-function tokenOf(link: Link): Promise<string> {
-  const token = logins.get(link) ?? login(link);
-  logins.set(link, token);
+function tokenOf(transport: Transport): Promise<string> {
+  const token = logins.get(transport) ?? login(transport);
+  logins.set(transport, token);
   return token;
 }
 
-async function login(link: Link): Promise<string> {
-  const { username: name, password = '' } = link.credentials;
+async function login(transport: Transport): Promise<string> {
+  const { username: name, password = '' } = transport.credentials;
   if (name === undefined) return '';
-  const answer = await link.request({ path: '/v3/auth/authenticate', json: { name, password } });
+  const answer = await transport.request({ path: '/v3/auth/authenticate', json: { name, password } });
   // Credentials may be rolled out before authentication is turned on.
   if (answer.status !== 200 && answer.text.includes('authentication is not enabled')) return '';
   if (answer.status === 400 && answer.text.includes('authentication failed')) {

@@ -2,7 +2,7 @@
 
 import type { Announcement, Driver, Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import type { Link } from '#operator/features/registries/discovery/link.ts';
+import type { Transport } from '#operator/features/registries/discovery/transport.ts';
 import { inBatches } from '#operator/features/registries/discovery/metadata.ts';
 import { Rereading } from '#operator/features/registries/discovery/rereading.ts';
 import {
@@ -16,54 +16,54 @@ import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { changedKeys, probe, put, remove, scan } from './client.ts';
 
 export const etcdDriver: Driver = {
-  async watch(link, watch) {
-    const prefix = prefixOf(link);
-    const changes = changedKeys(link, prefix);
+  async watch(transport, watch) {
+    const prefix = prefixOf(transport);
+    const changes = changedKeys(transport, prefix);
     if ((await changes.next()).done === true) return;
-    const rereading = new Rereading(link, watch);
+    const rereading = new Rereading(transport, watch);
     const follow = async (): Promise<void> => {
       for await (const keys of changes) for (const key of keys) rereading.changed(partsOf(key, prefix).service);
     };
-    const reader = { read: (services: readonly string[]) => readAll(link, services), probe: () => probe(link, prefix) };
+    const reader = { read: (services: readonly string[]) => readAll(transport, services), probe: () => probe(transport, prefix) };
     await Promise.race([follow(), rereading.run(reader)]);
   },
 
-  async read(link, service) {
-    const result = (await readAll(link, [service])).get(service) ?? [];
+  async read(transport, service) {
+    const result = (await readAll(transport, [service])).get(service) ?? [];
     if (result instanceof RegistryError) throw result;
     return result;
   },
 
   announcer: {
-    async list(link, owner) {
-      const prefix = prefixOf(link);
+    async list(transport, owner) {
+      const prefix = prefixOf(transport);
       const found: Announcement[] = [];
-      await scan(link, prefix, ({ key, value }) => {
+      await scan(transport, prefix, ({ key, value }) => {
         const { service, name } = partsOf(key, prefix);
         const id = markedId(name, owner);
         if (id !== null) found.push({ ...announcedIn(value), service, id });
       });
       return found;
     },
-    put(link, owner, announcement) {
+    put(transport, owner, announcement) {
       const { service: serviceName, id, address, port, scheme = 'http', tags = [], weight = 0 } = announcement;
       // Easegress's format, plus the field that the gRPC resolver for Go reads.
       const Addr = joinHostPort(address, port);
       const value = { serviceName, instanceID: markedName(id, owner), address, port, scheme, tags, weight, Addr };
-      return put(link, { key: keyOf(link, owner, announcement), value: JSON.stringify(value) });
+      return put(transport, { key: keyOf(transport, owner, announcement), value: JSON.stringify(value) });
     },
-    remove: (link, owner, announcement) => remove(link, keyOf(link, owner, announcement)),
+    remove: (transport, owner, announcement) => remove(transport, keyOf(transport, owner, announcement)),
   },
 };
 
 async function readAll(
-  link: Link,
+  transport: Transport,
   services: readonly string[],
 ): Promise<Map<string, readonly Instance[] | RegistryError>> {
-  const prefix = prefixOf(link);
+  const prefix = prefixOf(transport);
   const readOne = async (service: string) => {
     const entries: Entry[] = [];
-    await scan(link, `${prefix}${service}/`, ({ key, value }) => {
+    await scan(transport, `${prefix}${service}/`, ({ key, value }) => {
       const parts = partsOf(key, prefix);
       // The range of `a` also holds the service `a/b`.
       if (parts.service === service) entries.push({ name: parts.name, value });
@@ -73,7 +73,7 @@ async function readAll(
   return new Map(await inBatches(services, readOne));
 }
 
-function prefixOf({ spec }: Link): string {
+function prefixOf({ spec }: Transport): string {
   const { prefix } = spec.etcd;
   return prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
 }
@@ -84,6 +84,6 @@ function partsOf(key: string, prefix: string): { readonly service: string; reado
   return { service: key.slice(prefix.length, Math.max(slash, 0)), name: key.slice(slash + 1) };
 }
 
-function keyOf(link: Link, owner: string, { service, id }: Announcement): string {
-  return `${prefixOf(link)}${service}/${markedName(id, owner)}`;
+function keyOf(transport: Transport, owner: string, { service, id }: Announcement): string {
+  return `${prefixOf(transport)}${service}/${markedName(id, owner)}`;
 }

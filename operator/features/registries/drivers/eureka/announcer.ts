@@ -1,14 +1,14 @@
 // Announcements in Eureka have a lease of a week, so that they outlive an outage of the operator.
 
 import type { Announcement, Announcer } from '#operator/features/registries/discovery/driver.ts';
-import { expectSuccess } from '#operator/features/registries/discovery/link.ts';
+import { expectSuccess } from '#operator/features/registries/discovery/transport.ts';
 import {
   announcementOf,
   inBatches,
   leaseSeconds,
   markedMetadata,
   safeName,
-  textOf,
+  scalarText,
   unexpected,
 } from '#operator/features/registries/discovery/metadata.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
@@ -17,14 +17,14 @@ import { appPath, fullListing, portOf, request } from './api.ts';
 export const announcer: Announcer = {
   // Listing also renews. Eureka stops evicting dead instances of all services when too few leases are renewed, and only
   // a renewal shows whether an instance in the cached list still exists.
-  async list(link, owner) {
-    const { entries } = await fullListing(link);
+  async list(transport, owner) {
+    const { entries } = await fullListing(transport);
     const listed = entries.flatMap(({ fields }) => {
-      const target = { address: textOf(fields['ipAddr']), port: portOf(fields).port };
+      const target = { address: scalarText(fields['ipAddr']), port: portOf(fields).port };
       return announcementOf(owner, mappingOf(fields['metadata']), target) ?? [];
     });
     const renewed = await inBatches(listed, async (announcement) => {
-      const answer = await request(link, { method: 'PUT', path: pathOf(owner, announcement) });
+      const answer = await request(transport, { method: 'PUT', path: pathOf(owner, announcement) });
       if (answer.status === 404) return [];
       expectSuccess(answer);
       return [announcement];
@@ -32,7 +32,7 @@ export const announcer: Announcer = {
     return renewed.flat();
   },
 
-  async put(link, owner, announcement) {
+  async put(transport, owner, announcement) {
     const { service, id, address, port, scheme } = announcement;
     const secure = scheme === 'https';
     const instance = {
@@ -49,13 +49,13 @@ export const announcer: Announcer = {
       leaseInfo: { renewalIntervalInSecs: 30, durationInSecs: leaseSeconds },
       metadata: markedMetadata(owner, announcement),
     };
-    const answer = await request(link, { path: appPath(service), json: { instance } });
+    const answer = await request(transport, { path: appPath(service), json: { instance } });
     expectSuccess(answer);
     if (answer.status !== 204) throw unexpected('Eureka');
   },
 
-  async remove(link, owner, announcement) {
-    const answer = await request(link, { method: 'DELETE', path: pathOf(owner, announcement) });
+  async remove(transport, owner, announcement) {
+    const answer = await request(transport, { method: 'DELETE', path: pathOf(owner, announcement) });
     if (answer.status !== 404) expectSuccess(answer);
   },
 };

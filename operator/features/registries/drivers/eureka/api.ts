@@ -2,8 +2,8 @@
 
 import type { Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import { type Answer, type Call, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import { type Fields, tagsOf, textOf, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Answer, type Call, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
+import { type Fields, tagsOf, scalarText, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
 import { isMapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 /** One instance in any status. */
@@ -22,11 +22,11 @@ export interface Listing {
   readonly entries: readonly Entry[];
 }
 
-export function request(link: Link, call: Call): Promise<Answer> {
-  return link.request({
+export function request(transport: Transport, call: Call): Promise<Answer> {
+  return transport.request({
     ...call,
-    path: (link.endpoint.path === '' ? '/eureka' : '') + call.path,
-    headers: link.basicAuthorization(),
+    path: (transport.endpoint.path === '' ? '/eureka' : '') + call.path,
+    headers: transport.basicAuthorization(),
   });
 }
 
@@ -34,8 +34,8 @@ export function appPath(service: string): string {
   return `/apps/${encodeURIComponent(service.toUpperCase().toWellFormed())}`;
 }
 
-export async function fullListing(link: Link): Promise<Listing> {
-  const answer = await request(link, { path: '/apps/' });
+export async function fullListing(transport: Transport): Promise<Listing> {
+  const answer = await request(transport, { path: '/apps/' });
   if (answer.status === 403) {
     const message = 'Eureka answered 403: it is still starting, or `auth` lacks the permission to read';
     throw new RegistryError('Unauthorized', message);
@@ -47,32 +47,32 @@ export function listingOf(answer: Answer): Listing {
   const { applications } = mappingOf(jsonOf(answer));
   if (!isMapping(applications)) throw unexpected('Eureka');
   const entries = oneOrMany(applications['application']).flatMap((each) => entriesOf(each, answer));
-  return { hash: textOf(applications['apps__hashcode']), entries };
+  return { hash: scalarText(applications['apps__hashcode']), entries };
 }
 
 export function entriesOf(application: unknown, { headers }: Answer): Entry[] {
   if (!isMapping(application)) throw unexpected('Eureka');
-  const app = textOf(application['name']).toUpperCase();
+  const app = scalarText(application['name']).toUpperCase();
   const listedAt = Date.parse(headers.date ?? '');
   return oneOrMany(application['instance']).map((fields) => ({
     app,
     // Clients from before Eureka 1.2 have no id of their own.
-    id: textOf(fields['instanceId']) || textOf(fields['hostName']),
-    status: textOf(fields['status']),
+    id: scalarText(fields['instanceId']) || scalarText(fields['hostName']),
+    status: scalarText(fields['status']),
     fields,
     listedAt,
   }));
 }
 
 /** Returns null unless the instance is routable. */
-export function instanceOf(link: Link, { id, status, fields, listedAt }: Entry): Instance | null {
+export function instanceOf(transport: Transport, { id, status, fields, listedAt }: Entry): Instance | null {
   if (status !== 'UP') return null;
   const metadata = mappingOf(fields['metadata']);
   const { port, secure } = portOf(fields);
-  const [ip, name] = [textOf(fields['ipAddr']), textOf(fields['hostName'])];
+  const [ip, name] = [scalarText(fields['ipAddr']), scalarText(fields['hostName'])];
   return {
     id,
-    address: link.spec.eureka.preferIpAddress ? ip || name : name || ip,
+    address: transport.spec.eureka.preferIpAddress ? ip || name : name || ip,
     port,
     scheme: secure ? 'https' : 'http',
     weight: weightOf(metadata['weight']),
@@ -91,9 +91,9 @@ function hasExpired(lease: Fields, now: number): boolean {
 }
 
 export function portOf(fields: Fields): { readonly port: number; readonly secure: boolean } {
-  const secure = textOf(mappingOf(fields['securePort'])['@enabled']) === 'true';
+  const secure = scalarText(mappingOf(fields['securePort'])['@enabled']) === 'true';
   const port = fields[secure ? 'securePort' : 'port'];
-  return { port: Number(textOf(isMapping(port) ? port['$'] : port)), secure };
+  return { port: Number(scalarText(isMapping(port) ? port['$'] : port)), secure };
 }
 
 /** Older encoders write a single-element list as the bare element. */

@@ -1,7 +1,7 @@
 // Against a stand-in. test/interop/registries/eureka.test.ts runs the same contract against a real Eureka.
 
 import { expect, test } from 'vitest';
-import { maxResponseBytes } from '#operator/features/registries/discovery/link.ts';
+import { maxResponseBytes } from '#operator/features/registries/discovery/transport.ts';
 import { registryContract } from '#test/support/servers/registries/contract.ts';
 import { startFakeEureka } from '#test/support/servers/registries/eureka.ts';
 import { follow, soon } from '#test/support/servers/registries/followed.ts';

@@ -4,7 +4,7 @@
 
 import type { Driver, Instance, Watch } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError, TooLargeError } from '#operator/features/registries/discovery/registry-error.ts';
-import { jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
+import { jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
 import { inBatches } from '#operator/features/registries/discovery/metadata.ts';
 import { poll } from '#operator/features/registries/discovery/poll.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
@@ -25,26 +25,26 @@ interface Known {
 type Copy = Map<string, Map<string, Known>>;
 
 export const eureka: Driver = {
-  async watch(link, watch) {
+  async watch(transport, watch) {
     try {
-      await followAll(link, watch);
+      await followAll(transport, watch);
     } catch (error) {
       if (!(error instanceof TooLargeError)) throw error;
-      await poll(link, watch, () => readEach(link, watch));
+      await poll(transport, watch, () => readEach(transport, watch));
     }
   },
   read,
   announcer,
 };
 
-async function read(link: Link, service: string): Promise<Instance[]> {
-  return (await entriesOfService(link, service)).flatMap((entry) => instanceOf(link, entry) ?? []);
+async function read(transport: Transport, service: string): Promise<Instance[]> {
+  return (await entriesOfService(transport, service)).flatMap((entry) => instanceOf(transport, entry) ?? []);
 }
 
-async function readEach(link: Link, watch: Watch): Promise<void> {
+async function readEach(transport: Transport, watch: Watch): Promise<void> {
   await inBatches(watch.services, async (service) => {
     try {
-      watch.report(service, await read(link, service));
+      watch.report(service, await read(transport, service));
     } catch (error) {
       if (!(error instanceof TooLargeError)) throw error;
       watch.fail(service, error);
@@ -52,15 +52,15 @@ async function readEach(link: Link, watch: Watch): Promise<void> {
   });
 }
 
-function followAll(link: Link, watch: Watch): Promise<void> {
+function followAll(transport: Transport, watch: Watch): Promise<void> {
   let copy: Copy = new Map();
   let fullAt = -Infinity;
   let roundAt = -Infinity;
-  return poll(link, watch, async () => {
-    const now = link.clock.now();
-    const outcome = now - roundAt < maxGapMs ? await applyChanges(link, copy) : 'unknown';
+  return poll(transport, watch, async () => {
+    const now = transport.clock.now();
+    const outcome = now - roundAt < maxGapMs ? await applyChanges(transport, copy) : 'unknown';
     if (outcome !== 'equal' || now - fullAt >= fullIntervalMs) {
-      const { entries } = await fullListing(link);
+      const { entries } = await fullListing(transport);
       // If half the instances vanish without a reported change, the server has restarted. Failing makes the watcher
       // keep them. A check for an empty list would miss this, because a server usually registers itself.
       const known = [...copy.values()].reduce((sum, { size }) => sum + size, 0);
@@ -68,7 +68,7 @@ function followAll(link: Link, watch: Watch): Promise<void> {
         throw new RegistryError('BadResponse', 'Eureka has lost most of its instances');
       }
       copy = new Map();
-      for (const entry of entries) store(link, copy, entry);
+      for (const entry of entries) store(transport, copy, entry);
       fullAt = now;
     }
     roundAt = now;
@@ -82,21 +82,21 @@ function followAll(link: Link, watch: Watch): Promise<void> {
 }
 
 /** Returns how the updated copy compares with the server. */
-async function applyChanges(link: Link, copy: Copy): Promise<'equal' | 'different' | 'unknown'> {
-  const answer = await request(link, { path: '/apps/delta' });
+async function applyChanges(transport: Transport, copy: Copy): Promise<'equal' | 'different' | 'unknown'> {
+  const answer = await request(transport, { path: '/apps/delta' });
   // A server may have the list of changes switched off.
   if (answer.status === 403 || answer.status === 404) return 'unknown';
   const { hash, entries } = listingOf(answer);
   for (const entry of entries) {
     if (entry.fields['actionType'] === 'DELETED') copy.get(entry.app)?.delete(entry.id);
-    else store(link, copy, entry);
+    else store(transport, copy, entry);
   }
   return hashOf(copy) === hash ? 'equal' : 'different';
 }
 
-function store(link: Link, copy: Copy, entry: Entry): void {
+function store(transport: Transport, copy: Copy, entry: Entry): void {
   const instances = copy.get(entry.app) ?? new Map<string, Known>();
-  copy.set(entry.app, instances.set(entry.id, { status: entry.status, instance: instanceOf(link, entry) }));
+  copy.set(entry.app, instances.set(entry.id, { status: entry.status, instance: instanceOf(transport, entry) }));
 }
 
 /** For example `DOWN_1_UP_2_`. */
@@ -109,11 +109,11 @@ function hashOf(copy: Copy): string {
   return statuses.map((status) => `${status}_${counts.get(status)}_`).join('');
 }
 
-async function entriesOfService(link: Link, service: string): Promise<readonly Entry[]> {
+async function entriesOfService(transport: Transport, service: string): Promise<readonly Entry[]> {
   // Servlet containers refuse or rewrite some characters in paths, even encoded ones.
   if (!/^\w[\w.-]*$/.test(service)) {
-    return (await fullListing(link)).entries.filter(({ app }) => app === service.toUpperCase());
+    return (await fullListing(transport)).entries.filter(({ app }) => app === service.toUpperCase());
   }
-  const answer = await request(link, { path: appPath(service) });
+  const answer = await request(transport, { path: appPath(service) });
   return answer.status === 404 ? [] : entriesOf(mappingOf(jsonOf(answer))['application'], answer);
 }

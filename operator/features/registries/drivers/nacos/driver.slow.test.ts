@@ -42,7 +42,7 @@ test('uses enabled instances with a weight in the given clusters, also over vers
   const hosts = [{ weight: 0.5, metadata }, { weight: 0 }, { enabled: false }, { clusterName: 'far' }];
   for (const [i, host] of hosts.entries()) server.register('G@@orders', `i${i}`, { ip: '::1', port: i + 1, ...host });
   using own = await direct(server, { nacos: { group: 'G', clusters: ['DEFAULT'] } });
-  expect(await own.driver.read(own.link, 'orders')).toMatchObject([
+  expect(await own.driver.read(own.transport, 'orders')).toMatchObject([
     { port: 1, scheme: 'https', weight: 0.5, tags: ['secure=true', 'version=v2', 'cluster=DEFAULT'] },
   ]);
 });
@@ -52,22 +52,22 @@ test('neither replaces nor removes an instance that an application has registere
   server.register('orders', '192.0.2.1:1', { ip: '192.0.2.1', port: 1 });
   const before = server.hosts('orders');
   using own = await direct(server);
-  await own.driver.announcer.put(own.link, 'owner', { ...at(1), service: 'orders' });
-  await own.driver.announcer.remove(own.link, 'owner', { ...at(1), service: 'orders' });
+  await own.driver.announcer.put(own.transport, 'owner', { ...at(1), service: 'orders' });
+  await own.driver.announcer.remove(own.transport, 'owner', { ...at(1), service: 'orders' });
   expect(server.hosts('orders')).toEqual(before);
 });
 
 test('renews its announcements with each listing, because Nacos drops them after three minutes', async () => {
   await using server = await withGrpc();
   using own = await direct(server);
-  await own.driver.announcer.put(own.link, 'owner', { ...at(1), service: 'orders' });
-  for (let round = 0; round < 3; round++) await own.driver.announcer.list(own.link, 'owner');
+  await own.driver.announcer.put(own.transport, 'owner', { ...at(1), service: 'orders' });
+  for (let round = 0; round < 3; round++) await own.driver.announcer.list(own.transport, 'owner');
   expect(server.calls.filter(({ body }) => body.includes('heartBeat=true'))).toHaveLength(3);
 });
 
 test('refuses to announce in another group, where it would not find the entry again', async () => {
   await using server = await withGrpc();
   using own = await direct(server);
-  const put = own.driver.announcer.put(own.link, 'owner', { ...at(1), service: 'G@@orders' });
+  const put = own.driver.announcer.put(own.transport, 'owner', { ...at(1), service: 'G@@orders' });
   await expect(put).rejects.toThrow('set `nacos.group`');
 });

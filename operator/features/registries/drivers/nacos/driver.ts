@@ -3,8 +3,8 @@
 
 import { type Driver, eachService, type Instance, type Watch } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import type { Link } from '#operator/features/registries/discovery/link.ts';
-import { type Fields, inBatches, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import type { Transport } from '#operator/features/registries/discovery/transport.ts';
+import { type Fields, inBatches, scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { poll } from '#operator/features/registries/discovery/poll.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { announcer } from './announcer.ts';
@@ -19,51 +19,51 @@ const healthCheckMs = 5000;
 /** A subscription is repeated this often, in case a push was lost. */
 const refreshMs = 60_000;
 
-const connections = new WeakMap<Link, GrpcConnection>();
+const connections = new WeakMap<Transport, GrpcConnection>();
 
 export const nacos: Driver = {
-  async watch(link, watch) {
-    const connection = await pollUntilConnected(link, watch);
+  async watch(transport, watch) {
+    const connection = await pollUntilConnected(transport, watch);
     if (connection === null) return;
-    connections.set(link, connection);
-    await Promise.race([connection.ended, subscribe(link, watch, connection), checkHealth(link, watch, connection)]);
+    connections.set(transport, connection);
+    await Promise.race([connection.ended, subscribe(transport, watch, connection), checkHealth(transport, watch, connection)]);
   },
   read,
   announcer,
 };
 
-async function read(link: Link, service: string): Promise<Instance[]> {
-  const connection = connections.get(link);
-  if (connection === undefined) return routable(link, await httpApi(link).hosts(service));
-  const { serviceInfo } = await connection.call('ServiceQueryRequest', requestFor(link, service));
-  return routable(link, hostsOf(mappingOf(serviceInfo)['hosts']));
+async function read(transport: Transport, service: string): Promise<Instance[]> {
+  const connection = connections.get(transport);
+  if (connection === undefined) return routable(transport, await httpApi(transport).hosts(service));
+  const { serviceInfo } = await connection.call('ServiceQueryRequest', requestFor(transport, service));
+  return routable(transport, hostsOf(mappingOf(serviceInfo)['hosts']));
 }
 
-/** Returns null if the link closes first. */
-async function pollUntilConnected(link: Link, watch: Watch): Promise<GrpcConnection | null> {
+/** Returns null if the transport closes first. */
+async function pollUntilConnected(transport: Transport, watch: Watch): Promise<GrpcConnection | null> {
   const connected = new AbortController();
   const failed = new AbortController();
-  const signal = AbortSignal.any([link.signal, connected.signal]);
+  const signal = AbortSignal.any([transport.signal, connected.signal]);
   const connect = async (): Promise<GrpcConnection | null> => {
-    while (!link.signal.aborted) {
+    while (!transport.signal.aborted) {
       // A server-wide problem also fails the poll, which reports it.
-      const connection = await GrpcConnection.open(link).catch(() => null);
+      const connection = await GrpcConnection.open(transport).catch(() => null);
       (connection === null ? failed : connected).abort();
       if (connection !== null) return connection;
-      await link.pause(grpcRetryMs);
+      await transport.pause(grpcRetryMs);
     }
     return null;
   };
   const connecting = connect();
-  await link.pause(headStartMs, AbortSignal.any([signal, failed.signal]));
-  await poll(link, watch, () => readAll(link, watch), signal);
+  await transport.pause(headStartMs, AbortSignal.any([signal, failed.signal]));
+  await poll(transport, watch, () => readAll(transport, watch), signal);
   return connecting;
 }
 
-async function readAll(link: Link, watch: Watch): Promise<void> {
+async function readAll(transport: Transport, watch: Watch): Promise<void> {
   const failures = await inBatches(watch.services, async (service) => {
     try {
-      watch.report(service, await read(link, service));
+      watch.report(service, await read(transport, service));
       return [];
     } catch (error) {
       if (!(error instanceof RegistryError) || error.reason === 'Unreachable') throw error;
@@ -77,25 +77,25 @@ async function readAll(link: Link, watch: Watch): Promise<void> {
   if (first === undefined) watch.alive();
 }
 
-function subscribe(link: Link, watch: Watch, connection: GrpcConnection): Promise<void> {
+function subscribe(transport: Transport, watch: Watch, connection: GrpcConnection): Promise<void> {
   // A service may have two spellings: with its group and without.
   const listeners = new Map<string, Set<(info: Fields) => void>>();
   connection.onPush = (info) => {
-    const key = `${textOf(info['groupName'])}@@${textOf(info['name'])}`;
+    const key = `${scalarText(info['groupName'])}@@${scalarText(info['name'])}`;
     for (const listener of listeners.get(key) ?? []) listener(info);
   };
 
-  return eachService(link, watch, async (service, signal) => {
-    const { groupName, serviceName } = nameOf(link, service);
+  return eachService(transport, watch, async (service, signal) => {
+    const { groupName, serviceName } = nameOf(transport, service);
     const key = `${groupName}@@${serviceName}`;
-    const request = { ...requestFor(link, service), clusters: '' };
+    const request = { ...requestFor(transport, service), clusters: '' };
     let newest = 0;
     let doubt = new AbortController();
     const take = (info: Fields): void => {
       const time = Number(info['lastRefTime'] ?? newest);
       // Either messages were reordered, or the server's clock has gone back. A new read resolves that.
       if (time < newest) doubt.abort();
-      else watch.report(service, routable(link, hostsOf(info['hosts'])));
+      else watch.report(service, routable(transport, hostsOf(info['hosts'])));
       newest = Math.max(newest, time);
     };
     const own = (listeners.get(key) ?? new Set()).add(take);
@@ -111,26 +111,26 @@ function subscribe(link: Link, watch: Watch, connection: GrpcConnection): Promis
       } catch (error) {
         if (!(error instanceof RefusedError)) throw error;
         watch.fail(service, error);
-        waitMs = link.syncIntervalMs;
+        waitMs = transport.syncIntervalMs;
       }
-      await link.pause(waitMs, AbortSignal.any([signal, doubt.signal]));
+      await transport.pause(waitMs, AbortSignal.any([signal, doubt.signal]));
     }
 
     own.delete(take);
-    if (own.size > 0 || link.signal.aborted) return;
+    if (own.size > 0 || transport.signal.aborted) return;
     listeners.delete(key);
     await connection.call('SubscribeServiceRequest', { ...request, subscribe: false });
   });
 }
 
-async function checkHealth(link: Link, watch: Watch, connection: GrpcConnection): Promise<void> {
-  while (!link.signal.aborted) {
+async function checkHealth(transport: Transport, watch: Watch, connection: GrpcConnection): Promise<void> {
+  while (!transport.signal.aborted) {
     await connection.call('HealthCheckRequest');
     watch.alive();
-    await link.pause(Math.min(healthCheckMs, link.syncIntervalMs));
+    await transport.pause(Math.min(healthCheckMs, transport.syncIntervalMs));
   }
 }
 
-function requestFor(link: Link, service: string): Fields {
-  return { module: 'naming', namespace: link.spec.nacos.namespace, ...nameOf(link, service) };
+function requestFor(transport: Transport, service: string): Fields {
+  return { module: 'naming', namespace: transport.spec.nacos.namespace, ...nameOf(transport, service) };
 }

@@ -5,8 +5,8 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } f
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives/nacos-payload.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import { type Link, maxResponseBytes } from '#operator/features/registries/discovery/link.ts';
-import { type Fields, textOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Transport, maxResponseBytes } from '#operator/features/registries/discovery/transport.ts';
+import { type Fields, scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { httpApi, illegalName } from './http-api.ts';
 
 const portOffset = 1000;
@@ -20,18 +20,18 @@ export class GrpcConnection {
   /** Resolves when the server asks its clients to reconnect, and rejects when the connection fails. */
   readonly ended: Promise<void>;
   onPush: (serviceInfo: Fields) => void = () => {};
-  private readonly link: Link;
+  private readonly transport: Transport;
   private readonly session: ClientHttp2Session;
   private readonly end = Promise.withResolvers<void>();
   private readonly waiting: (() => void)[] = [];
   private calls = 0;
   private requestId = 0;
 
-  static async open(link: Link): Promise<GrpcConnection> {
-    const port = link.spec.nacos.grpcPort ?? link.endpoint.port + portOffset;
-    const socket = await link.connect({ port, alpn: 'h2' });
-    const origin = `${link.endpoint.secure ? 'https' : 'http'}://${link.authority.replace(/\d+$/, String(port))}`;
-    const connection = new GrpcConnection(link, connect(origin, { createConnection: () => socket }));
+  static async open(transport: Transport): Promise<GrpcConnection> {
+    const port = transport.spec.nacos.grpcPort ?? transport.endpoint.port + portOffset;
+    const socket = await transport.connect({ port, alpn: 'h2' });
+    const origin = `${transport.endpoint.secure ? 'https' : 'http'}://${transport.authority.replace(/\d+$/, String(port))}`;
+    const connection = new GrpcConnection(transport, connect(origin, { createConnection: () => socket }));
     try {
       await connection.register();
       return connection;
@@ -41,13 +41,13 @@ export class GrpcConnection {
     }
   }
 
-  private constructor(link: Link, session: ClientHttp2Session) {
-    this.link = link;
+  private constructor(transport: Transport, session: ClientHttp2Session) {
+    this.transport = transport;
     this.session = session;
     this.ended = this.end.promise;
     // While the connection is being opened, its failure also fails the call that is in flight.
     this.ended.catch(() => {});
-    session.on('error', (error) => this.end.reject(link.failure(error)));
+    session.on('error', (error) => this.end.reject(transport.failure(error)));
   }
 
   /** Returns the body of a successful response. */
@@ -55,7 +55,7 @@ export class GrpcConnection {
     if (this.calls < maxCalls) this.calls++;
     else await new Promise<void>((resolve) => this.waiting.push(resolve));
     try {
-      const answer = await httpApi(this.link).authorized(
+      const answer = await httpApi(this.transport).authorized(
         (accessToken) => this.unary({ type, body, headers: accessToken === undefined ? {} : { accessToken } }),
         ({ errorCode }) => errorCode === codes.denied,
       );
@@ -79,18 +79,18 @@ export class GrpcConnection {
     stream.on('end', () => this.end.reject(this.closed()));
     const labels = { source: 'sdk', module: 'naming', AppName: 'easegress' };
     // Nacos pushes over gRPC only to clients whose version it recognizes.
-    const body = { clientVersion: 'Nacos-Java-Client:v2.0.0', tenant: this.link.spec.nacos.namespace, labels };
+    const body = { clientVersion: 'Nacos-Java-Client:v2.0.0', tenant: this.transport.spec.nacos.namespace, labels };
     stream.write(encodeFrame({ type: 'ConnectionSetupRequest', body }));
 
     // Servers before 2.3 do not confirm the setup, but all refuse calls until it is done.
-    const deadline = this.link.clock.now() + this.link.timeoutMs;
+    const deadline = this.transport.clock.now() + this.transport.timeoutMs;
     for (let ms = 10; ; ms *= 2) {
       const answer = await this.unary({ type: 'HealthCheckRequest', body: {} });
-      if (answer['errorCode'] !== codes.unregistered || this.link.clock.now() + ms > deadline) {
+      if (answer['errorCode'] !== codes.unregistered || this.transport.clock.now() + ms > deadline) {
         successful(answer);
         return;
       }
-      await this.link.pause(ms);
+      await this.transport.pause(ms);
     }
   }
 
@@ -105,7 +105,7 @@ export class GrpcConnection {
   }
 
   private unary(payload: Payload & { readonly body: Fields }): Promise<Fields> {
-    const { clock, timeoutMs, authority } = this.link;
+    const { clock, timeoutMs, authority } = this.transport;
     return new Promise((resolve, reject) => {
       const stream = this.stream('/Request/request', reject, ({ body }) => resolve(mappingOf(body)));
       const cancel = clock.timer(timeoutMs, () => {
@@ -130,18 +130,18 @@ export class GrpcConnection {
         stream.close(constants.NGHTTP2_CANCEL);
       }
     });
-    stream.on('error', (error) => fail(this.link.failure(error)));
+    stream.on('error', (error) => fail(this.transport.failure(error)));
     return stream.on('close', () => fail(this.closed()));
   }
 
   private closed(): RegistryError {
-    return new RegistryError('Unreachable', `the gRPC connection to ${this.link.authority} was closed`);
+    return new RegistryError('Unreachable', `the gRPC connection to ${this.transport.authority} was closed`);
   }
 }
 
 function successful(answer: Fields): Fields {
   if (answer['resultCode'] === 200) return answer;
-  const code = Number(textOf(answer['errorCode']));
+  const code = Number(scalarText(answer['errorCode']));
   if (code === codes.unregistered) throw new RegistryError('Unreachable', 'Nacos has dropped the connection');
   if (code === codes.illegal) throw new RefusedError('BadResponse', illegalName);
   if (code !== codes.denied) throw new RefusedError('BadResponse', `Nacos answered with error ${code}`);

@@ -1,10 +1,10 @@
 // The HTTP API of Nacos, and its login. Nacos 3.2 has only version 3 of the API, and Nacos 2 only version 1, so each
-// call has both forms and the link remembers which one works.
+// call has both forms and the transport remembers which one works.
 
 import type { Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import { type Answer, type Call, jsonOf, type Link } from '#operator/features/registries/discovery/link.ts';
-import { type Fields, tagsOf, textOf, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import { type Answer, type Call, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
+import { type Fields, tagsOf, scalarText, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
 import { isMapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 export interface ServiceName {
@@ -21,27 +21,27 @@ export const illegalName =
   'Nacos refuses the name of the service, its group or the ID of its namespace; remove spaces and special characters';
 
 const absent = new Set([404, 405, 410, 501]);
-const apis = new WeakMap<Link, HttpApi>();
+const apis = new WeakMap<Transport, HttpApi>();
 
-/** All calls on one link share a login. */
-export function httpApi(link: Link): HttpApi {
-  const api = apis.get(link) ?? new HttpApi(link);
-  apis.set(link, api);
+/** All calls on one transport share a login. */
+export function httpApi(transport: Transport): HttpApi {
+  const api = apis.get(transport) ?? new HttpApi(transport);
+  apis.set(transport, api);
   return api;
 }
 
 class HttpApi {
-  private readonly link: Link;
+  private readonly transport: Transport;
   private version: keyof Versions = 'v3';
   private token: Promise<string> | undefined;
 
-  constructor(link: Link) {
-    this.link = link;
+  constructor(transport: Transport) {
+    this.transport = transport;
   }
 
   /** Runs `attempt` with the access token, if there are credentials. If it is denied, logs in again and retries once. */
   async authorized<T>(attempt: (token?: string) => Promise<T>, denied: (result: T) => boolean): Promise<T> {
-    if (this.link.credentials.username === undefined) return attempt();
+    if (this.transport.credentials.username === undefined) return attempt();
     const used = (this.token ??= this.login());
     const result = await attempt(await used);
     if (!denied(result)) return result;
@@ -68,11 +68,11 @@ class HttpApi {
   }
 
   parameters(service: string): Record<string, string> {
-    return { namespaceId: this.link.spec.nacos.namespace, ...nameOf(this.link, service) };
+    return { namespaceId: this.transport.spec.nacos.namespace, ...nameOf(this.transport, service) };
   }
 
   private async login(): Promise<string> {
-    const { username = '', password = '' } = this.link.credentials;
+    const { username = '', password = '' } = this.transport.credentials;
     const form = { username, password };
     const answer = await this.send({ v3: { path: '/v3/auth/user/login', form }, v1: { path: '/v1/auth/login', form } });
     if (answer.status === 500) {
@@ -81,14 +81,14 @@ class HttpApi {
         'Nacos answered the login with 500, as for a wrong password; check `auth`',
       );
     }
-    const token = textOf(mappingOf(jsonOf(answer))['accessToken']);
+    const token = scalarText(mappingOf(jsonOf(answer))['accessToken']);
     if (/^[!-~]+$/.test(token)) return token;
     throw new RegistryError('Unauthorized', 'the login to Nacos returned no token; check `auth`');
   }
 
   private async send(versions: Versions, headers: Record<string, string> = {}): Promise<Answer> {
-    const root = this.link.endpoint.path === '' ? '/nacos' : '';
-    const ask = (call: Call): Promise<Answer> => this.link.request({ ...call, path: root + call.path, headers });
+    const root = this.transport.endpoint.path === '' ? '/nacos' : '';
+    const ask = (call: Call): Promise<Answer> => this.transport.request({ ...call, path: root + call.path, headers });
     const first = await ask(versions[this.version]);
     if (!absent.has(first.status)) return first;
     const second = await ask(versions.v1);
@@ -98,8 +98,8 @@ class HttpApi {
 }
 
 /** `GROUP@@name` overrides the group of the ServiceRegistry. */
-export function nameOf(link: Link, service: string): ServiceName {
-  const [, groupName = link.spec.nacos.group, serviceName = service] = /^(.+?)@@(.+)$/s.exec(service) ?? [];
+export function nameOf(transport: Transport, service: string): ServiceName {
+  const [, groupName = transport.spec.nacos.group, serviceName = service] = /^(.+?)@@(.+)$/s.exec(service) ?? [];
   return { groupName, serviceName };
 }
 
@@ -108,16 +108,16 @@ export function hostsOf(value: unknown): Fields[] {
   return value.filter(isMapping);
 }
 
-export function routable(link: Link, hosts: readonly Fields[]): Instance[] {
-  const { clusters } = link.spec.nacos;
+export function routable(transport: Transport, hosts: readonly Fields[]): Instance[] {
+  const { clusters } = transport.spec.nacos;
   return hosts.flatMap((host) => {
     const weight = weightOf(host['weight'] ?? 1);
-    const cluster = textOf(host['clusterName']) || 'DEFAULT';
-    if (textOf(host['enabled']) === 'false' || textOf(host['healthy']) === 'false' || weight === undefined) return [];
+    const cluster = scalarText(host['clusterName']) || 'DEFAULT';
+    if (scalarText(host['enabled']) === 'false' || scalarText(host['healthy']) === 'false' || weight === undefined) return [];
     if (clusters.length > 0 && !clusters.includes(cluster)) return [];
     const metadata = mappingOf(host['metadata']);
-    const [address, port] = [textOf(host['ip']), Number(host['port'])];
-    const scheme = textOf(metadata['secure']) === 'true' ? 'https' : 'http';
+    const [address, port] = [scalarText(host['ip']), Number(host['port'])];
+    const scheme = scalarText(metadata['secure']) === 'true' ? 'https' : 'http';
     const tags = [...tagsOf(metadata), `cluster=${cluster}`];
     return { id: `${address}#${port}#${cluster}`, address, port, scheme, weight, tags };
   });

@@ -4,7 +4,7 @@
 import { unescape } from 'node:querystring';
 import type { Announcement, Driver, Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import type { Link } from '#operator/features/registries/discovery/link.ts';
+import type { Transport } from '#operator/features/registries/discovery/transport.ts';
 import { Rereading } from '#operator/features/registries/discovery/rereading.ts';
 import {
   announcedIn,
@@ -16,40 +16,40 @@ import { access, catchUp, childrenOf, dataOf, isValidPath, NodeError, remove, wr
 import { Session } from './session.ts';
 
 const servicesAtOnce = 100;
-const sessions = new WeakMap<Link, Promise<Session>>();
+const sessions = new WeakMap<Transport, Promise<Session>>();
 
 export const zookeeperDriver: Driver = {
-  async watch(link, watch) {
-    const session = await sessionOf(link);
-    const rereading = new Rereading(link, watch);
-    const start = rootOf(link).length + 1;
+  async watch(transport, watch) {
+    const session = await sessionOf(transport);
+    const rereading = new Rereading(transport, watch);
+    const start = rootOf(transport).length + 1;
     session.onNotification = (path) => {
       // The path is that of a service or of an instance.
       rereading.changed(path.slice(start));
       rereading.changed(path.slice(start, path.lastIndexOf('/')));
     };
-    const readOne = async (service: string) => [service, await readService(link, service)] as const;
+    const readOne = async (service: string) => [service, await readService(transport, service)] as const;
     const read = async (services: readonly string[]) => new Map(await inBatches(services, readOne));
     const lost = session.ended.then((reason) => {
-      if (!link.signal.aborted) throw reason;
+      if (!transport.signal.aborted) throw reason;
     });
     await Promise.race([lost, rereading.run({ read, probe: () => catchUp(session) })]);
   },
 
-  async read(link, service) {
-    await catchUp(await sessionOf(link));
-    const result = await readService(link, service);
+  async read(transport, service) {
+    await catchUp(await sessionOf(transport));
+    const result = await readService(transport, service);
     if (result instanceof RegistryError) throw result;
     return result;
   },
 
   announcer: {
-    async list(link, owner) {
-      const session = await sessionOf(link);
+    async list(transport, owner) {
+      const session = await sessionOf(transport);
       await catchUp(session);
-      const services = await childrenOf(session, rootOf(link) || '/', false);
+      const services = await childrenOf(session, rootOf(transport) || '/', false);
       const found = await inBatches(services, async (service) => {
-        const path = pathOf(link, service);
+        const path = pathOf(transport, service);
         // A service that we may not read has none of our entries.
         const names = await childrenOf(session, path, false).catch(unlessFatal);
         const own: Announcement[] = [];
@@ -61,29 +61,29 @@ export const zookeeperDriver: Driver = {
       });
       return found.flat();
     },
-    async put(link, owner, announcement) {
+    async put(transport, owner, announcement) {
       const name = markedName(announcement.id, owner);
-      const rules = link.credentials.username === undefined ? access.open : access.creatorWrites;
-      const path = `${pathOf(link, announcement.service)}/${name}`;
-      await write(await sessionOf(link), path, curatorJson(name, announcement), rules);
+      const rules = transport.credentials.username === undefined ? access.open : access.creatorWrites;
+      const path = `${pathOf(transport, announcement.service)}/${name}`;
+      await write(await sessionOf(transport), path, curatorJson(name, announcement), rules);
     },
-    async remove(link, owner, { service, id }) {
-      await remove(await sessionOf(link), `${pathOf(link, service)}/${markedName(id, owner)}`);
+    async remove(transport, owner, { service, id }) {
+      await remove(await sessionOf(transport), `${pathOf(transport, service)}/${markedName(id, owner)}`);
     },
   },
 };
 
-function sessionOf(link: Link): Promise<Session> {
-  const session = sessions.get(link) ?? link.connect().then((socket) => Session.open(link, socket));
-  sessions.set(link, session);
+function sessionOf(transport: Transport): Promise<Session> {
+  const session = sessions.get(transport) ?? transport.connect().then((socket) => Session.open(transport, socket));
+  sessions.set(transport, session);
   return session;
 }
 
 /** Also watches the service and each of its instances. */
-async function readService(link: Link, service: string): Promise<readonly Instance[] | RegistryError> {
-  const session = await sessionOf(link);
+async function readService(transport: Transport, service: string): Promise<readonly Instance[] | RegistryError> {
+  const session = await sessionOf(transport);
   try {
-    const path = pathOf(link, service);
+    const path = pathOf(transport, service);
     const names = (await childrenOf(session, path, true)).toSorted();
     const entries = names.map(async (name) => ({ name, value: await dataOf(session, `${path}/${name}`, true) }));
     return instancesOf(await Promise.all(entries));
@@ -106,12 +106,12 @@ async function inBatches<T>(services: readonly string[], read: (service: string)
 }
 
 /** The path of an endpoint is a chroot, as in ZooKeeper's connection strings. The root is ''. */
-function rootOf({ endpoint, spec }: Link): string {
+function rootOf({ endpoint, spec }: Transport): string {
   return `${unescape(endpoint.path)}/${spec.zookeeper.prefix}`.replaceAll(/\/+/g, '/').replace(/\/$/, '');
 }
 
-function pathOf(link: Link, service: string): string {
-  const path = `${rootOf(link)}/${service}`;
+function pathOf(transport: Transport, service: string): string {
+  const path = `${rootOf(transport)}/${service}`;
   if (isValidPath(path)) return path;
   const remedy = 'check the name of the service and `zookeeper.prefix`';
   throw new NodeError('BadResponse', `${JSON.stringify(path)} is not a valid path in ZooKeeper; ${remedy}`);

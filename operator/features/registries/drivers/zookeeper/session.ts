@@ -3,7 +3,7 @@
 
 import type { Socket } from 'node:net';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import type { Link } from '#operator/features/registries/discovery/link.ts';
+import type { Transport } from '#operator/features/registries/discovery/transport.ts';
 import { frameOf, FrameSplitter, JuteError, JuteReader, type Field } from './jute.ts';
 
 export const operations = { create: 1, delete: 2, exists: 3, getData: 4, setData: 5, getChildren: 8, sync: 9 } as const;
@@ -19,14 +19,14 @@ export interface Reply {
   readonly body: JuteReader;
 }
 
-export type SessionLink = Pick<Link, 'authority' | 'clock' | 'credentials' | 'failure' | 'timeoutMs'>;
+export type SessionTransport = Pick<Transport, 'authority' | 'clock' | 'credentials' | 'failure' | 'timeoutMs'>;
 
 export class Session {
   /** Resolves with the reason when the session has ended. */
   readonly ended: Promise<unknown>;
   /** Called with the path of each watch that fires. */
   onNotification: (path: string) => void = () => undefined;
-  private readonly link: SessionLink;
+  private readonly transport: SessionTransport;
   private readonly socket: Socket;
   private readonly end = Promise.withResolvers<unknown>();
   private readonly pending = new Map<number, PromiseWithResolvers<Reply>>();
@@ -36,18 +36,18 @@ export class Session {
   private cancelPing = (): void => undefined;
   private cancelDeadline: (() => void) | null = null;
 
-  static async open(link: SessionLink, socket: Socket): Promise<Session> {
-    const session = new Session(link, socket);
+  static async open(transport: SessionTransport, socket: Socket): Promise<Session> {
+    const session = new Session(transport, socket);
     await session.send(0, frameOf(0, 0n, wantedTimeoutMs, 0n, Buffer.alloc(16), false));
-    const { username, password = '' } = link.credentials;
+    const { username, password = '' } = transport.credentials;
     if (username !== undefined) {
       await session.send(xids.auth, frameOf(xids.auth, auth, 0, 'digest', `${username}:${password}`));
     }
     return session;
   }
 
-  private constructor(link: SessionLink, socket: Socket) {
-    this.link = link;
+  private constructor(transport: SessionTransport, socket: Socket) {
+    this.transport = transport;
     this.socket = socket;
     this.ended = this.end.promise;
     const splitter = new FrameSplitter();
@@ -58,10 +58,10 @@ export class Session {
         this.fail(error);
       }
     });
-    socket.on('error', (error) => this.fail(link.failure(error)));
+    socket.on('error', (error) => this.fail(transport.failure(error)));
     socket.on('close', () => {
       const hint = this.established ? '' : '; it may have no quorum, or expect TLS';
-      this.fail(new RegistryError('Unreachable', `${link.authority} has closed the connection${hint}`));
+      this.fail(new RegistryError('Unreachable', `${transport.authority} has closed the connection${hint}`));
     });
   }
 
@@ -126,7 +126,7 @@ export class Session {
   }
 
   private keepAlive(everyMs: number): void {
-    this.cancelPing = this.link.clock.timer(everyMs, () => {
+    this.cancelPing = this.transport.clock.timer(everyMs, () => {
       this.socket.write(frameOf(xids.ping, ping));
       this.keepAlive(everyMs);
     });
@@ -134,7 +134,7 @@ export class Session {
 
   /** While requests wait, each reply must follow the previous one within the timeout. */
   private renewDeadline(): void {
-    const { authority, clock, timeoutMs } = this.link;
+    const { authority, clock, timeoutMs } = this.transport;
     const late = (): unknown =>
       this.fail(new RegistryError('Unreachable', `${authority} has not answered within ${timeoutMs} ms`));
     this.cancelDeadline?.();
@@ -142,13 +142,13 @@ export class Session {
   }
 
   private expired(): RegistryError {
-    return new RegistryError('Unreachable', `the session with ${this.link.authority} has expired`);
+    return new RegistryError('Unreachable', `the session with ${this.transport.authority} has expired`);
   }
 
   /** Ends the session, and returns the first reason for that. */
   private fail(error: unknown): unknown {
     if (this.failure !== null) return this.failure.reason;
-    const foreign = `${this.link.authority} does not answer in ZooKeeper's protocol`;
+    const foreign = `${this.transport.authority} does not answer in ZooKeeper's protocol`;
     const reason =
       error instanceof JuteError
         ? new RegistryError('BadResponse', `${foreign} (${error.message}); check \`endpoints\` and \`tls\``)

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { serviceRegistrySchema } from '../resources/service-registry.ts';
 import { startJsonServer } from '#test/support/servers/registries/json-server.ts';
-import { Link } from './link.ts';
+import { Transport } from './transport.ts';
 
 it('starts with the next address of a name after each failure', async () => {
   await using server = await startJsonServer(() => ({}));
@@ -11,8 +11,8 @@ it('starts with the next address of a name after each failure', async () => {
   const used: unknown[] = [];
   for (const turn of [0, 1, 2]) {
     const closed = new AbortController();
-    const link = new Link({ spec, credentials: {}, turn, allows: () => true, signal: closed.signal, lookup });
-    used.push((await link.connect()).remoteFamily);
+    const transport = new Transport({ spec, credentials: {}, turn, allows: () => true, signal: closed.signal, lookup });
+    used.push((await transport.connect()).remoteFamily);
     closed.abort();
   }
   expect(used).toEqual(['IPv4', 'IPv6', 'IPv4']);

@@ -6,9 +6,9 @@ import { type Clock, pause, systemClock } from '#proxy/common/process/clock.ts';
 import { backOffMs } from '#operator/kubernetes/back-off.ts';
 import type { Announcement, Announcer } from '../discovery/driver.ts';
 import { RegistryError } from '../discovery/registry-error.ts';
-import { Link, type LinkOptions } from '../discovery/link.ts';
+import { Transport, type TransportOptions } from '../discovery/transport.ts';
 
-export interface KeeperOptions extends Pick<LinkOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
+export interface ReconcilerOptions extends Pick<TransportOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
   readonly announcer: () => Promise<Announcer>;
   readonly owner: string;
   readonly mayWrite: () => boolean;
@@ -21,8 +21,8 @@ const productCompareMs = 30_000;
 /** Changes within this time are written together. */
 const restMs = 50;
 
-export class AnnouncementKeeper implements AsyncDisposable {
-  private readonly options: KeeperOptions;
+export class AnnouncementReconciler implements AsyncDisposable {
+  private readonly options: ReconcilerOptions;
   private readonly clock: Clock;
   private readonly ended = new AbortController();
   private readonly running: Promise<void>;
@@ -32,7 +32,7 @@ export class AnnouncementKeeper implements AsyncDisposable {
   private wake = new AbortController();
 
   /** An id stands for the whole content of an announcement. */
-  constructor(options: KeeperOptions, wanted: readonly Announcement[]) {
+  constructor(options: ReconcilerOptions, wanted: readonly Announcement[]) {
     this.options = options;
     this.clock = options.clock ?? systemClock;
     this.wanted = wanted;
@@ -61,8 +61,8 @@ export class AnnouncementKeeper implements AsyncDisposable {
       const closed = new AbortController();
       const close = (): void => closed.abort();
       signal.addEventListener('abort', close, { once: true });
-      const link = new Link({ ...this.options, turn, signal: closed.signal });
-      const failure = await this.keep(link, () => (failures = 0)).catch(asFailure);
+      const transport = new Transport({ ...this.options, turn, signal: closed.signal });
+      const failure = await this.keep(transport, () => (failures = 0)).catch(asFailure);
       close();
       signal.removeEventListener('abort', close);
       if (failure === undefined || signal.aborted) return;
@@ -72,36 +72,36 @@ export class AnnouncementKeeper implements AsyncDisposable {
     }
   }
 
-  private async keep(link: Link, onProgress: () => void): Promise<undefined> {
+  private async keep(transport: Transport, onProgress: () => void): Promise<undefined> {
     const { owner, onRound, compareMs = productCompareMs } = this.options;
     const announcer = await this.options.announcer();
     let [compareAt, refusals] = [0, 0];
-    while (!link.signal.aborted) {
+    while (!transport.signal.aborted) {
       this.wake = new AbortController();
       if (this.clock.now() >= compareAt) {
-        this.present = new Map((await announcer.list(link, owner)).map((each) => [each.id, each]));
+        this.present = new Map((await announcer.list(transport, owner)).map((each) => [each.id, each]));
         compareAt = this.clock.now() + compareMs;
       }
-      const refusal = await this.write(link, announcer);
-      if (link.signal.aborted) break;
+      const refusal = await this.write(transport, announcer);
+      if (transport.signal.aborted) break;
       onProgress();
       onRound(refusal);
       refusals = refusal === null ? 0 : refusals + 1;
       const retryMs = refusals === 0 ? compareMs : backOffMs(refusals, Math.random);
-      await link.pause(Math.max(1, Math.min(retryMs, compareAt - this.clock.now())), this.wake.signal);
-      await link.pause(restMs);
+      await transport.pause(Math.max(1, Math.min(retryMs, compareAt - this.clock.now())), this.wake.signal);
+      await transport.pause(restMs);
     }
     return undefined;
   }
 
   /** Returns the first refusal. One entry that the registry refuses does not hold up the others. */
-  private async write(link: Link, announcer: Announcer): Promise<RegistryError | null> {
+  private async write(transport: Transport, announcer: Announcer): Promise<RegistryError | null> {
     const { owner, mayWrite } = this.options;
     let refusal: RegistryError | null = null;
     for (const [verb, announcement] of stepsBetween(this.present, this.wanted)) {
       if (!mayWrite()) throw new RegistryError('Unreachable', 'this replica could not renew its Lease');
       try {
-        await announcer[verb](link, owner, announcement);
+        await announcer[verb](transport, owner, announcement);
         if (verb === 'put') this.present.set(announcement.id, announcement);
         else this.present.delete(announcement.id);
       } catch (error) {

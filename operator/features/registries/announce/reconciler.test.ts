@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import type { Announcement, Announcer } from '../discovery/driver.ts';
 import { RegistryError } from '../discovery/registry-error.ts';
 import { serviceRegistrySchema } from '../resources/service-registry.ts';
-import { AnnouncementKeeper } from './keeper.ts';
+import { AnnouncementReconciler } from './reconciler.ts';
 
 const spec = serviceRegistrySchema.parse({ type: 'nacos', endpoints: ['registry.test:8848'] });
 const entry = (id: string, port: number): Announcement => ({ id, service: 'orders', address: '10.0.0.1', port });
 
-/** The writes and rounds of a keeper, up to its first success. The registry refuses `bad` once. */
+/** The writes and rounds of a reconciler, up to its first success. The registry refuses `bad` once. */
 async function stepsOf(present: Announcement[], wanted: Announcement[], mayWrite = true): Promise<string[]> {
   const steps: string[] = [];
   const note = (step: string): Promise<void> => {
@@ -17,8 +17,8 @@ async function stepsOf(present: Announcement[], wanted: Announcement[], mayWrite
   };
   const announcer: Announcer = {
     list: () => Promise.resolve(present),
-    put: (_link, _owner, { id }) => note(`put ${id}`),
-    remove: (_link, _owner, { id }) => note(`remove ${id}`),
+    put: (_transport, _owner, { id }) => note(`put ${id}`),
+    remove: (_transport, _owner, { id }) => note(`remove ${id}`),
   };
   const done = Promise.withResolvers<void>();
   const onRound = (failure: RegistryError | null): void => {
@@ -27,12 +27,12 @@ async function stepsOf(present: Announcement[], wanted: Announcement[], mayWrite
   };
   const access = { spec, credentials: {}, allows: () => false, owner: 'us', compareMs: 3_600_000 };
   const options = { ...access, announcer: () => Promise.resolve(announcer), mayWrite: () => mayWrite, onRound };
-  await using _keeper = new AnnouncementKeeper(options, wanted);
+  await using _reconciler = new AnnouncementReconciler(options, wanted);
   await done.promise;
   return steps;
 }
 
-describe('the keeper of announcements', () => {
+describe('the reconciler of announcements', () => {
   test('adds before it withdraws, and leaves correct entries alone', async () => {
     const steps = await stepsOf([entry('old', 1), entry('same', 2)], [entry('same', 2), entry('new', 3)]);
     expect(steps).toEqual(['put new', 'remove old', 'done']);

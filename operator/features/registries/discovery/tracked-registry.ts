@@ -9,7 +9,7 @@ import type { FailureReason } from './registry-error.ts';
 import { listOf } from './status.ts';
 import type { RegistryState, RegistryWatcher } from './watcher.ts';
 
-export class Followed {
+export class TrackedRegistry {
   /** Service → the number of endpoints units that name it. */
   readonly uses = new Map<string, number>();
   readonly failures = new Map<FailureReason, number>();

@@ -19,14 +19,14 @@ import { RegistryError, TooLargeError } from './registry-error.ts';
 
 export type Credentials = RegistryAccess['credentials'];
 
-export interface LinkOptions {
+export interface TransportOptions {
   readonly spec: ServiceRegistrySpec;
   readonly credentials: Credentials;
   /** Selects the endpoint, and then the address of its name, in rotation. */
   readonly turn: number;
   /** The connect policy, for a resolved address. */
   readonly allows: (address: string) => boolean;
-  /** Closes the link. */
+  /** Closes the transport. */
   readonly signal: AbortSignal;
   readonly clock?: Clock;
   /** Default: the system resolver. */
@@ -57,7 +57,7 @@ export interface Answer {
 /** Per response, after decompression. */
 export const maxResponseBytes = 64 * 1024 * 1024;
 
-export class Link {
+export class Transport {
   readonly spec: ServiceRegistrySpec;
   readonly credentials: Credentials;
   readonly endpoint: RegistryEndpoint;
@@ -67,15 +67,15 @@ export class Link {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly syncIntervalMs: number;
-  private readonly allows: LinkOptions['allows'];
-  private readonly lookup: NonNullable<LinkOptions['lookup']>;
+  private readonly allows: TransportOptions['allows'];
+  private readonly lookup: NonNullable<TransportOptions['lookup']>;
   /** How often each endpoint has been tried before. */
   private readonly round: number;
   private readonly sockets = new Set<Socket>();
   private readonly agent = new Agent({ keepAlive: true, maxFreeSockets: 16 });
   private context: SecureContext | undefined;
 
-  constructor({ spec, credentials, turn, allows, signal, clock = systemClock, lookup }: LinkOptions) {
+  constructor({ spec, credentials, turn, allows, signal, clock = systemClock, lookup }: TransportOptions) {
     const written = spec.endpoints[turn % spec.endpoints.length] ?? '';
     const endpoint = registryEndpoint(written);
     if (endpoint === null) throw new TypeError('the schema has let an invalid endpoint pass');
@@ -104,7 +104,7 @@ export class Link {
     signal.addEventListener('abort', close, { once: true });
   }
 
-  /** Resolves early, without an error, when the link closes or `signal` aborts. */
+  /** Resolves early, without an error, when the transport closes or `signal` aborts. */
   pause(ms: number, signal?: AbortSignal): Promise<void> {
     return pause(this.clock, ms, this.signal, ...(signal === undefined ? [] : [signal]));
   }
