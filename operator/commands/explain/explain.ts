@@ -112,14 +112,17 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   const stated =
     from !== '' || shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, checked);
   const text = (): string => {
-    const said = shown.length === 0 ? `${none}\n` : shown.map((one) => formatAnswer(one, method, terminal.now())).join('\n');
+    const said =
+      shown.length === 0 ? `${none}\n` : shown.map((one) => formatAnswer(one, method, terminal.now())).join('\n');
     return stated.length === 0
       ? said
       : `${said}\n${lines(['objects that name the host', ...stated.map((line) => `  ${line}`)])}`;
   };
   terminal.out(printed(output, { method, answers: shown, stated }, text));
   return (
-    from === '' ? isSuccess(shown) : shown.every((one) => (one.isRelayed === true ? one.status === null : isServed(one)))
+    from === ''
+      ? isSuccess(shown)
+      : shown.every((one) => (one.isRelayed === true ? one.status === null : isServed(one)))
   )
     ? 0
     : 1;

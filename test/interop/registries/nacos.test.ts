@@ -55,7 +55,12 @@ async function meetJavaClient(server: RegistryServer): Promise<void> {
     using own = await direct(server);
     const tags = ['version=v1', 'cluster=DEFAULT'];
     expect(await own.driver.read(own.transport, 'orders')).toMatchObject([{ weight: 2.5, tags }]);
-    await own.driver.announcer.put(own.transport, 'owner', { service: 'orders', id: 'a', address: '192.0.2.2', port: 80 });
+    await own.driver.announcer.put(own.transport, 'owner', {
+      service: 'orders',
+      id: 'a',
+      address: '192.0.2.2',
+      port: 80,
+    });
     await expect.poll(() => output).toContain('instances [192.0.2.1:8080, 192.0.2.2:80]');
   } finally {
     client.kill('SIGKILL');

@@ -240,7 +240,7 @@ describe('pools with a registry', () => {
     const world = await start(objects, { a: at('10.0.0.1') });
     world.store.apply(objects.map((key) => ({ type: 'delete', key })));
     await world.pass();
-    expect([world.store.list(), world.registries.followed.size]).toEqual([[], 0]);
+    expect([world.store.list(), world.registries.tracked.size]).toEqual([[], 0]);
     expect(world.sessions[0]?.transport.signal.aborted).toBe(true);
   });
 });

@@ -19,6 +19,12 @@ export async function direct(
 ): Promise<Direct> {
   const spec = serviceRegistrySchema.parse({ ...server.spec({ tls: false, portOf: (port) => port }), ...settings });
   const closed = new AbortController();
-  const transport = new Transport({ spec, credentials, turn: 0, allows: (to) => to === '127.0.0.1', signal: closed.signal });
+  const transport = new Transport({
+    spec,
+    credentials,
+    turn: 0,
+    allows: (to) => to === '127.0.0.1',
+    signal: closed.signal,
+  });
   return { driver: await driverOf(spec), transport, [Symbol.dispose]: () => closed.abort() };
 }

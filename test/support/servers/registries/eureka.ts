@@ -49,7 +49,9 @@ export function eurekaClient(port: number): Omit<EurekaServer, 'breakHistory' | 
         status: routable ? 'UP' : 'DOWN',
       }),
     list: async (service) =>
-      (await instances(service)).map((each) => `${scalarText(each['ipAddr'])}:${scalarText(mappingOf(each['port'])['$'])}`),
+      (await instances(service)).map(
+        (each) => `${scalarText(each['ipAddr'])}:${scalarText(mappingOf(each['port'])['$'])}`,
+      ),
     async forget(service) {
       for (const { instanceId } of await instances(service)) await remove(service, scalarText(instanceId));
     },

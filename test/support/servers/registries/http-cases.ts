@@ -123,7 +123,12 @@ export function eurekaCases(server: () => EurekaServer): void {
 
   test('announces with a lease of a week', async () => {
     using own = await direct(server());
-    await own.driver.announcer.put(own.transport, 'lease', { service: 'lease', id: 'a', address: '192.0.2.1', port: 1 });
+    await own.driver.announcer.put(own.transport, 'lease', {
+      service: 'lease',
+      id: 'a',
+      address: '192.0.2.1',
+      port: 1,
+    });
     expect(await server().instances('lease')).toMatchObject([{ status: 'UP', leaseInfo: { durationInSecs: 604_800 } }]);
   });
 }

@@ -3,7 +3,13 @@
 import type { Instance, Watch } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
-import { type Fields, tagsOf, scalarText, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import {
+  type Fields,
+  tagsOf,
+  scalarText,
+  unexpected,
+  weightOf,
+} from '#operator/features/registries/discovery/metadata.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 export async function request(transport: Transport, call: Call): Promise<Answer> {
@@ -78,7 +84,9 @@ function healthyInstances(transport: Transport, json: unknown): Instance[] {
   return json.map(mappingOf).flatMap((entry) => {
     if (!('Service' in entry)) throw unexpected('Consul');
     const checks = listOf(entry['Checks']).map(mappingOf);
-    return instanceOf(transport, { node: mappingOf(entry['Node']), service: mappingOf(entry['Service']), checks }) ?? [];
+    return (
+      instanceOf(transport, { node: mappingOf(entry['Node']), service: mappingOf(entry['Service']), checks }) ?? []
+    );
   });
 }
 

@@ -6,7 +6,12 @@
 // Consul does not report which service a catalog change affects. A probe for an index has an empty body.
 
 import type { Watch } from '#operator/features/registries/discovery/driver.ts';
-import { type Answer, expectSuccess, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
+import {
+  type Answer,
+  expectSuccess,
+  jsonOf,
+  type Transport,
+} from '#operator/features/registries/discovery/transport.ts';
 import { inBatches, scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
@@ -83,7 +88,8 @@ export class SharedWatch {
       if (toRead.size > 0 || this.toProbe.length > 0) continue;
       const leftMs = this.probedAt + this.intervalMs() - transport.clock.now();
       if (leftMs > 0) await this.sleep(leftMs);
-      else [this.toProbe, this.probedAt, this.mayHaveChanged] = [[...this.indexes.keys()], transport.clock.now(), false];
+      else
+        [this.toProbe, this.probedAt, this.mayHaveChanged] = [[...this.indexes.keys()], transport.clock.now(), false];
     }
   }
 

@@ -3,7 +3,12 @@
 
 import { z } from 'zod';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
-import { jsonOf, maxResponseBytes, type Answer, type Transport } from '#operator/features/registries/discovery/transport.ts';
+import {
+  jsonOf,
+  maxResponseBytes,
+  type Answer,
+  type Transport,
+} from '#operator/features/registries/discovery/transport.ts';
 
 export interface Pair {
   readonly key: string;

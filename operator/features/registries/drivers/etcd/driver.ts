@@ -24,7 +24,10 @@ export const etcdDriver: Driver = {
     const follow = async (): Promise<void> => {
       for await (const keys of changes) for (const key of keys) rereading.changed(partsOf(key, prefix).service);
     };
-    const reader = { read: (services: readonly string[]) => readAll(transport, services), probe: () => probe(transport, prefix) };
+    const reader = {
+      read: (services: readonly string[]) => readAll(transport, services),
+      probe: () => probe(transport, prefix),
+    };
     await Promise.race([follow(), rereading.run(reader)]);
   },
 

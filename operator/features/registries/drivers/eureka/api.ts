@@ -3,7 +3,13 @@
 import type { Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
-import { type Fields, tagsOf, scalarText, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import {
+  type Fields,
+  tagsOf,
+  scalarText,
+  unexpected,
+  weightOf,
+} from '#operator/features/registries/discovery/metadata.ts';
 import { isMapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 /** One instance in any status. */

@@ -68,8 +68,14 @@ export const announcer: Announcer = {
 };
 
 /** Nacos identifies an instance by its address. One that the application registered is left unchanged. */
-async function isTaken(transport: Transport, owner: string, { service, address, port }: Announcement): Promise<boolean> {
-  const here = (await httpApi(transport).hosts(service)).filter((host) => host['ip'] === address && host['port'] === port);
+async function isTaken(
+  transport: Transport,
+  owner: string,
+  { service, address, port }: Announcement,
+): Promise<boolean> {
+  const here = (await httpApi(transport).hosts(service)).filter(
+    (host) => host['ip'] === address && host['port'] === port,
+  );
   return here.length > 0 && here.every((host) => ownedBy(owner, host) === null);
 }
 

@@ -26,7 +26,11 @@ export const nacos: Driver = {
     const connection = await pollUntilConnected(transport, watch);
     if (connection === null) return;
     connections.set(transport, connection);
-    await Promise.race([connection.ended, subscribe(transport, watch, connection), checkHealth(transport, watch, connection)]);
+    await Promise.race([
+      connection.ended,
+      subscribe(transport, watch, connection),
+      checkHealth(transport, watch, connection),
+    ]);
   },
   read,
   announcer,

@@ -4,7 +4,13 @@
 import type { Instance } from '#operator/features/registries/discovery/driver.ts';
 import { RegistryError } from '#operator/features/registries/discovery/registry-error.ts';
 import { type Answer, type Call, jsonOf, type Transport } from '#operator/features/registries/discovery/transport.ts';
-import { type Fields, tagsOf, scalarText, unexpected, weightOf } from '#operator/features/registries/discovery/metadata.ts';
+import {
+  type Fields,
+  tagsOf,
+  scalarText,
+  unexpected,
+  weightOf,
+} from '#operator/features/registries/discovery/metadata.ts';
 import { isMapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
 export interface ServiceName {
@@ -113,7 +119,8 @@ export function routable(transport: Transport, hosts: readonly Fields[]): Instan
   return hosts.flatMap((host) => {
     const weight = weightOf(host['weight'] ?? 1);
     const cluster = scalarText(host['clusterName']) || 'DEFAULT';
-    if (scalarText(host['enabled']) === 'false' || scalarText(host['healthy']) === 'false' || weight === undefined) return [];
+    if (scalarText(host['enabled']) === 'false' || scalarText(host['healthy']) === 'false' || weight === undefined)
+      return [];
     if (clusters.length > 0 && !clusters.includes(cluster)) return [];
     const metadata = mappingOf(host['metadata']);
     const [address, port] = [scalarText(host['ip']), Number(host['port'])];

@@ -15,7 +15,13 @@ const listing = [welcome, frameOf(-1, -1n, 0, 4, 3, '/a'), frameOf(-2, 1n, 0), f
 async function outcomeOf(chunks: readonly Buffer[]): Promise<unknown> {
   const clock = new FakeClock();
   const socket = Object.assign(new Socket(), { write: () => true });
-  const transport = { authority: 'zk:2181', clock, credentials: {}, failure: (error: unknown) => error, timeoutMs: 1000 };
+  const transport = {
+    authority: 'zk:2181',
+    clock,
+    credentials: {},
+    failure: (error: unknown) => error,
+    timeoutMs: 1000,
+  };
   const listed = Session.open(transport, socket).then((session) => childrenOf(session, '/a', false));
   const outcome = listed.catch((error: unknown) => error);
   for (const chunk of chunks) {
