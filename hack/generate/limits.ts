@@ -9,8 +9,6 @@ import { maxEncoderStreams } from '#proxy/toolkit/compression/compressed-body.ts
 import { mirrorLimits } from '#proxy/toolkit/pools/mirror-call.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/protocols/http/limits.ts';
-import { maxUntaken } from '#proxy/protocols/http2/connection.ts';
-import { http2Limits as http2 } from '#proxy/protocols/http2/limits.ts';
 import { maxBudgets } from '#proxy/upstream/limits/budget-table.ts';
 import { maxClientHelloBytes } from '#proxy/listeners/tls/client-hello.ts';
 import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
@@ -40,6 +38,7 @@ import { maxDepth, maxFiles } from '#operator/control/sources/manifest-folder.ts
 import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
 import { accessLogRows } from './limits/access-log-limits.ts';
 import { count, size, time } from './amounts.ts';
+import { http2Rows } from './limits/http2-limits.ts';
 import { http3Rows } from './limits/http3-limits.ts';
 import { loginRows } from './limits/login-limits.ts';
 import { consoleRows } from './limits/console-limits.ts';
@@ -252,31 +251,7 @@ function connections(): Row[] {
     ],
     ['idle timeout of client connections', time(durationMs(server.keepAliveTimeout)), '`keepAliveTimeout`', 'closed'],
     ['age of a client connection', 'unlimited', '`limits.connectionLifetime`', 'closed after its next response'],
-    ['HTTP/2: concurrent streams of a connection', count(http2.maxStreams), none, 'REFUSED_STREAM'],
-    [
-      'HTTP/2: total size of the heads of concurrent requests',
-      size(http2.headsUnderWay),
-      none,
-      'REFUSED_STREAM, `Overloaded`; a single request may exceed it',
-    ],
-    [
-      'HTTP/2: streams that are reset, refused or malformed',
-      `${count(http2.resetBurst)} at once, then ${http2.resetsPerSecond}/s; for \`trustedPeers\` one more per response`,
-      none,
-      'GOAWAY, `BadRequest`',
-    ],
-    [
-      'HTTP/2: frames without effect on any request',
-      `${count(http2.idleFrameBurst)} at once, then ${http2.idleFramesPerSecond}/s`,
-      none,
-      'GOAWAY, `BadRequest`',
-    ],
-    [
-      'HTTP/2: responses (without bodies) that a client has not read',
-      size(maxUntaken),
-      none,
-      'the proxy stops reading from the connection',
-    ],
+    ...http2Rows,
     ...http3Rows,
     [
       'idle timeout of tunnels such as WebSockets',

@@ -1,4 +1,4 @@
-// An HTTP/2 connection, for client and server (RFC 9113). It manages the streams, the receive windows and the socket, and
+// An HTTP/2 connection, for client and server (RFC 9113). It manages the streams and the socket, and
 // decides whether an error ends a stream or the connection. server.ts and client.ts define what streams are for.
 //
 //   open ─▶ fail(): GOAWAY, both sides end ─▶ closed
@@ -14,6 +14,7 @@ import { codeName, defaultWindow, drainPing, errorCode, frameType, lastStreamId 
 import type { StreamLimits } from './limits.ts';
 import { AbuseBudget } from './abuse-budget.ts';
 import { PeerSettings } from './peer-settings.ts';
+import { ReceiveWindows, type WindowOwner } from './receive-windows.ts';
 import { RecentResets } from './recent-resets.ts';
 import { Sender, type SenderOwner } from './sender.ts';
 import type { Stream, StreamOwner } from './stream.ts';
@@ -46,10 +47,10 @@ export interface ConnectionRole {
 }
 
 /**
- * After closing a connection, further data is read and discarded, up to this size. Closing a socket with unread data resets
- * it, and the peer could lose the last frames. Flow control limits the data of a correct peer to less than this.
+ * After closing a connection, further data is read and discarded, up to this much more than flow control allows. Closing a
+ * socket with unread data resets it, and the peer could lose the last frames.
  */
-const lingerBytes = 2 * 1024 * 1024;
+const lingerBytes = 1024 * 1024;
 /** Interval for checking whether data still arrives. */
 const lingerMs = 1000;
 /** Maximum size of unread responses. Above it, no further requests are read. */
@@ -57,10 +58,11 @@ export const maxUntaken = 1024 * 1024;
 /** Maximum number of queued replies to PING and SETTINGS while the peer does not read. */
 const maxReplies = 1000;
 
-export class Connection implements SocketOwner, SenderOwner, StreamOwner {
+export class Connection implements SocketOwner, SenderOwner, StreamOwner, WindowOwner {
   readonly socket: Socket;
   readonly limits: StreamLimits;
   readonly sender: Sender;
+  readonly windows: ReceiveWindows;
   readonly streams = new Map<number, Stream>();
   readonly peer = new PeerSettings();
   readonly abuseBudget: AbuseBudget;
@@ -78,8 +80,6 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   private readonly receiver: FrameReceiver;
   readonly resets = new RecentResets();
   resetsSent = 0;
-  private window: number;
-  private unannounced = 0;
   private replies = 0;
   private lingered = 0;
   private lingering: Lingering | null = null;
@@ -97,9 +97,9 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     this.sender = new Sender(socket, this);
     this.abuseBudget = new AbuseBudget(http2);
     this.receiver = role.receiver(this);
-    this.window = http2.connectionWindow;
+    this.windows = new ReceiveWindows(this, http2);
     ownSocket(socket, this);
-    this.sayHello();
+    this.sendSettings();
   }
 
   get sendWindow(): number {
@@ -114,14 +114,14 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     return this.limits.maxBuffered;
   }
 
-  private sayHello(): void {
+  private sendSettings(): void {
     const { writer } = this.sender;
     const hello = this.role.opening;
     writer.reserve(hello.length);
     hello.copy(writer.memory, writer.position);
     writer.advance(hello.length);
-    const more = this.window - defaultWindow;
-    if (more > 0) writer.numbers(frameType.windowUpdate << 8, 0, more);
+    const more = this.windows.window - defaultWindow;
+    if (more > 0) this.sendWindowUpdate(0, more);
   }
 
   // ── reading ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -154,7 +154,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   private take(data: Buffer): void {
     if (this.over) {
       this.lingered += data.length;
-      if (this.lingered > lingerBytes) this.destroy(null);
+      if (this.lingered > lingerBytes + this.windows.window) this.destroy(null);
       return;
     }
     // The timeout applies to each frame, because reads of a long body may never end at a frame boundary.
@@ -178,30 +178,22 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     return this.receiver.arriving(stream.id);
   }
 
-  /** Returns false if the peer has exceeded the connection window. */
-  spend(bytes: number): boolean {
-    this.window -= bytes;
-    return this.window >= 0;
-  }
-
   consumed(stream: Stream, bytes: number): void {
-    this.consumedAlone(bytes);
-    if (stream.remoteDone || stream.gone) return;
-    stream.unannounced += bytes;
-    const { streamWindow } = this.limits.http2;
-    if (stream.unannounced < streamWindow / 2 || this.over) return;
-    this.sender.writer.numbers(frameType.windowUpdate << 8, stream.id, stream.unannounced);
-    stream.receiveWindow += stream.unannounced;
-    stream.unannounced = 0;
+    if (stream.gone) this.windows.refund(bytes);
+    else this.windows.consumed(stream, bytes, !stream.remoteDone);
   }
 
-  /** Returns data of unknown streams to the connection window. */
+  /** Returns data to the connection window, but not to that of its stream. */
   consumedAlone(bytes: number): void {
-    this.unannounced += bytes;
-    if (this.unannounced < this.limits.http2.connectionWindow / 2 || this.over) return;
-    this.sender.writer.numbers(frameType.windowUpdate << 8, 0, this.unannounced);
-    this.window += this.unannounced;
-    this.unannounced = 0;
+    this.windows.refund(bytes);
+  }
+
+  sendWindowUpdate(stream: number, increment: number): void {
+    if (!this.over) this.sender.writer.numbers(frameType.windowUpdate << 8, stream, increment);
+  }
+
+  now(): number {
+    return performance.now();
   }
 
   /** Called for a frame without any effect on requests. */
@@ -260,6 +252,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     if (stream.gone) return;
     stream.gone = true;
     stream.forget();
+    this.windows.release(stream);
     this.streams.delete(stream.id);
     this.role.left(stream);
   }
@@ -304,6 +297,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
   /** Checks deadlines, using `hurried` for peers that do not read. True if that has closed something. */
   sweep(now: number, hurried: number): boolean {
     this.abuseBudget.tick();
+    this.windows.sweep(now);
     if (this.deadline !== 0 && now > this.deadline) {
       this.lingering ??= new Lingering();
       if (this.lingering.goesOn(this.lingered, false)) this.deadline = deadlineIn(lingerMs);
@@ -416,6 +410,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner {
     this.deadline = 0;
     this.writeDeadline = 0;
     if (this.streams.size > 0) this.dropStreams(typeof cause === 'string' ? this.lost(cause) : cause);
+    this.windows.releaseOwnGrowth();
     this.sender.writer.drop();
     if (reset) resetSocket(this.socket);
     else this.socket.destroy();

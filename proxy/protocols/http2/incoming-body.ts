@@ -1,5 +1,5 @@
 // A received body: of a request on the server side, of a response on the client side. Data that the receiver does not accept
-// yet is held, up to the window of the stream. The window grows again when data is delivered. The stream checks
+// yet is held, up to the window of the stream. The window reopens when data is delivered. The stream checks
 // Content-Length (RFC 9113 8.1.1).
 
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -14,7 +14,7 @@ export interface IncomingOwner {
   onWanted(): void;
   /** The rest is not needed. */
   onCancelled(cause: ProxyError | null): void;
-  /** Called with the number of bytes by which to grow the window. */
+  /** Called with the number of bytes to return to the window. */
   consumed(bytes: number): void;
   /** Called when the amount of held data changes. */
   waits(bytes: number): void;

@@ -3,9 +3,11 @@ import { connectionLimits, type ConnectionLimits } from '#proxy/protocols/http/l
 export interface Http2Limits {
   /** Maximum concurrent requests of a client (RFC 9113 5.1.2). */
   readonly maxStreams: number;
-  /** Flow-control windows in bytes, for a stream and for the connection. They limit the data held for slow receivers. */
+  /** Initial receive windows in bytes, for a stream and the connection. They limit the data held for slow readers. */
   readonly streamWindow: number;
   readonly connectionWindow: number;
+  /** How much the connection's window may grow for a distant peer. One stream gets at most half of that. */
+  readonly maxWindowGrowth: number;
   /** Maximum total size of the heads of concurrent requests. A single request may exceed it. */
   readonly headsUnderWay: number;
   /** Allowed stream resets, by the peer or because of its errors: burst size, and rate per second. */
@@ -24,6 +26,7 @@ export const http2Limits: Http2Limits = {
   maxStreams: 100,
   streamWindow: 256 * 1024,
   connectionWindow: 1024 * 1024,
+  maxWindowGrowth: 16 * 1024 * 1024,
   headsUnderWay: 1024 * 1024,
   resetBurst: 200,
   resetsPerSecond: 33,

@@ -154,7 +154,7 @@ class Receiver {
       start++;
       if (start > end) return this.connection.fail(errorCode.protocolError, 'padding is longer than the frame');
     }
-    if (!this.connection.spend(size)) {
+    if (!this.connection.windows.spend(size)) {
       return this.connection.fail(errorCode.flowControlError, 'DATA beyond the window of the connection');
     }
     const length = end - start;
@@ -175,7 +175,7 @@ class Receiver {
       return this.connection.fail(errorCode.flowControlError, 'DATA beyond the window of the stream');
     }
     stream.receiveWindow -= size;
-    if (ended) stream.remoteDone = true;
+    if (ended) this.endOfInput(stream);
     if (size > length) this.connection.consumed(stream, size - length);
     if (length > 0) {
       this.connection.abuseBudget.useful(1);
@@ -184,6 +184,12 @@ class Receiver {
     if (!ended || stream.gone) return;
     stream.onEnd();
     if (stream.localDone) this.connection.ended(stream);
+  }
+
+  /** The stream may stay open for a long response, but does not need its window any more. */
+  private endOfInput(stream: Stream): void {
+    stream.remoteDone = true;
+    this.connection.windows.release(stream);
   }
 
   // ── field blocks ──
@@ -269,7 +275,7 @@ class Receiver {
     if (stream.expects === blockOf.trailers && !ended) block.malformed ||= 'trailers do not end the stream';
     if (block.malformed !== '') return this.connection.fault(stream, errorCode.protocolError, block.malformed);
     this.connection.abuseBudget.useful(1);
-    if (ended) stream.remoteDone = true;
+    if (ended) this.endOfInput(stream);
     stream.onBlock(block, ended);
     if (ended && stream.localDone && !stream.gone) this.connection.ended(stream);
   }
@@ -353,6 +359,7 @@ class Receiver {
       if (size !== 0) return this.connection.fail(errorCode.frameSizeError, 'SETTINGS with ACK and a payload');
       if (!this.connection.peer.known)
         return this.connection.fail(errorCode.protocolError, 'the first frame is not SETTINGS');
+      this.connection.windows.onSettingsAck();
       return this.connection.idle();
     }
     if (size % 6 !== 0) return this.connection.fail(errorCode.frameSizeError, 'SETTINGS of a wrong size');

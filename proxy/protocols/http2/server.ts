@@ -44,11 +44,11 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
   /** Total size of the heads of open streams, in bytes. */
   private heads = 0;
   /** The client has replied to the PING after the first GOAWAY. */
-  private heard = false;
+  private goawayReceived = false;
   /** The final GOAWAY was sent. */
-  private lastOnes = false;
+  private finalGoawaySent = false;
   /** The reason for closing has been reported. */
-  private told = false;
+  private causeReported = false;
 
   constructor(socket: Socket, context: ServerContext, limits: Http2Limits = http2Limits) {
     this.context = context;
@@ -82,7 +82,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
     const { connection } = this;
     const { partial } = connection;
     if (partial === 0 || connection.over || connection.streams.size > 0) return 0;
-    this.told = true;
+    this.causeReported = true;
     this.context.onRefused(new ProxyError('Overloaded', 'out of memory for clients'), this.peer);
     connection.calm('out of memory for clients');
     return partial;
@@ -135,7 +135,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
     connection.streams.set(id, stream);
     this.heads += block.size;
     this.memory.add(block.size + bytesOfRequest);
-    if (!context.keepAlive) this.leaveAfterThis();
+    if (!context.keepAlive) this.sendFinalGoaway();
     context.handler(stream);
   }
 
@@ -149,7 +149,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
   private restIfIdle(): void {
     const { connection } = this;
     if (connection.streams.size > 0 || connection.over) return;
-    if (this.lastOnes) connection.end();
+    if (this.finalGoawaySent) connection.end();
     else if (!this.draining) this.deadline = deadlineIn(this.context.keepAliveTimeout);
   }
 
@@ -157,21 +157,21 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
 
   /** The client has received the GOAWAY. */
   pinged(): void {
-    if (this.draining && !this.lastOnes && !this.heard) this.deadline = deadlineIn(crossingMs);
-    this.heard = true;
+    if (this.draining && !this.finalGoawaySent && !this.goawayReceived) this.deadline = deadlineIn(crossingMs);
+    this.goawayReceived = true;
   }
 
   private takeNoMore(): void {
-    if (this.lastOnes) return;
-    this.leaveAfterThis();
+    if (this.finalGoawaySent) return;
+    this.sendFinalGoaway();
     if (this.connection.streams.size === 0) this.connection.end();
   }
 
   /** The client closes the connection. Earlier requests may still arrive. */
   goaway(): void {
-    if (this.lastOnes) return;
+    if (this.finalGoawaySent) return;
     this.draining = true;
-    this.heard = true;
+    this.goawayReceived = true;
     this.deadline = deadlineIn(crossingMs);
   }
 
@@ -181,7 +181,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
 
   /** If there is a stream, the error is reported for it instead. */
   failed(cause: ProxyError, streams: number): void {
-    if (streams === 0 && cause.code === 'BadRequest' && !this.told) this.context.onRefused(cause, this.peer);
+    if (streams === 0 && cause.code === 'BadRequest' && !this.causeReported) this.context.onRefused(cause, this.peer);
   }
 
   closed(): void {
@@ -207,8 +207,8 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
     return this.connection.socket.writableLength > 0;
   }
 
-  private leaveAfterThis(): void {
-    this.lastOnes = true;
+  private sendFinalGoaway(): void {
+    this.finalGoawaySent = true;
     this.connection.takeNoMore();
   }
 

@@ -6,6 +6,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Pieces } from '#proxy/protocols/exchange/pieces.ts';
 import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { FieldBlock } from './fields/field-block.ts';
+import type { WindowGrowth } from './receive-windows.ts';
 import { defaultUrgency } from './urgency.ts';
 
 /** The methods of the connection that streams use. */
@@ -13,7 +14,7 @@ export interface StreamOwner {
   readonly sendWindow: number;
   readonly receiveWindow: number;
   readonly maxQueued: number;
-  /** Grows the receive windows of the stream and the connection. */
+  /** Returns bytes that the reader has taken to the receive windows of the stream and the connection. */
   consumed(stream: Stream, bytes: number): void;
   /** Called when the stream has data to send. */
   ready(stream: Stream): void;
@@ -32,6 +33,7 @@ export abstract class Stream {
   receiveWindow: number;
   /** Delivered bytes that were not yet added to the peer's window. */
   unannounced = 0;
+  growth: WindowGrowth | null = null;
   /** The peer has sent END_STREAM. */
   remoteDone: boolean;
   /** We have sent END_STREAM. */

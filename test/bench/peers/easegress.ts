@@ -71,7 +71,7 @@ spec:
   address: 127.0.0.1
   port: ${port}
   keepAliveTimeout: 60s
-${tls(task)}  rules:
+${task.large ? '  clientMaxBodySize: -1\n' : ''}${tls(task)}  rules:
   - paths:
     - pathPrefix: /
       backend: origin

@@ -52,6 +52,7 @@ http {
   ${task.gzip === undefined ? '' : `gzip on; gzip_types text/plain; gzip_vary on; gzip_comp_level ${task.gzip};`}
   ${task.cached === true ? cache(dir) : ''}
   keepalive_requests 1000000000; keepalive_timeout 60s;
+  ${task.large ? 'client_max_body_size 0;' : ''}
   upstream origin { server 127.0.0.1:${upstreamPort}; keepalive 1024; keepalive_requests 1000000000; }
   ${task.root === undefined ? '' : `root ${task.root}; sendfile on; tcp_nopush on; open_file_cache max=100;`}
   ${task.path === annotatedPath ? 'limit_req_zone $binary_remote_addr zone=rps:5m rate=1000000r/s; uninitialized_variable_warn off;' : ''}

@@ -15,7 +15,7 @@ export interface Task {
   readonly grpc: boolean;
   /** Level at which responses are compressed. */
   readonly gzip?: number | undefined;
-  /** Responses are larger than a gateway may allow by default. */
+  /** Bodies are larger than a gateway may allow by default. */
   readonly large: boolean;
   /** Serves the files of this folder instead of proxying to the origin. */
   readonly root?: string;

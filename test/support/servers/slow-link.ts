@@ -12,19 +12,21 @@ export interface SlowLink extends AsyncDisposable {
 export async function slowLink(to: number): Promise<SlowLink> {
   const sockets = new Set<Socket>();
   const pass = (from: Socket, into: Socket): void => {
-    // Timers of equal length keep their order. A later, shorter one could overtake earlier data.
+    // Timers of different lengths can fire out of order, so each runs the oldest action.
+    const actions: (() => void)[] = [];
     let last = 0;
     const later = (act: () => void): void => {
       last = Math.max(last, performance.now() + link.delayMs);
-      setTimeout(act, last - performance.now());
+      actions.push(act);
+      setTimeout(() => actions.shift()?.(), last - performance.now());
     };
     from.on('data', (chunk) => later(() => into.writable && into.write(chunk)));
     from.on('end', () => later(() => into.end()));
     from.on('error', () => into.destroy());
     from.on('close', () => sockets.delete(from));
   };
-  const server = createServer({ allowHalfOpen: true }, (near) => {
-    const far = connect({ port: to, host: '127.0.0.1', allowHalfOpen: true });
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
+    const far = connect({ port: to, host: '127.0.0.1', allowHalfOpen: true, noDelay: true });
     for (const socket of [near, far]) sockets.add(socket);
     pass(near, far);
     pass(far, near);
