@@ -33,7 +33,7 @@ export interface ListenerOptions {
   readonly tls?: TlsDeps;
   /** The service that takes the connections instead of HTTP, if there is one. */
   readonly serviceOf?: (content: ListenerContent) => RawService | undefined;
-  /** Asked at each update() until it returns one. */
+  /** Creates the port's UDP or QUIC transport, if it needs one. Called at each update() until it returns one. */
   readonly transportOf?: (content: ListenerContent, owner: TransportOwner) => Transport | undefined;
   readonly hostTls?: HostTlsSource;
   /** A malformed request was answered with `cause.status`, without creating an exchange. */

@@ -24,6 +24,7 @@ export class MemorySweep {
     let bytes = 0;
     let anyOver = false;
     const pressed = overBudget();
+    // Comparing write deadlines with this later time shortens the write timeout.
     const hurried = now + Math.max(0, writeTimeout - hurriedWriteMs);
     for (const connection of this.open) {
       const { memory } = connection;

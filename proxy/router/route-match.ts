@@ -22,7 +22,7 @@ export class RouteMatch<T = unknown> {
   slot: PipelineSlot<T> | null = null;
   /** The decoded path that was compared. */
   text = '';
-  /** Replaces the request's target if its readings did not agree. */
+  /** The normalised target, if servers could take the original for the path of another route. Otherwise null. */
   target: string | null = null;
   /** The request body limit in bytes: the path's, otherwise the owner's. Negative = no limit. */
   clientMaxBodySize = 0;

@@ -1,4 +1,5 @@
-// Routes a path that is not plain: once for each of its readings, and then in the form on which they agree.
+// Routes a path that servers interpret differently, such as one with `..`, `//` or `%2F`. Each interpretation, or "reading",
+// is routed. If they lead to different routes, the path is normalised until they agree, or refused with 400.
 
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';

@@ -4,7 +4,7 @@
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { PoolRate } from './resilience/pool-rate.ts';
 import { isOwnCookie } from './balancing/sticky.ts';
-import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
+import { noCall, type Upstream, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from './upstream.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
 export class UpstreamSlot implements Upstream {
@@ -68,4 +68,3 @@ export class UpstreamSlot implements Upstream {
 }
 
 const noServers: readonly string[] = [];
-const noCall: UpstreamCall = { endpoint: '', cancel() {} };

@@ -29,7 +29,7 @@ import { RetryBudget } from './resilience/retry-budget.ts';
 import { needsSelector, Selector } from './balancing/selector.ts';
 import type { SilentEndpoints } from './health/silent.ts';
 import type { Target } from './balancing/target.ts';
-import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
+import { noCall, type Upstream, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from './upstream.ts';
 import { PoolSet } from './connections/pool-set.ts';
 import { pickAnother, pickForLogin, pickForUpgrade, pickTarget } from './balancing/pick-target.ts';
 import { checksUntilStalled } from './response-timeouts.ts';
@@ -334,5 +334,3 @@ function addressesOf(names: Addresses, servers: UpstreamContent['servers']): Map
   for (const { host } of servers) if (Object.hasOwn(names, host)) picked.set(host, names[host] ?? []);
   return picked;
 }
-
-const noCall: UpstreamCall = { endpoint: '', cancel() {} };

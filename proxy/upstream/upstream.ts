@@ -50,7 +50,7 @@ export interface UpstreamCallbacks {
   readonly client?: RelayedClient | undefined;
   /** The account charged for response data until it is read. */
   readonly account?: BodyAccount | null;
-  /** Pins the request to one of `readyServers`. Like `sent` and `released`, not with policies or a cache. */
+  /** Pins the request to one of `readyServers`. Policies and caches support neither this, `sent` nor `released`. */
   readonly server?: string | undefined;
   /** When the time limit over all attempts ends, on the upstream's clock; 0 or absent = never. */
   readonly dueAt?: number;
@@ -84,7 +84,7 @@ export interface Upstream {
   ownsCookie?(pair: string): boolean;
   /** Servers that have an address and are not terminating. The same array until they change. */
   readonly readyServers?: readonly string[];
-  /** The same, but terminating servers while there are no others. */
+  /** Like `readyServers`, but if there are none, the terminating servers. */
   readonly servingServers?: readonly string[];
   /** Calls `fn` when `readyServers` may have changed, until the returned function is called. */
   watch?(fn: () => void): () => void;
@@ -112,3 +112,6 @@ export interface ForwarderSettings extends Pick<UpstreamContent, 'retry' | 'conn
   /** Default: HTTP/1.1. */
   readonly protocol?: 'http2';
 }
+
+/** Returned for a request that has failed before it was sent. */
+export const noCall: UpstreamCall = { endpoint: '', cancel() {} };

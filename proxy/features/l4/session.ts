@@ -39,7 +39,7 @@ export const maxAttempts = 3;
 
 export class Session implements OpenTunnel {
   unroutedAt = 0;
-  /** Absent for the passthrough of an Ingress. */
+  /** The route's settings. Absent for an Ingress with TLS passthrough. */
   readonly stream: StreamContent | undefined;
   /** The endpoints unit that was picked. */
   readonly backend: string;
@@ -53,6 +53,7 @@ export class Session implements OpenTunnel {
   private readonly time = Date.now();
   private readonly startedAt = performance.now();
   private address = '';
+  /** Frees this session's place under the route's `maxConnections`. */
   private leave: (() => void) | null = null;
 
   constructor(deps: SessionDeps, target: Target) {
@@ -81,17 +82,17 @@ export class Session implements OpenTunnel {
     return endpoints;
   }
 
-  /** At random, like kube-proxy, unless the Service has `sessionAffinity: ClientIP`. Unresponsive endpoints come last. */
+  /** In random order, unless the Service has `sessionAffinity: ClientIP`. Unresponsive endpoints come last. */
   candidates(): Endpoint[] {
     const { backends, closedUdpPorts } = this.deps;
     const endpoints = backends.endpointsOf(this.backend);
     const avoided = this.target.scheme === 'udp' ? closedUdpPorts : backends.queues.silent;
     const rank = (host: string): number =>
       endpoints?.affinity === 'client' ? Number.parseInt(shortDigest(`${this.address} ${host}`), 16) : Math.random();
-    const rests = (server: Endpoint): boolean => avoided.some && avoided.rests(nameOf(server), this.now());
+    const isAvoided = (server: Endpoint): boolean => avoided.some && avoided.isAvoided(nameOf(server), this.now());
     return endpointServers(endpoints, false)
-      .map((server) => ({ server, rests: Number(rests(server)), rank: rank(server.host) }))
-      .toSorted((a, b) => a.rests - b.rests || a.rank - b.rank)
+      .map((server) => ({ server, isAvoided: Number(isAvoided(server)), rank: rank(server.host) }))
+      .toSorted((a, b) => a.isAvoided - b.isAvoided || a.rank - b.rank)
       .slice(0, maxAttempts)
       .map(({ server }) => server);
   }

@@ -32,7 +32,7 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
     this.idleTimeout = session.stream?.idleTimeout;
   }
 
-  /** If the Service declares no protocol, only clients that would refuse to continue without one get theirs. */
+  /** If the Service declares no protocol, ALPN is only answered for clients that require it: gRPC and PostgreSQL. */
   chooseProtocol(offered: readonly string[]): string | undefined {
     const { alpn } = this.session;
     if (alpn !== undefined) return offered.includes(alpn) ? alpn : undefined;
@@ -60,8 +60,9 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
   }
 
   /**
-   * Only data from the backend proves that it lives. The time stands in for it while none can be expected: the client does
-   * not read, or has sent nothing to a Pod that is only unready. TCP keep-alive covers such idle connections.
+   * A connection to a withdrawn endpoint is closed if this number stops changing. It is the bytes from the backend, or the
+   * current time while no bytes can be expected: the client does not read, or it has sent nothing new and the Pod is only
+   * unready. TCP keep-alive covers such idle connections.
    */
   get progress(): number {
     const { connection, session } = this;

@@ -38,7 +38,7 @@ export class UdpFlow implements ServedConnection {
   private early: Buffer[] | null = [];
   private idleTimeout: number;
   private usedAt = clock.now;
-  /** The endpoints in which the endpoint was last found. */
+  /** The version of the Service's endpoints that isListed() has last searched. */
   private listed: EndpointsContent | null = null;
   private bytesIn = 0;
   private bytesOut = 0;
@@ -115,7 +115,7 @@ export class UdpFlow implements ServedConnection {
   /** A client that keeps sending would otherwise stay with a Pod that is gone or not ready. */
   private isListed(): boolean {
     const current = this.deps.backends.endpointsOf(this.session.backend);
-    // Without the unit, the route has changed, and the flow gets the time of a drain.
+    // If the endpoints unit is gone, the route has changed. The flow then ends after the drain time, like a tunnel.
     if (current === null || current === this.listed) return true;
     this.listed = current;
     return current.addresses.some(

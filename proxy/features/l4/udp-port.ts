@@ -15,7 +15,7 @@ import { UdpFlow } from './udp-flow.ts';
 const refreshMs = 10_000;
 /** On a full port, a flow that has been idle this long gives way to a new one. Resolvers start a flow for each query. */
 const yieldsAfterMs = 1000;
-/** The oldest flows to look at for that. */
+/** How many of the oldest flows one search for an idle flow checks. */
 const maxProbes = 8;
 /** Idle flows end while clients of any protocol use more than this share of their file descriptors. */
 export const scarceShare = 0.75;
@@ -75,7 +75,7 @@ export class UdpPort implements Transport, UdpOwner, Swept {
     }
   }
 
-  /** An IPv6 address cannot be bound while the system checks it for duplicates. The next refresh takes it. */
+  /** An IPv6 address cannot be bound while the system checks it for duplicates. The next refresh binds it. */
   onBindError(address: string, error: Error): void {
     if (codeOf(error) !== 'EADDRNOTAVAIL' || this.sockets?.addresses.join() === address) this.bindError ??= error;
   }

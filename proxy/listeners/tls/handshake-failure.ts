@@ -1,6 +1,6 @@
 // Classifies failed TLS handshakes for the metric. The rate-limited log has the detailed error of OpenSSL.
 
-/** `refused`: invalid client certificate; `distrusted`: the client rejects ours; `crowded`: displaced. */
+/** `refused`: invalid client certificate; `distrusted`: the client rejects ours; `crowded`: too many handshakes. */
 export const handshakeFailures = [
   'timeout',
   'crowded',

@@ -1,10 +1,8 @@
 // Mutual TLS for the mesh on a cleartext port. The first byte distinguishes TLS from cleartext, and the mode decides
-// whether
-// cleartext is served. A TLS client must have a mesh certificate, and never gets a session ticket.
+// whether cleartext is served. A TLS client must have a mesh certificate, and never gets a session ticket.
 //
 // New credentials apply to the next handshake. Open connections stay until the caller's certificate expires: callers
-// replace
-// their connections when they renew, and closing them here could lose a request in flight.
+// replace their connections when they renew, and closing them here could lose a request in flight.
 
 import type { TLSSocket } from 'node:tls';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';

@@ -15,7 +15,7 @@ const tentative = 0x40;
 interface LocalAddresses {
   /** Those of running interfaces, or the one that was asked for. */
   readonly primary: readonly string[];
-  /** Single addresses before those of ranges. It repeats primary ones. */
+  /** All that the kernel's tables list, which may include primary ones. Single addresses come before ranges. */
   readonly further: readonly string[];
 }
 

@@ -20,7 +20,10 @@ export interface ServedConnection {
   readonly memory: ConnectionMemory | null;
   /** Closes the connection if it has only sent an incomplete head. Returns the freed bytes. */
   dropHead(): number;
-  /** Checks deadlines, using `hurried` for clients that do not read. True if that has closed something. */
+  /**
+   * Checks deadlines. Write deadlines are compared with `hurried`, which is ahead of `now` while memory is short. Returns
+   * true if one of those has closed the connection or a stream.
+   */
   sweep(now: number, hurried: number): boolean;
   /** Start time, by the connection clock. */
   readonly madeAt: number;

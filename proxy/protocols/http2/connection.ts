@@ -294,7 +294,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner, Window
 
   // ── closing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Checks deadlines, using `hurried` for peers that do not read. True if that has closed something. */
+  /** Checks deadlines, as ServedConnection.sweep() describes. */
   sweep(now: number, hurried: number): boolean {
     this.abuseBudget.tick();
     this.windows.sweep(now);

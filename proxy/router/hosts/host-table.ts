@@ -20,13 +20,13 @@ interface Entry<T> {
 }
 
 export class HostTable<T = unknown> {
-  /** Number of owners with TLS settings of their own, or a stream. */
+  /** Number of owners with TLS settings of their own, or with a TCP, UDP or TLS route. */
   withTls = 0;
   /** Number of owners with `grpcNotFound`. */
   private withNotFound = 0;
   private readonly entries = new Map<string, Entry<T>>();
   private readonly owners = new HostIndex<OwnerRouter<T>>(byPrecedence);
-  /** Owners that only answer challenges. */
+  /** Owners that only answer ACME challenges. */
   private readonly solvers = new HostIndex<OwnerRouter<T>>(byPrecedence);
   private readonly merged = new MergedRoutes<T>();
   private readonly serverNames = new ServerNames<T>();
@@ -90,7 +90,7 @@ export class HostTable<T = unknown> {
     return host === null ? null : this.owners.best(host);
   }
 
-  /** The owner that takes whole connections for a server name. HTTP routes that name it as precisely keep it. */
+  /** The TCP, UDP or TLS route for a server name. An HTTP route with an equally specific host takes precedence. */
   chooseStream(servername: string): OwnerRouter<T> | null {
     const owner = this.choose(servername);
     const { tls, stream } = owner?.content ?? {};

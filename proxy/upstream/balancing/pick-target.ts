@@ -62,17 +62,17 @@ function pickResponsive(
   const { silent } = upstream;
   const passed = new Set<Target>();
   const now = silent.some ? upstream.now() : 0;
-  let resting: Target | null = null;
+  let avoided: Target | null = null;
   for (let picks = Math.min(upstream.targets.length, maxPicks); picks > 0; picks--) {
     const target = upstream.balancer.pick(request, { client, passed });
     if (target === null) break;
     passed.add(target);
     if (!fits(target)) continue;
     // A target with several addresses chooses a responsive address itself.
-    if (!silent.some || target.pools.some(({ endpoint }) => !silent.rests(endpoint, now))) return target;
-    resting ??= target;
+    if (!silent.some || target.pools.some(({ endpoint }) => !silent.isAvoided(endpoint, now))) return target;
+    avoided ??= target;
   }
-  return resting;
+  return avoided;
 }
 
 /** For pools where only some servers speak HTTP/1.1; null = none does. */

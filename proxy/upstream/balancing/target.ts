@@ -82,7 +82,7 @@ export class Target implements Destination, BalancerTarget {
     for (let i = 0; i < pools.length; i++) {
       const index = (start + i) % pools.length;
       if (index < 31 && (tried & (1 << index)) !== 0) continue;
-      const isSilent = silent.some && silent.rests(pools[index]?.endpoint ?? '', now);
+      const isSilent = silent.some && silent.isAvoided(pools[index]?.endpoint ?? '', now);
       if (!isSilent && (this.avoidUntil?.[index] ?? 0) <= now) return index;
       if (fallback === -1) fallback = index;
     }

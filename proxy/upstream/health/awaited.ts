@@ -8,7 +8,7 @@ import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
 import { endpointOf } from '../connections/pool.ts';
 
 /** The number of progress checks before the timeout expires. */
-const looks = 4;
+const checksUntilTimeout = 4;
 
 export interface AwaitingCall {
   /** The call's destination, as `host:port`. */
@@ -98,7 +98,7 @@ export class AwaitedCalls {
 
 /** The queue interval for withdrawals that time out after `ms`. */
 export function withdrawalMs(ms: number): number {
-  return ms / looks;
+  return ms / checksUntilTimeout;
 }
 
 /** Endpoints that are ready, or terminating but still serving according to their probe. */
@@ -117,7 +117,7 @@ export class Withdrawal implements Deadline {
   private readonly call: AwaitingCall;
   private readonly queue: DeadlineQueue;
   private progress: number;
-  private still = 0;
+  private idleChecks = 0;
 
   constructor(call: AwaitingCall, queue: DeadlineQueue) {
     this.call = call;
@@ -130,10 +130,10 @@ export class Withdrawal implements Deadline {
   expire(): void {
     const { call, queue } = this;
     const { progress } = call;
-    this.still = progress === this.progress ? this.still + 1 : 0;
+    this.idleChecks = progress === this.progress ? this.idleChecks + 1 : 0;
     this.progress = progress;
-    if (this.still < looks) queue.add(this);
-    else call.abandonAnswer(`no response within ${queue.ms * looks} ms after the endpoint was withdrawn`);
+    if (this.idleChecks < checksUntilTimeout) queue.add(this);
+    else call.abandonAnswer(`no response within ${queue.ms * checksUntilTimeout} ms after the endpoint was withdrawn`);
   }
 
   /** Called when the endpoint is back or the call has moved on. */

@@ -94,6 +94,6 @@ export interface ServerFailures {
   readonly endpoint: string;
   readonly failed: number;
   readonly requests: number;
-  /** Of the last failure. */
+  /** The reason for the last failure. */
   readonly reason: string;
 }

@@ -10,8 +10,8 @@ import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { connect, type ConnectDeps, connectTimeoutMs } from '../connections/connect.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 
-const restMs = 5000;
-/** Older endpoints have been withdrawn or are no longer used. */
+const avoidMs = 5000;
+/** An entry that has not changed for this long is dropped, because its endpoint is gone or no longer used. */
 const forgetMs = 600_000;
 
 interface Silence {
@@ -34,7 +34,7 @@ export class SilentEndpoints {
   private readonly probes = new Map<string, () => void>();
   private forgetAt = 0;
 
-  /** Without `deps` there are no probes, and an endpoint is used again after its rest. */
+  /** Without `deps` there are no probes, and an endpoint is used again after `avoidMs`. */
   constructor(deps: ConnectDeps | null) {
     this.deps = deps;
   }
@@ -44,7 +44,7 @@ export class SilentEndpoints {
   }
 
   /** Whether to avoid the endpoint. Starts a probe if one is due. */
-  rests(endpoint: string, now: number): boolean {
+  isAvoided(endpoint: string, now: number): boolean {
     this.forgetOld(now);
     const silence = this.silences.get(endpoint);
     if (silence === undefined) return false;
@@ -56,7 +56,7 @@ export class SilentEndpoints {
 
   avoid(endpoint: string, now: number): void {
     this.forgetOld(now);
-    this.silences.set(endpoint, { until: now + restMs, needsProbe: true });
+    this.silences.set(endpoint, { until: now + avoidMs, needsProbe: true });
   }
 
   /** Records a connection attempt of a request. Other requests avoid the endpoint until its result is due. */
@@ -79,7 +79,7 @@ export class SilentEndpoints {
     const finish = (isSilent: boolean): void => {
       this.probes.delete(endpoint);
       silence.needsProbe = isSilent;
-      silence.until = deps.deadlines.now() + (isSilent ? restMs : 0);
+      silence.until = deps.deadlines.now() + (isSilent ? avoidMs : 0);
     };
     const cancel = connect({ ...to, tls: null, protocol: 'http1' }, null, deps, {
       connected: (socket) => {
@@ -93,7 +93,7 @@ export class SilentEndpoints {
 
   private forgetOld(now: number): void {
     if (now < this.forgetAt) return;
-    this.forgetAt = now + restMs;
+    this.forgetAt = now + avoidMs;
     for (const [endpoint, { until }] of this.silences) if (until < now - forgetMs) this.silences.delete(endpoint);
   }
 }

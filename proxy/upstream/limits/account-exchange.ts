@@ -1,12 +1,13 @@
-// A proxy's half of a ledger's topic (proxy/common/contract/reports/accounts.ts). It runs in the main thread.
+// Reports this proxy's use of quotas and budgets to the leader in numbered batches, and writes the leader's totals into the
+// account table. It runs in the main thread. The messages are in proxy/common/contract/reports/accounts.ts.
 
 import { randomBytes } from 'node:crypto';
 import type { LedgerReport, LedgerResult } from '#proxy/common/contract/reports/accounts.ts';
 import type { AccountTable } from './account-table.ts';
 
-/** This many fit into a report. */
+/** The number of accounts that fit into a report. */
 const maxEntries = 500;
-/** At least a minute's worth, for a leader that cannot save. */
+/** Batches are kept until the leader has stored them. This many cover at least a minute. */
 const maxBatches = 300;
 
 export class AccountExchange {
@@ -14,7 +15,7 @@ export class AccountExchange {
   private readonly sender = randomBytes(9).toString('base64url');
   /** Batches that the leader has not stored yet, and the last one that it has. */
   private batches: LedgerReport['batches'] = [];
-  private heard = { term: '', round: 0, counted: 0 };
+  private lastResult = { term: '', round: 0, counted: 0 };
   /** The page of totals that the table needs next. Undefined if it has all. */
   private page: number | undefined = 0;
 
@@ -22,9 +23,9 @@ export class AccountExchange {
     this.table = table;
   }
 
-  /** It has no batches if the leader has counted everything. */
+  /** The report has no batches if the leader has counted everything. */
   report(): LedgerReport {
-    const { term, round, counted } = this.heard;
+    const { term, round, counted } = this.lastResult;
     const last = this.batches.at(-1) ?? { number: 0, entries: {} };
     // While the leader is away, use adds up in the table.
     if (last.number === counted) {
@@ -42,13 +43,13 @@ export class AccountExchange {
   onResult(result: LedgerResult): void {
     const { term, round, since, senders, pages, page } = result;
     const own = senders[this.sender];
-    const known = term === this.heard.term ? this.heard.round : 0;
-    // A ledger without pages repeats what a proxy has missed. From one with pages, the proxy fetches all of them again.
+    const known = term === this.lastResult.term ? this.lastResult.round : 0;
+    // After a missed round, the leader repeats the changes. If it sends its totals in pages, the proxy fetches all again.
     if (own === undefined || round <= known || (since > known && pages === undefined)) return;
     if (known === 0) this.table.forgetListed();
     if (known === 0 || since > known) this.page = 0;
     const { counted, saved } = own;
-    this.heard = { term, round, counted };
+    this.lastResult = { term, round, counted };
     this.batches = this.batches.filter(({ number }) => number >= saved).slice(-maxBatches);
     const uncounted = this.batches.filter(({ number }) => number > counted).map(({ entries }) => entries);
     this.table.setTotals(result, this.batches.find(({ number }) => number === counted)?.entries ?? {}, uncounted);

@@ -21,8 +21,9 @@ import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
 
 const head = { isWanted: 0, heardAt: 1, clockOffset: 2, proxies: 3, isFull: 4, crashes: 5, term: 6, size: 7 } as const;
 /**
- * A row starts with two cells for the ID. A use has four. `used` includes `unsent`. `listedIn` equals the head's `term` if
- * the leader has this account.
+ * Offsets in a row, which starts with two cells for the account's ID. `used` and `unsent` each have four cells: a time, and
+ * the amounts of its minute, day and month. `unsent` is the part of `used` that was not reported to the leader yet.
+ * `listedIn` equals the head's `term` if the leader has this account.
  */
 const cell = { listedIn: 2, reserved: 3, reservedElsewhere: 4, used: 5, unsent: 9, size: 13 } as const;
 /** Whether a row has something to report. Those close to a limit go first, since a report may not have room for all. */
@@ -30,7 +31,7 @@ const mark = { none: 0, changed: 1, urgent: 2 } as const;
 /** A row is urgent if this many times its unsent use would exhaust a limit. */
 const urgencyFactor = 64;
 const maxProbes = 256;
-/** Of one request, so that a provider's absurd count cannot make a report too large. */
+/** The most that one request is charged, so that a provider's absurd count cannot make a report too large. */
 const maxCharge = 1e9;
 const lockWord = 0;
 
@@ -68,7 +69,7 @@ export class AccountTable {
     this.now = now;
   }
 
-  /** Whether a filter that counts has been built. */
+  /** Whether a filter with quotas or budgets has been built, so that the table is in use. */
   get isWanted(): boolean {
     return this.at(head.isWanted) === 1;
   }
@@ -79,7 +80,7 @@ export class AccountTable {
     this.cells[head.isWanted] = 1;
   }
 
-  /** Infinite until all totals have arrived once. */
+  /** Time since the leader's last totals. Infinite until all of them have arrived once. */
   silentMs(now = this.now()): number {
     return this.at(head.proxies) === 0 ? Infinity : now - this.at(head.heardAt);
   }
@@ -143,7 +144,7 @@ export class AccountTable {
     return entries;
   }
 
-  /** Before all totals arrive again: the rows of accounts that are not among them may then be reused. */
+  /** Call it before a new leader sends its totals. Rows of accounts that it does not list may then be reused. */
   forgetListed(): void {
     this.cells[head.isFull] = 0;
     this.add(head.term, 1);
@@ -171,7 +172,7 @@ export class AccountTable {
     this.cells[head.heardAt] = this.now();
   }
 
-  /** The table has all totals of this result's ledger. */
+  /** Call it once the table has received all of the leader's totals. */
   setComplete({ isFull, senders }: LedgerResult): void {
     this.cells[head.isFull] = Number(isFull);
     this.cells[head.proxies] = Object.keys(senders).length;
@@ -183,7 +184,7 @@ export class AccountTable {
     const time = this.time(now);
     const silentMs = this.silentMs(now);
     this.advance(row, time);
-    // Without news, each of the other proxies is assumed to use as much as this one.
+    // While the leader is silent, each of the other proxies is assumed to use as much as this one.
     const others = silentMs > ledgerSilenceMs ? Math.max(0, this.at(head.proxies) - 1) : 0;
     const elsewhere = isListed && silentMs < reservationGraceMs ? this.at(row + cell.reservedElsewhere) : 0;
     const own = this.at(row + cell.reserved);
@@ -216,7 +217,7 @@ export class AccountTable {
     unlock(this.words, lockWord);
   }
 
-  /** Clears the periods that have ended. Each ends with a minute. */
+  /** Clears the periods that have ended. All periods end on a full minute. */
   private advance(row: number, time: number): void {
     const minute = Math.floor(time / 60_000) * 60_000;
     for (let at = row + cell.used; at <= row + cell.unsent; at += noUse.length) {
@@ -232,7 +233,7 @@ export class AccountTable {
       const index = (key[0] + probe) & (this.marks.length - 1);
       const row = rowAt(index);
       if (this.at(row) === key[0] && this.at(row + 1) === key[1]) return row;
-      // The row that was used longest ago, because a recent one may be on its way to the leader.
+      // Reuse the least recently used row, because the usage in a recent one may still be on its way to the leader.
       const isOlder = free === -1 || this.at(row + cell.used) < this.at(free + cell.used);
       if (isOlder && !this.isListed(row) && this.marks[index] === mark.none) free = row;
       // Rows are reused but never emptied, so the key cannot be behind an empty one.

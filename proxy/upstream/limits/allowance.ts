@@ -27,7 +27,7 @@ export interface Situation {
   readonly proxies: number;
   /** No result has arrived for a while. */
   readonly stale: boolean;
-  /** Takes all that no other proxy demands, since most clients use one proxy. Otherwise shares are equal. */
+  /** If true, this proxy may use all that no other demands, since most clients use one proxy. If false, shares are equal. */
   readonly optimistic: boolean;
   /** In [0, 1), constant during a period. */
   readonly dither: number;

@@ -1,12 +1,11 @@
 // Two words of state for each client of a limit, in a table that all data threads and limits share: 16 MB at most. A
-// client is
-// identified by a digest that includes a per-process secret, so nobody can choose a name that collides with another.
+// client is identified by a digest that includes a per-process secret, so nobody can choose a name that collides with
+// another.
 //
 //   secret (4 words), unused (12)  |  sets of 8 slots: (client, two words of state, free from) × 8
 //
 // Each limit uses only some of the sets, so a flood at one limit leaves room for the others. A slot is only reused once
-// its
-// state has expired. Clients that find no slot share one state.
+// its state has expired. Clients that find no slot share one state.
 
 import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';

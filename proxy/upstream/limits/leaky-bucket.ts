@@ -1,6 +1,5 @@
 // A leaky bucket, as in nginx's `limit_req` with `nodelay`: one request and `burst` more pass at once, and capacity
-// then
-// returns at the steady rate. Time is counted in ticks, a fraction of the interval between two requests.
+// then returns at the steady rate. Time is counted in ticks, a fraction of the interval between two requests.
 //
 //   word 0   the tick at which the bucket is empty, modulo 2^32
 //   word 1   a later time, in tenths of a second, after which word 0 is stale; 0 = never used

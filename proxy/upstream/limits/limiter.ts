@@ -1,6 +1,5 @@
 // One limiter. Time is divided into cycles, counted from the limiter's creation, and each cycle has a fixed number of
-// permits.
-// A request takes the next free permit of the current or a future cycle, if the wait does not exceed the
+// permits. A request takes the next free permit of the current or a future cycle, if the wait does not exceed the
 // timeout. Permits that a cycle does not use are lost.
 //
 // All data threads share one limiter, so its state is four words in shared memory, changed without a lock:
@@ -9,8 +8,7 @@
 //   3     cycle in which the last permit was issued, modulo 2^32
 // Comparing numbers modulo 2^32 is safe within 2^31 of each other; word 3 shows when word 2 is older than that. Word 3
 // itself wraps around after 2^32 idle cycles (49 days at 1 ms). Within about one cycle of that moment, a free permit
-// may
-// be refused, which corrects itself.
+// may be refused, which corrects itself.
 
 import { type Counters, type Meter, type Quota, refused } from './meter.ts';
 

@@ -13,7 +13,7 @@ import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-brea
 import { type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';
 import { Redirects } from './redirects.ts';
 import { isFailure, RetriedCall, type RetryOwner } from './retry.ts';
-import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '../upstream.ts';
+import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
 
 /** What all data threads have in common. */
 export interface SharedCounters {
@@ -194,5 +194,3 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
 
 /** UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS. Other codes are caused by the client. */
 const grpcFailures: ReadonlySet<string> = new Set(['2', '4', '13', '14', '15']);
-
-const noCall: UpstreamCall = { endpoint: '', cancel() {} };

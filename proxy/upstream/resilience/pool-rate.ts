@@ -7,7 +7,8 @@ import { RateLimitError } from '../limits/limit-headers.ts';
 import { refused } from '../limits/meter.ts';
 import { type LimitDeps, RateLimit } from '../limits/rate-limit.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '../upstream.ts';
+import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
+import { maxTimerMs } from './deadlines.ts';
 
 export interface PoolRateDeps extends LimitDeps {
   count(event: 'refused' | 'delayed' | 'crowded'): void;
@@ -71,6 +72,3 @@ export class PoolRate {
     };
   }
 }
-
-const maxTimerMs = 2 ** 31 - 1;
-const noCall: UpstreamCall = { endpoint: '', cancel() {} };

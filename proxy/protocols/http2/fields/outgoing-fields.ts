@@ -64,7 +64,7 @@ const changing: ReadonlySet<string> = new Set([
 /** Maximum number of cached spellings, because peers can choose them. */
 const maxNames = 2048;
 const names = new Map<string, OutgoingName>();
-/** Recent names, placed by their letters. A Map would have to hash the new strings of every message. */
+/** Size of the cache of field names, which is indexed by a few letters. A Map would have to hash the new strings of every message. */
 const recentSlots = 256;
 const recentSpellings: string[] = Array.from({ length: recentSlots }, () => '');
 const recentNames: OutgoingName[] = Array.from({ length: recentSlots }, () => checkName(''));
