@@ -72,6 +72,12 @@ const accountLimitThreshold = 3;
 /** How long a rate-limited account waits without `Retry-After`. Also the longest wait if the limit's scope is a guess. */
 const accountBackoffMs = 60_000;
 
+/**
+ * An order takes about ten requests, and a TLS handshake costs more than a request. Idle connections are closed after a
+ * second, well before servers close them, so that a request does not meet a connection that the CA is closing.
+ */
+const connectionReuse = { keepAlive: true, timeout: 1000 };
+
 export class Issuer {
   private readonly resolved: ResolvedManager;
   private readonly storage: Storage;
@@ -86,8 +92,7 @@ export class Issuer {
   constructor(manager: string, resolved: ResolvedManager, storage: Storage, policy: ConnectPolicy) {
     this.resolved = resolved;
     this.storage = storage;
-    // Without idle connections, a request never meets one that the CA has just closed.
-    this.outbound = new Outbound(policy, resolved.inside && new Set(resolved.inside), {});
+    this.outbound = new Outbound(policy, resolved.inside && new Set(resolved.inside), connectionReuse);
     this.client = new AcmeClient(resolved, this.outbound);
     this.accountName = `account-${digest([manager, resolved.spec.directoryURL, resolved.spec.externalAccount?.keyID ?? ''])}`;
   }
