@@ -14,6 +14,10 @@ const document = (type: string, name: string, spec: Fields, metadata: Fields = {
 const listeners = [{ name: 'http', port: 8080, protocol: 'HTTP' }];
 const gateway = (annotations = {}, name = 'edge', gatewayClassName = 'easegress') =>
   document('Gateway', name, { gatewayClassName, listeners }, { annotations });
+const gatewayClass = (annotations: Fields, name = 'easegress') =>
+  document('GatewayClass', name, { controllerName: 'megaease.com/gateway-controller' }, { annotations });
+const ingressClass = (annotations: Fields, name = 'easegress') =>
+  document('networking.k8s.io/v1 IngressClass', name, { controller: 'megaease.com/ingress-controller' }, { annotations });
 const service = (name: string, annotations = {}) =>
   document('v1 Service', name, { ports: [{ name: 'http', port: 80 }] }, { annotations });
 const route = (annotations = {}, filters: Fields[] = []) => {
@@ -102,6 +106,8 @@ it.each<[string, Fields[], string]>([
   ['our login, but a foreign address list', [route(allowList, ownLogin)], closed],
   ['the annotation for filters of an Ingress', [route(misplaced)], closed],
   ['`filters` on its Gateway', [gateway(misplaced)], closed],
+  ['`filters` on its GatewayClass', [gatewayClass(misplaced)], closed],
+  ['`filters` on another GatewayClass', [gatewayClass(misplaced, 'other')], ''],
   ['`filters` on its Service', [service('b', misplaced)], '/b ForeignProtection'],
   [
     '`filters` and `ignore-foreign`',
@@ -140,6 +146,10 @@ it.each<[string, Fields[], string]>([
     unclear,
   ],
   ['a plug-in', [shop(plugins)], closed],
+  ['`filters` on its IngressClass', [shop(), ingressClass(misplaced)], closed],
+  ['`filters` removed from its IngressClass', [shop(), ingressClass(misplaced), ingressClass({})], ''],
+  ['`filters` on another IngressClass', [shop(), ingressClass(misplaced, 'other')], ''],
+  ['a foreign annotation on its IngressClass', [shop(), ingressClass(allowList)], ''],
   ['a protected Service', [shop(), service('b', allowList)], '/b ForeignProtection'],
   ['`ignore`', [shop(ignore('haproxy.org/allow-list')), service('b', allowList)], ''],
 ])('judges an Ingress with %s', (_, documents, expected) => {

@@ -37,6 +37,7 @@ export const foreign: Extension = {
     kinds: [
       'Ingress',
       'Service',
+      'GatewayClass',
       'Gateway',
       'ListenerSet',
       'HTTPRoute',

@@ -56,7 +56,8 @@ export const foreignCompile: CompileHooks = {
 
 /** Whether an annotation may protect, but has no effect: that of another controller, or our `filters` outside an Ingress. */
 export function isLostProtection(kind: string, name: string, value: string): boolean {
-  return resemblesFilters(name) ? kind !== 'Ingress' && value.trim() !== '' : mayProtect(kind, name, value);
+  if (resemblesFilters(name)) return kind !== 'Ingress' && value.trim() !== '';
+  return kind !== 'IngressClass' && kind !== 'GatewayClass' && mayProtect(kind, name, value);
 }
 
 function protectionsOf({ kind, name, annotations, spec }: TypedObject): Protection[] {
@@ -107,7 +108,7 @@ function findingOf(read: Reader, chain: RequestChain, target: string, protection
     : isCertain
       ? 'ForeignProtection'
       : 'ForeignProtectionUnclear';
-  const what = `${id}${isOwn ? '' : ` of ${target.replace('/', ' ')}`}`;
+  const what = `${id}${isOwn ? '' : ` of ${target.replace(/\/+/, ' ')}`}`;
   const does = purposes.every((one) => one === 'unknown') ? 'may restrict' : 'restricts';
   const effect =
     code === 'ForeignProtection' ? 'so the requests that it covers are refused' : 'and requests are served without it';

@@ -6,6 +6,7 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { IngressBackend, IngressSpec } from '../resources/ingress.ts';
 import { classCover } from './attached.ts';
+import { classOfIngress } from './class.ts';
 import { foreignProtections } from './hooks.ts';
 
 export function withForeignProtections(
@@ -19,7 +20,9 @@ export function withForeignProtections(
     const found =
       find?.(read, () => ({
         route,
-        passes: [[keyOf({ ...route, kind, name })]],
+        passes: [
+...(kind === 'Ingress' ? [[`IngressClass//${classOfIngress(read, spec)}`] as const] : []),
+[keyOf({ ...route, kind, name })]],
         attached: [
           ...classCover(read, spec).map(({ key }) => key),
           ...(spec.filters ?? []).map((one) => keyOf({ ...route, ...one })),

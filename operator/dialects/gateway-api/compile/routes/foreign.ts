@@ -1,6 +1,7 @@
 // Finds the protections that other controllers would apply to one rule of a route on one listener.
 
 import type { Reader } from '#operator/compile/engine/graph.ts';
+import { objects } from '#operator/compile/engine/inputs.ts';
 import { foreignProtections } from '#operator/dialects/ingress/compile/hooks.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
@@ -23,9 +24,11 @@ export function foreignFindings(read: Reader, route: Origin, listener: ServedLis
     find(read, () => {
       const { name, filters = [] } = rule;
       const backends = rule.backendRefs.map(keyOfRef);
+      const gateway = read.get(objects, `Gateway/${listener.gateway}`)?.object;
       return {
         route,
         passes: [
+...(gateway?.kind === 'Gateway' ? [[`GatewayClass//${gateway.spec.gatewayClassName}`] as const] : []),
           [`Gateway/${listener.gateway}`],
           [listener.parent, listener.name.split('/').at(-1)],
           [keyOf(route), name],
