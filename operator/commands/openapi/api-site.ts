@@ -7,16 +7,15 @@ import { readFile, stat } from 'node:fs/promises';
 import { type Api, type ApiOptions, readApi } from '#operator/features/openapi/compile/read-api.ts';
 import { maxDocumentBytes } from '#operator/resources/named-file.ts';
 import { specificity, templateParts } from '#proxy/common/contract/api-rules.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { counted, quoted, sizeText } from '#proxy/common/primitives/text/wording.ts';
-import { type Login, loginOf } from './logins.ts';
+import { loginsOf } from './logins.ts';
 
 export interface ApiSite {
-  /** In the order in which they must be tried. */
+  /** The paths of the HTTPServer, in the order in which they must be tried. */
   readonly paths: readonly Mapping[];
   /** The filters before the Proxy, by the name of the pipeline. */
   readonly pipelines: ReadonlyMap<string, readonly Mapping[]>;
@@ -52,11 +51,7 @@ export async function readApiFile(file: string, options: ApiOptions, stdin?: () 
 
 /** `fields` are those of the OpenAPIValidator. */
 export function apiSiteOf({ rules, document }: Api, name: string, fields: Mapping): ApiSite {
-  const logins = new Map<string, Login>();
-  const byLogin = Map.groupBy(rules.operations, (operation) => {
-    const login = loginOf(operation, document.root);
-    return getOrInsert(logins, JSON.stringify([login.schemes, login.verified]), () => login);
-  });
+  const byLogin = loginsOf(rules.operations, document.root, name);
   const pipelines = new Map<string, Mapping[]>();
   const notes: string[] = [];
   const routes = [...byLogin]
@@ -73,6 +68,8 @@ export function apiSiteOf({ rules, document }: Api, name: string, fields: Mappin
         ...login.filters,
         { name: 'openapi', kind: 'OpenAPIValidator', verifiedSchemes: login.verified, ...fields },
       ]);
+      if (login.label !== undefined)
+        notes.push(`Pipeline ${backend} admits only Consumers with the label \`${login.label}: "true"\`.`);
       for (const [scheme, filter] of login.missing) {
         notes.push(
           `Pipeline ${backend} refuses ${counted(operations.length, 'operation')} until it verifies ${quoted(scheme)}. Add that name to its \`verifiedSchemes\`, and put this filter first:`,
@@ -83,21 +80,9 @@ export function apiSiteOf({ rules, document }: Api, name: string, fields: Mappin
         paths.map((path) => ({ method, segments: path.split('/'), backend })),
       );
     });
-  return { paths: pathsOf(routes, name), pipelines, notes: [...notes, ...keyNotes([...logins.values()])] };
-}
-
-/** A document may have one key for customers and another for administrators, but it does not say who holds which. */
-function keyNotes(logins: readonly Login[]): string[] {
-  const schemes = new Set(
-    logins.map(({ verified }) => verified.map((name) => quoted(name)).join(' or ')).filter(Boolean),
-  );
-  if (schemes.size === 0) return [];
-  const howTo = 'Each API key belongs to a Consumer. Create one with: easegress new consumer NAME';
-  if (schemes.size === 1) return [howTo];
-  return [
-    howTo,
-    `warning: the key of any Consumer passes as ${[...schemes].join(' and as ')}; if their rights differ, give each ConsumerAuth a \`consumerSelector\``,
-  ];
+  if (byLogin.keys().some(({ verified }) => verified.length > 0))
+    notes.push('Each API key belongs to a Consumer. Create one with: easegress new consumer NAME');
+  return { paths: pathsOf(routes, name), pipelines, notes };
 }
 
 /**
@@ -132,7 +117,7 @@ function mayOverlap(a: Route, b: Route): boolean {
   );
 }
 
-/** Sorts operations in the order in which OpenAPIValidator matches them. */
+/** Sorts routes in the order in which OpenAPIValidator matches operations: fixed segments before parameters. */
 function byPrecedence(a: Route, b: Route): number {
   const differences = a.segments.map((segment, at) => specificity(b.segments[at] ?? '') - specificity(segment));
   return (

@@ -4,6 +4,7 @@ import { afterAll, expect, it } from 'vitest';
 import { convertCommand } from '#operator/commands/convert/convert.ts';
 import { newCommand } from '#operator/commands/new/new.ts';
 import { usageCommand } from '#operator/commands/usage.ts';
+import { keyDigest } from '#proxy/common/contract/units/consumers-unit.ts';
 import { get, post } from '#test/support/clients/answers.ts';
 import { attaching } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
@@ -39,6 +40,23 @@ const converted = await runCommand(
   ['openapi', '-', '--to', `127.0.0.1:${echo.port}`, '--port', String(port)],
   document,
 );
+const shopPort = await reservePort();
+const shop = await runCommand(
+  convertCommand,
+  ['openapi', '-', '--to', `127.0.0.1:${echo.port}`, '--port', String(shopPort), '--api-name', 'shop'],
+  `
+openapi: 3.1.0
+paths:
+  /orders: { get: { security: [{ admin: [] }, { customer: [] }] } }
+  /users/{id}: { get: { security: [{ admin: [] }] } }
+components:
+  securitySchemes: { admin: { type: apiKey, in: header, name: X-Key }, customer: { type: apiKey, in: query, name: key } }
+`,
+);
+const holder = (name: string, ...schemes: string[]) => ({
+  ...object('Consumer', name, { keys: [{ sha256: keyDigest(name) }] }),
+  metadata: { name, labels: Object.fromEntries(schemes.map((scheme) => [`shop/${scheme}`, 'true'])) },
+});
 const created = await runCommand(newCommand, ['consumer', '007', '--plan', 'pro', '--expires', '2999-01-01']);
 const secret = created.err.trim().split('\n').at(-1) ?? '';
 const key = `X-Api-Key: ${secret}`;
@@ -48,6 +66,8 @@ const world = await startWorld({
   manifests: {
     'api.yaml': converted.out,
     'customers.yaml': created.out,
+    'shop.yaml': shop.out,
+'holders.yaml': manifest(holder('nobody'), holder('customer', 'customer'), holder('admin', 'admin', 'customer')),
     'plans.yaml': manifest(object('Plan', 'pro', { quota: { requestsPerMonth: 100 } })),
     'openapi.yaml': Buffer.from(`\uFEFF${document.replaceAll('\n', '\r\n')}`, 'utf16le'),
     'ingress.yaml': manifest(
@@ -76,11 +96,15 @@ it('prints only what requests need, and the key only once', () => {
   expect(world.condition('Pipeline checks', 'Programmed').status).toBe('True');
 });
 
-it('warns that it cannot tell the holders of two kinds of keys apart', async () => {
-  const twoKeys = document.replace('scheme: basic', 'scheme: bearer');
-  const { err } = await runCommand(convertCommand, ['openapi', '-', '--to', String(echo.port)], twoKeys);
-  expect(err).toMatch(/passes as "API key" and as "staff".*consumerSelector/);
-  expect(converted.err).not.toContain('consumerSelector');
+it.each([
+  ['nobody', [403, 403, 403]],
+  ['customer', [200, 403, 401]],
+  ['admin', [200, 200, 401]],
+])('with two key schemes, gives the Consumer %s only what its labels allow', async (name, expected) => {
+  expect(shop.err).toContain('Pipeline shop-admin admits only Consumers with the label `shop/admin: "true"`');
+  const statusOf = async (path: string) => (await world.ask(shopPort, get(path, 'a.test', `X-Key: ${name}`))).status;
+  // The escaped slash takes an operation for administrators to the pipeline for customers.
+  expect(await Promise.all(['/orders', '/users/1', '/users/a%2Fb'].map(statusOf))).toEqual(expected);
 });
 
 it.each(['a.test', 'pets.test'])('passes a valid body to %s unchanged, and refuses another', async (host) => {
@@ -101,7 +125,7 @@ it('asks each operation for its own login', async () => {
   expect(answers.map(({ status }) => status)).toEqual([200, 401, 401, 401]);
 });
 
-it('shows the use, without the refused requests', async () => {
+it('reports usage without the refused requests', async () => {
   const usage = async () => (await runCommand(usageCommand, ['--debug', String(world.debugPorts[0]), '-o', 'csv'])).out;
   await expect.poll(usage, { timeout: 20_000 }).toMatch(/default,'007,,pro,requests,\d,3,0,,97/);
 });
