@@ -4,7 +4,7 @@ import type { ApiDocument } from '#operator/features/openapi/compile/document.ts
 import { annotations } from '#operator/features/openapi/compile/schemas.ts';
 import { isMapping, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 
-const aboutOtherThings: ReadonlySet<string> = new Set(['responses', 'callbacks', 'tags', 'encoding']);
+const uncheckedFields: ReadonlySet<string> = new Set(['responses', 'callbacks', 'tags', 'encoding']);
 
 export function pruned({ root, used }: ApiDocument): Mapping {
   /** Copies a needed value. Of any other, it keeps only the parts that a `$ref` points to, or returns undefined. */
@@ -16,7 +16,7 @@ export function pruned({ root, used }: ApiDocument): Mapping {
     if (!isMapping(value)) return isNeeded ? value : undefined;
     const isUsed = used.has(value);
     const members = Object.entries(value).flatMap(([name, member]) => {
-      const isRule = !(annotations.has(name) || aboutOtherThings.has(name) || name.startsWith('x-'));
+      const isRule = !(annotations.has(name) || uncheckedFields.has(name) || name.startsWith('x-'));
       const kept = copy(member, isUsed ? isRule : isNeeded || name === '$id');
       return kept === undefined ? [] : [[name, kept] as const];
     });

@@ -1,4 +1,4 @@
-// What `--openapi` adds to a site.
+// Reads the document of `--openapi`, prints its warnings, and returns the routes, pipelines and ConfigMap that serve it.
 
 import path from 'node:path';
 import { readApi } from '#operator/features/openapi/compile/read-api.ts';

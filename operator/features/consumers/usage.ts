@@ -1,4 +1,4 @@
-// The ledger of Consumers. Its metrics name no consumer, because there can be tens of thousands.
+// Keeps and reports the usage totals of Consumers. The metrics name no consumer, because there can be tens of thousands.
 
 import { LedgerService } from '#operator/control/usage/ledger-service.ts';
 import { readUsage } from '#operator/control/usage/read-usage.ts';
@@ -8,7 +8,7 @@ import type { ConsumerFacts } from './compile/directory.ts';
 
 const prefix = 'Consumer/';
 
-/** `names`: those under which the pages are stored. */
+/** `names` are those of the ConfigMaps or files that store the totals. */
 export function startUsage(context: StartContext, names: readonly string[]): Running {
   /** By `namespace/name`. */
   const consumers = new Map<string, ConsumerFacts>();

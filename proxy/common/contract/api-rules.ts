@@ -84,7 +84,7 @@ export interface SchemaRules
   type?: readonly string[];
   enum?: readonly unknown[];
   required?: readonly string[];
-  /** The second text is as the document has it. */
+  /** The pattern for RE2, and its original form for error messages. */
   pattern?: readonly [string, string];
   format?: CheckedFormat;
 }

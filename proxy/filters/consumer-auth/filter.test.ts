@@ -156,7 +156,7 @@ it('gives the server and the log neither the key nor a forged name', async () =>
   expect(await preflight('/places')).toMatchObject({ status: 200, body: expect.not.stringContaining('forged') });
 });
 
-it('takes every entry of a Secret, and ends a removed one on all proxies without emptying the cache', async () => {
+it('accepts each key in a Secret, and revokes a removed key on all proxies without emptying the cache', async () => {
   const all = (at: number) => Promise.all(['first', 'second', 'third'].map((text) => outcome('/api', [key(text)], at)));
   const cached = await send('/cached/kept', key('second'));
   expect(await all(port)).toEqual(['rotating', 'rotating', '401 invalid_api_key']);

@@ -67,7 +67,7 @@ class ConsumerAuth implements FilterInstance<Result> {
     this.limits.dispose();
   }
 
-  /** Removes the keys that it knows. Other values stay, such as a user's token for the server. */
+  /** Also removes the keys of Consumers from the request. Other values stay, such as a user's token for the server. */
   private identify(ctx: RequestContext, request: PipelineRequest): Consumer | ConsumerRefusal {
     // An outer filter of the same namespace has already removed the key.
     const earlier = ctx.consumer?.directory === this.directory && this.places.length > 0 ? ctx.consumer : undefined;

@@ -1,4 +1,4 @@
-// GRPCWeb: makes a gRPC call of a gRPC-Web call. Messages are the same in both. gRPC-Web has its trailers at the end of the
+// GRPCWeb: translates a gRPC-Web call to gRPC. Messages are the same in both. gRPC-Web has its trailers at the end of the
 // body, and its text form is in base64. https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-WEB.md
 
 import { transformRequest } from '#proxy/pipeline/bodies/transform.ts';
@@ -32,7 +32,7 @@ export const grpcWeb = defineFilter({
   }),
 });
 
-/** Other responses, such as the error page of a server, stay as they are. Clients derive a status from them. */
+/** Responses that are not gRPC, such as a server's error page, stay as they are. Clients derive a status from them. */
 function encodeResponse(
   headers: HeaderList,
   body: Body | null,

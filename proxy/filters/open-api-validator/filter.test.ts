@@ -82,7 +82,7 @@ it('names the place of each error, and never its value', () => {
   expect([result, ctx.tags]).toEqual(['', ['it would answer 400: body /name is required']]);
 });
 
-it('ends references that double the work', () => {
+it('answers 413 if nested references make the work grow exponentially', () => {
   const doubling = Array.from({ length: 60 }, (_, n) => [
     `s${n}`,
     n === 59 ? {} : { allOf: [ref(`s${n + 1}`), ref(`s${n + 1}`)] },
@@ -160,7 +160,7 @@ it.each([
   },
 );
 
-it('judges any request by any schema that it has accepted, without failing', () => {
+it('answers 200 or 400 for random requests and random schemas', () => {
   const name = fc.constantFrom(...Object.values(keywords).flat(), 'type', 'enum', 'const', 'required', 'format');
   const schema = fc.object({
     key: name,

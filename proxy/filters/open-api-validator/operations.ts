@@ -8,7 +8,7 @@ import type { Validation } from './json-schema/validation.ts';
 
 interface Node {
   fixed?: Map<string, Node>;
-  /** By the texts around their parameters, the most specific first. */
+  /** Segments with parameters, keyed by their fixed parts, such as `{}.json`. The most specific comes first. */
   templated?: Map<string, { readonly texts: readonly string[]; readonly node: Node }>;
   methods?: Map<string, Omit<Match, 'values'>>;
 }
@@ -95,7 +95,7 @@ function descend(
   return match;
 }
 
-/** The values between `texts`, none of them empty. Earlier ones take what they can, so `{name}.{type}` splits at the last dot. */
+/** The non-empty values between the fixed parts `texts`. Matching is greedy, so `{name}.{type}` splits at the last dot. */
 function valuesIn(segment: string, texts: readonly string[]): string[] | null {
   const [first = '', last = ''] = [texts[0], texts.at(-1)];
   if (texts.length === 2 && first === '' && last === '') return segment === '' ? null : [segment];

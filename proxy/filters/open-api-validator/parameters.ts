@@ -158,7 +158,7 @@ class Parameter {
     return readings;
   }
 
-  /** No reading if a name is repeated. */
+  /** A list with the object that the members form, or an empty list if a name is repeated. */
   private objectOf(members: readonly Pair[]): object[] {
     const typed = members.map(
       ([name, text]) =>
@@ -170,7 +170,7 @@ class Parameter {
     return new Map(typed).size === members.length ? [Object.fromEntries(typed)] : [];
   }
 
-  /** Reads a number, a truth value or null, unless the schemas that `schemaIn` finds rather take text. */
+  /** Converts text to a number, a boolean or null, unless the schemas that `schemaIn` selects expect a string. */
   private typed(raw: string, schemaIn: (outer: Schema) => SchemaId | undefined): unknown {
     const { validation } = this;
     validation.spend(this.related.length + raw.length);

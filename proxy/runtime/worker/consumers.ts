@@ -1,4 +1,4 @@
-// The directories of a data thread, one for each namespace whose Consumers a filter has used.
+// A data thread's indexes of Consumers and Plans: one directory for each namespace whose Consumers a filter has used.
 
 import { type ConsumersContent, directoryPrefix } from '#proxy/common/contract/units/consumers-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';

@@ -1,4 +1,5 @@
-// Who sends a request: by its key, or by what a Validator has verified. Headers that a Validator sets are never trusted.
+// Finds the Consumer of a request by its key, or by the identity that a Validator has verified.
+// Headers that a Validator sets are never trusted.
 
 import { byRank, type Consumer, type ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';

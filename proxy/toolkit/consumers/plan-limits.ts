@@ -63,7 +63,7 @@ export class PlanLimits {
     const now = this.scope.now();
     const outcome = accounts.reserve(consumer.account('requests'), quota, 1, now);
     const settle = typeof outcome === 'function' ? outcome : undefined;
-    // Without a quota, it is no reason for a refusal that the request cannot be counted.
+    // A request that cannot be counted is only refused if its plan has a quota.
     if (typeof outcome !== 'function' && (quota.day ?? quota.month) !== undefined)
       return this.overQuota(ctx, plan, outcome);
     if (rate !== null && takeRate(rate, consumer, now) === refused) {
@@ -161,7 +161,7 @@ function windowOf({ windows, quota }: Plan, { name, endOf }: Period, time: numbe
   return (windows[name] = { end, headers: new LimitHeaders({ name, period, perCycle: quota[name] ?? 0, timeout: 0 }) });
 }
 
-/** An error that no server has sent. A deadline is the client's own choice, and must not make a call free. */
+/** Whether the gateway itself answered with an error. A gRPC deadline is the client's own choice, and must not make a call free. */
 function isOwnRefusal({ aborted }: RequestContext, { status, upstream }: PipelineResponse): boolean {
   return status >= 400 && upstream === undefined && aborted?.code !== 'DeadlineExceeded';
 }

@@ -18,20 +18,20 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { planContentOf, rankOf, recordCell } from './records.ts';
 
-/** Of a namespace. With three accounts each, they cannot fill the ledger. */
+/** The limit per namespace. A Consumer has up to three usage totals, so one namespace cannot fill the leader's ledger. */
 export const maxConsumers = 15_000;
 const shardCount = 64;
 
-/** For the usage page. */
+/** The plan and limits of a Consumer, for `easegress usage` and the console. */
 export interface ConsumerFacts extends Pick<ConsumerContent, 'tokens' | 'usd'> {
   readonly plan: string;
   readonly requests: PlanContent['quota'];
 }
 
 const groups = <T>(name: string): InputKind<Group<T> | null> => ({ name, level: 0, absent: null });
-/** Names by rank. Key: the namespace. */
+/** The names of Consumers, oldest first. Key: the namespace. */
 const ranked = groups<string>('ranked-consumers');
-/** By rank. Key: `namespace/shard`. */
+/** The Consumers of a shard, oldest first. Key: `namespace/shard`. */
 const shardMembers = groups<Source>('shard-consumers');
 /** Key: the namespace. */
 const plans = groups<{ readonly content: PlanContent; readonly source: Source }>('plans');
@@ -84,7 +84,7 @@ const shardCell: CellKind<Output> = {
   },
 };
 
-/** It exists while a filter uses it. Key: the namespace. */
+/** The unit that lists the Plans and shards. It exists while a filter uses it. Key: the namespace. */
 const directoryCell: CellKind<Output> = {
   name: 'consumer-directory',
   level: levels.objects,
@@ -125,7 +125,7 @@ const sharedKeysCell: CellKind<Readonly<Record<string, string>>> = {
   },
 };
 
-/** Only findings and facts. Key: the object key. */
+/** The findings and ConsumerFacts of one Consumer. Its keys are in the unit of its shard. Key: the object key. */
 const consumerCell: CellKind<Output> = {
   name: 'consumer',
   level: levels.holders,

@@ -17,7 +17,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { type ConsumerSpec, expiryOf, maxKeys } from '../resources/kinds.ts';
 
-/** The ledger stores the name with each account, and a page must fit into a ConfigMap. */
+/** The name is stored with each usage total, and thousands of totals must fit into one ConfigMap. */
 const maxNameLength = 63;
 
 interface ConsumerRecord {
@@ -69,7 +69,7 @@ export function rankOf({ createdAt, name }: TypedObject): string {
   return `${createdAt} ${name}`;
 }
 
-/** A text says what is wrong with the Secret. */
+/** Returns the digests for one entry of `keys`, or a message that says what is wrong with its Secret. */
 function digestsOf(
   read: Reader,
   { sha256 = '', valueFrom }: ConsumerSpec['keys'][number],

@@ -11,7 +11,7 @@ export const maxParts = 300_000;
 const maxWarnings = 20;
 const maxReferenceChain = 32;
 
-/** It ends the reading, and becomes a finding. */
+/** A fault for which the whole document is refused. Its message is shown to the user. */
 export class DocumentError extends Error {
   /** `at` is a JSON Pointer, or `` for the whole document. */
   constructor(at: string, message: string) {
@@ -24,7 +24,7 @@ export class ApiDocument {
   readonly isVersion30: boolean;
   /** The objects of OpenAPI and JSON Schema that requests depend on. */
   readonly used = new Set<unknown>();
-  /** By message. */
+  /** The rules that cannot be checked, by their warning: where the first one is, and how many there are. */
   private readonly omissions = new Map<string, { readonly at: string; count: number }>();
   private parts = 0;
 
@@ -45,7 +45,7 @@ export class ApiDocument {
     this.isVersion30 = version.startsWith('3.0');
   }
 
-  /** Counts a value that goes into the rules, and returns it. */
+  /** Charges the size of a value against `maxParts`, and returns the value. */
   counted<T>(value: T): T {
     this.count(1 + JSON.stringify(value ?? null).length / 100);
     return value;

@@ -26,7 +26,7 @@ it.each<[RegExp, unknown, ApiOptions?]>([
   [/^the format "phone"/, withBody({ format: 'phone' })],
   [/^OpenAPI 3.1 has no `nullable`/, withBody({ nullable: true })],
   [/^$/, withBody({ description: 'x', 'x-own': 1 }, { components: { schemas: { Unused: { pattern: '(' } } } })],
-])('says %s', (expected, document, options) => {
+])('reports a fault of the document as: %s', (expected, document, options) => {
   expect(findingsOf(document, options)).toMatch(expected);
 });
 

@@ -68,7 +68,7 @@ class RulesReader {
   private readonly options: ApiOptions;
   private readonly table: SchemaTable;
   private readonly basePaths = new Map<Mapping, string[]>();
-  /** Some documents also list their API key as a parameter, but ConsumerAuth has removed it. As `header x-key`. */
+  /** Where API keys are sent, such as `header x-key`. ConsumerAuth removes them, so they are never required parameters. */
   private readonly keyPlaces: ReadonlySet<string>;
 
   constructor(document: ApiDocument, options: ApiOptions) {
@@ -219,7 +219,7 @@ class RulesReader {
 /** The path of a server's URL, for each value of its variables. */
 function basePathsOf({ url, variables }: Mapping): string[] {
   let urls = [textOf(url).slice(0, maxPathLength)];
-  // From the last, so that many hosts cannot crowd out the values in the path.
+  // Variables are expanded from the right, so that those in the host cannot use up `maxBasePaths`.
   for (const [placeholder, name = ''] of [...(urls[0] ?? '').matchAll(/\{([^{}]*)\}/g)].slice(0, 8).toReversed()) {
     const variable = mappingOf(memberOf(variables, name));
     const values = [...new Set([variable['default'] ?? placeholder, ...listOf(variable['enum'])])]

@@ -23,10 +23,10 @@ export interface SchemaOptions {
   readonly skipFormats?: boolean | undefined;
 }
 
-/** Of all different patterns of a document, with their repetitions written out. */
+/** The maximum total length of a document's distinct patterns, with their repetitions written out. */
 export const maxPatternSize = 100_000;
 
-/** They say nothing about which requests are valid. */
+/** Keywords that say nothing about which requests are valid. */
 export const annotations: ReadonlySet<string> = new Set([
   '$comment',
   'default',
@@ -107,7 +107,7 @@ export class SchemaTable {
     document.counted(rules);
   }
 
-  /** A text says why the keyword is not checked. */
+  /** Returns the rules for a keyword, or a warning that says why it is not checked. */
   private readRegular(name: string, value: unknown, at: string): SchemaRules | string {
     const is = (kind: keyof typeof keywords): boolean => keywords[kind].some((keyword) => keyword === name);
     if (is('number') && Number.isFinite(value) && (name !== 'multipleOf' || Number(value) > 0))
@@ -203,7 +203,7 @@ export class SchemaTable {
     };
   }
 
-  /** Null if it is skipped. */
+  /** The pattern in the syntax of RE2. Null if `skipUnsupportedPatterns` skips it. */
   private patternOf(stated: string, at: string): string | null {
     const pattern = getOrInsert(this.patterns, stated, () => this.translate(stated));
     if (typeof pattern === 'string') return pattern;

@@ -18,7 +18,7 @@ const maxReferences = 8;
 
 export class Schema {
   readonly rules: SchemaRules;
-  /** See typeBitsOf(). */
+  /** The allowed types as a bit mask, in which bit n stands for `jsonTypes[n]`. */
   readonly typeBits: number;
   readonly properties: ReadonlyMap<string, { readonly id: SchemaId; readonly isRequired: boolean }> | null;
   readonly pattern: Regexp | null;
@@ -31,7 +31,7 @@ export class Schema {
   } | null;
   /** Whether further schemas apply to the same value. */
   readonly combines: boolean;
-  /** The number of the value that it is being applied to, by which a loop of references is noticed. */
+  /** The serial number of the value that this schema is being applied to. Meeting it again reveals a reference cycle. */
   activeAt = 0;
 
   constructor(rules: SchemaRules) {
@@ -79,7 +79,7 @@ export class Schemas {
     return (this.prepared[id] ??= target === undefined ? new Schema(rules) : this.prepare(target, references - 1));
   }
 
-  /** See relatedSchemas(). */
+  /** The schema and those that describe the same value. `always` leaves out alternatives, such as those of `oneOf`. */
   related(id: SchemaId, always = false): Schema[] {
     return relatedSchemas(this.rules, id, always).map((one) => this.get(one));
   }

@@ -37,7 +37,7 @@ export interface SchemaError {
 /** The names or indexes that keywords have covered. Null unless `unevaluatedProperties` or `unevaluatedItems` needs them. */
 type Covered = Set<string | number> | null;
 
-/** Numbers the values that this thread has validated. */
+/** The last serial number given to a value in this thread. The numbers serve to detect reference cycles. */
 let values = 0;
 
 /** Its methods throw TooCostly, and EffortError for patterns. */
@@ -97,14 +97,14 @@ export class Validation {
     return key === null ? this.pointer : this.pointer + pointerStep(abridged(String(key), 100));
   }
 
-  /** Moves on to another value. */
+  /** Validates an item, a property or the root. `key` is its step in the JSON Pointer of errors. */
   private member(id: SchemaId, member: unknown, key: string | number | null): boolean {
     // Most values are simple. Only errors, objects and combined schemas need to know which value is the current one.
     if (typeof member !== 'object' && this.errors === null && !this.schemas.get(id).combines)
       return this.apply(id, member, null);
     const { pointer, value, outermost } = this;
     if (this.errors !== null) this.pointer = this.pointerTo(key);
-    // It stays a small integer, which V8 stores without allocating.
+    // The serial number stays a small integer, which V8 stores without allocating.
     this.value = values = (values % 2 ** 29) + 1;
     this.outermost = id;
     const goesOn = this.apply(id, member, null);
@@ -226,7 +226,7 @@ export class Validation {
     return this.report(countFault(count, rules.minProperties, rules.maxProperties, 'properties'));
   }
 
-  /** Such a property is only required in responses. Another part of an `allOf` may be the one that says so. */
+  /** A `readOnly` property is only required in responses. Any part of an `allOf` can mark it. */
   private isReadOnly(id: SchemaId, name: string): boolean {
     return [...this.related(id, true), ...this.related(this.outermost, true)].some(({ properties }) => {
       const property = properties?.get(name)?.id;
@@ -269,7 +269,7 @@ export class Validation {
     );
   }
 
-  /** Applies a schema that may fail. Only one that passes covers members. */
+  /** Applies a schema without reporting errors. Members only count as evaluated if it passes. */
   private test(id: SchemaId, value: unknown, covered: Covered): boolean {
     const { errors } = this;
     const own: Covered = covered === null ? null : new Set();

@@ -15,7 +15,7 @@ export function typeBitsOf(value: unknown): number {
 
 export function numberFault(rules: SchemaRules, exact: number | bigint): string {
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = rules;
-  // The document's bounds were rounded in the same way.
+  // Rounds a bigint to a double, as parsing the document has rounded its bounds.
   const value = Number(exact);
   if (minimum !== undefined && value < minimum) return `must be at least ${minimum}`;
   if (maximum !== undefined && value > maximum) return `must be at most ${maximum}`;
@@ -26,7 +26,7 @@ export function numberFault(rules: SchemaRules, exact: number | bigint): string 
   return bound > 0 && (exact >= bound || exact < -bound) ? `must fit into ${format}` : '';
 }
 
-/** In decimal, because 19.99 / 0.01 is not whole in binary. */
+/** Divides in decimal, because 19.99 / 0.01 is not whole in binary. */
 function isMultiple(value: number | bigint, divisor: number): boolean {
   if (Number.isSafeInteger(value) && Number.isSafeInteger(divisor)) return Number(value) % divisor === 0;
   if (typeof value === 'number' && !Number.isFinite(value)) return false;
