@@ -64,3 +64,13 @@ it('matches patterns as JavaScript does', () => {
     }),
   );
 });
+
+it('warns of restrictions that are misspelt or misplaced, and of no other field', () => {
+  const post = { requestbody: {}, 'x-security': [], summary: '', servers: [], responses: {} };
+  const api = readApi(JSON.stringify({ openapi: '3.1.0', securty: [], paths: { '/a': { security: [], post } } }), {});
+  expect('fault' in api ? api.fault : api.document.warnings()).toEqual([
+    'the field "securty" is ignored; did you mean `security`? (at #)',
+    'OpenAPI ignores `security` on a path; move it into each operation (at #/paths/~1a)',
+    'the field "requestbody" is ignored; did you mean `requestBody`? (at #/paths/~1a/post)',
+  ]);
+});

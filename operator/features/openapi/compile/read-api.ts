@@ -22,6 +22,7 @@ import {
   memberOf,
   textOf,
 } from '#proxy/common/primitives/mapping.ts';
+import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import { ApiDocument, DocumentError } from './document.ts';
 import { type SchemaOptions, SchemaTable } from './schemas.ts';
@@ -46,6 +47,7 @@ const styles = {
 const locations = ['path', 'query', 'header', 'cookie'] as const;
 /** OpenAPI ignores parameters for these headers. */
 const describedElsewhere: ReadonlySet<string> = new Set(['accept', 'authorization', 'content-type']);
+const restrictingFields = ['security', 'parameters', 'requestBody'];
 const maxPathLength = 1024;
 const maxBasePaths = 32;
 
@@ -67,6 +69,7 @@ class RulesReader {
   private readonly document: ApiDocument;
   private readonly options: ApiOptions;
   private readonly table: SchemaTable;
+  private readonly spellChecked = new Set<Mapping>();
   private readonly basePaths = new Map<Mapping, string[]>();
   /** Where API keys are sent, such as `header x-key`. ConsumerAuth removes them, so they are never required parameters. */
   private readonly keyPlaces: ReadonlySet<string>;
@@ -82,6 +85,7 @@ class RulesReader {
 
   read(): ApiRules {
     const { document } = this;
+    this.noteMisspellings(document.root, '#');
     const operations = new Map<string, OperationRules>();
     for (const [path, stated] of Object.entries(mappingOf(document.root['paths']))) {
       if (path.startsWith('x-')) continue;
@@ -91,6 +95,9 @@ class RulesReader {
           at,
           `expected a path that begins with \`/\` and has at most ${maxPathLength} characters`,
         );
+      this.noteMisspellings(item, at);
+      if ('security' in item)
+        document.noteUnchecked(at, 'OpenAPI ignores `security` on a path; move it into each operation');
       for (const method of methods.filter((one) => one in item)) {
         const operation = this.operation(item, at, { path, method });
         const shape = `${method} ${operation.paths.join().replace(/\{[^{}]*\}/g, '{}')}`;
@@ -110,6 +117,7 @@ class RulesReader {
   private operation(item: Mapping, itemAt: string, { path, method }: { path: string; method: string }): OperationRules {
     const { document } = this;
     const [operation, at] = document.resolve(item[method] ?? {}, `${itemAt}/${method}`);
+    this.noteMisspellings(operation, at);
     const stated = [...this.parameters(item, itemAt), ...this.parameters(operation, at)];
     const parameters = [...new Map(stated.map((one) => [`${one.in} ${one.name}`, one])).values()].filter((one) => {
       const isStray = one.in === 'path' && !path.includes(`{${one.name}}`);
@@ -138,6 +146,17 @@ class RulesReader {
       ...(operation['requestBody'] !== undefined && { body: this.body(operation['requestBody'], `${at}/requestBody`) }),
       security: this.security(document.counted(operation['security'] ?? document.root['security'] ?? []), at),
     };
+  }
+
+  /** Unknown fields are ignored, so a typo in `security` would leave operations open without notice. */
+  private noteMisspellings(holder: Mapping, at: string): void {
+    if (this.spellChecked.has(holder)) return;
+    this.spellChecked.add(holder);
+    for (const name of Object.keys(holder)) {
+      const meant = name.startsWith('x-') || restrictingFields.includes(name) ? null : nearest(name, restrictingFields);
+      if (meant !== null)
+        this.document.noteUnchecked(at, `the field ${quoted(name)} is ignored; did you mean \`${meant}\`?`);
+    }
   }
 
   private parameters(holder: Mapping, holderAt: string): ParameterRules[] {
