@@ -80,7 +80,7 @@ export function apiSiteOf({ rules, document }: Api, name: string, fields: Mappin
         paths.map((path) => ({ method, segments: path.split('/'), backend })),
       );
     });
-  if (byLogin.keys().some(({ verified }) => verified.length > 0))
+  if ([...byLogin.keys()].some(({ verified }) => verified.length > 0))
     notes.push('Each API key belongs to a Consumer. Create one with: easegress new consumer NAME');
   return { paths: pathsOf(routes, name), pipelines, notes };
 }

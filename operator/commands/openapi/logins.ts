@@ -22,7 +22,11 @@ export interface Login {
  * A document may have one key scheme for customers and another for administrators, but it does not say who holds which.
  * Each login then admits only the Consumers with the label of its scheme.
  */
-export function loginsOf(operations: readonly OperationRules[], root: Mapping, apiName: string): Map<Login, OperationRules[]> {
+export function loginsOf(
+  operations: readonly OperationRules[],
+  root: Mapping,
+  apiName: string,
+): Map<Login, OperationRules[]> {
   const logins = new Map<string, Login>();
   const byLogin = Map.groupBy(operations, (operation) => {
     const login = loginOf(operation, root);

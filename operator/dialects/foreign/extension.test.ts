@@ -17,7 +17,12 @@ const gateway = (annotations = {}, name = 'edge', gatewayClassName = 'easegress'
 const gatewayClass = (annotations: Fields, name = 'easegress') =>
   document('GatewayClass', name, { controllerName: 'megaease.com/gateway-controller' }, { annotations });
 const ingressClass = (annotations: Fields, name = 'easegress') =>
-  document('networking.k8s.io/v1 IngressClass', name, { controller: 'megaease.com/ingress-controller' }, { annotations });
+  document(
+    'networking.k8s.io/v1 IngressClass',
+    name,
+    { controller: 'megaease.com/ingress-controller' },
+    { annotations },
+  );
 const service = (name: string, annotations = {}) =>
   document('v1 Service', name, { ports: [{ name: 'http', port: 80 }] }, { annotations });
 const route = (annotations = {}, filters: Fields[] = []) => {

@@ -21,8 +21,9 @@ export function withForeignProtections(
       find?.(read, () => ({
         route,
         passes: [
-...(kind === 'Ingress' ? [[`IngressClass//${classOfIngress(read, spec)}`] as const] : []),
-[keyOf({ ...route, kind, name })]],
+          ...(kind === 'Ingress' ? [[`IngressClass//${classOfIngress(read, spec)}`] as const] : []),
+          [keyOf({ ...route, kind, name })],
+        ],
         attached: [
           ...classCover(read, spec).map(({ key }) => key),
           ...(spec.filters ?? []).map((one) => keyOf({ ...route, ...one })),

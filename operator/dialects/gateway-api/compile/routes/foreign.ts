@@ -28,7 +28,7 @@ export function foreignFindings(read: Reader, route: Origin, listener: ServedLis
       return {
         route,
         passes: [
-...(gateway?.kind === 'Gateway' ? [[`GatewayClass//${gateway.spec.gatewayClassName}`] as const] : []),
+          ...(gateway?.kind === 'Gateway' ? [[`GatewayClass//${gateway.spec.gatewayClassName}`] as const] : []),
           [`Gateway/${listener.gateway}`],
           [listener.parent, listener.name.split('/').at(-1)],
           [keyOf(route), name],
