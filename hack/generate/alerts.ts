@@ -1,6 +1,8 @@
 // The alert rules, once as a rule file for any Prometheus and once for the chart's PrometheusRule, which only looks at
 // the namespace of its release. test/interop/observability makes each of them fire in Prometheus.
 
+import { ledgers } from '#proxy/common/contract/reports/accounts.ts';
+
 interface Alert {
   readonly alert: string;
   /** Every metric has braces, where the chart's copy inserts its namespace. */
@@ -297,6 +299,14 @@ const alerts: readonly Alert[] = [
     severity: 'warning',
     summary: 'A proxy cannot save its configuration. If it restarts without an operator, it will serve an older one.',
     description: `Check the space in the state folder of ${aboutPod}.`,
+  },
+  {
+    alert: 'EasegressUsageNearlyFull',
+    expr: `max by (namespace) (easegress_usage_accounts{}) > ${0.9 * ledgers.usage.pages * ledgers.usage.pageSize}`,
+    for: '5m',
+    severity: 'warning',
+    summary: 'The totals of Consumers are nearly full. Further Consumers will not be counted, or get 503 if they have a quota.',
+    description: 'Export the totals with `easegress usage -o csv`, then delete the Consumers that are no longer needed.',
   },
   {
     alert: 'EasegressNoLeader',

@@ -160,6 +160,19 @@ it('keeps as many accounts as it promises, and refuses more until one is removed
   expect(new Set(ids.slice(1).map((id) => fleet.b.spend(1, daily, id)))).toEqual(new Set(['day 90000']));
 });
 
+it('keeps counting known Consumers when all pages are full, and has no room for new ones', () => {
+  const fleet = new Fleet('usage');
+  const { pages, pageSize } = ledgers.usage;
+  for (let page = 0; page < pages; page++) {
+    const ids = Array.from({ length: pageSize }, (_, n) => accountOf(`team-${page}`, `c${n}`));
+    const accounts = Object.fromEntries(ids.map((id) => [id, [fleet.time, 99, 99, 0]]));
+    fleet.stored.push(JSON.stringify({ version: 1, accounts, counted: {} }));
+  }
+  const { spend } = fleet.crash().rounds(pages + 1, [fleet.a]).a;
+  const known = accountOf('team-19', 'c0');
+  expect([shop, known, known].map((id) => spend(1, daily, id))).toEqual(['full', 'ok', 'day 90000']);
+}, 60_000);
+
 it('reads version 1, and nothing else', () => {
   const text = `{"version":1,"accounts":{"${shop}":[4,3,2,1]},"counted":{"a":7}}`;
   expect(shop).toBe('206d43bbdf38ce2f99895306');

@@ -98,6 +98,7 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   EasegressProxyOutdated: { easegress_proxy_snapshot_age_seconds: ['0+60', '30+0'] },
   EasegressProxyQuarantined: { easegress_operator_sessions_quarantined: flag },
   EasegressProxyStateBehind: { easegress_proxy_state_behind: flag },
+  EasegressUsageNearlyFull: { easegress_usage_accounts: ['72001+0', '72000+0'] },
   EasegressNoLeader: {
     'easegress_operator_leader{pod="a"}': '0+0',
     'easegress_operator_leader{pod="b"}': ['0+0', '1+0'],
