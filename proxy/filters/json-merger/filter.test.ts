@@ -13,6 +13,7 @@ const bodies: Record<string, string> = {
   '/broken': '{"a":',
 };
 const origin = createServer(({ url = '' }, response) => {
+  response.setHeader('Vary', url === '/user' ? 'Accept-Encoding, Accept-Language' : 'X-Tenant, accept-language');
   if (url === '/stalls') response.write('{');
   else if (url === '/zipped') response.setHeader('Content-Encoding', 'gzip').end(gzipSync('\uFEFF[2]'));
   else if (/^\/\d+$/.test(url)) response.writeHead(Number(url.slice(1))).end('{}');
@@ -103,4 +104,8 @@ it("keeps the client's text one value in the path of a branch", async () => {
 
 it('does not go on after the failure of a branch that is not among its parts', async () => {
   expect((await world.get(port, '/pguarded/x')).status).toBe(503);
+});
+
+it('tells caches which request headers its parts depend on', async () => {
+  expect((await world.get(port, '/p0/x')).headers.get('vary')).toEqual(['x-tenant, accept-language']);
 });

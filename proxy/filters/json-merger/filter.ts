@@ -116,12 +116,21 @@ function answer(
     scope.count('partial');
     headers.append('X-Partial-Response', missing.join(', '));
   }
+  const vary = variesBy(received);
+  if (vary !== '') headers.append('Vary', vary);
   const isPrivate = received.some((one) => /private|no-store|no-cache/i.test(one.headers.joined('cache-control')));
   if (missing.length > 0 || isPrivate) forbidStoring(headers);
   // A later filter may set a lifetime that is meant for complete answers.
   if (missing.length > 0) ctx.onResponse((response) => forbidStoring(response.headers));
   answerWith(ctx, 200, body, headers);
   return '';
+}
+
+/** The merged answer depends on every request header that a part depends on, except that parts are decompressed. */
+function variesBy(received: readonly Received[]): string {
+  const names = new Set(received.flatMap(({ headers }) => headers.joined('vary').toLowerCase().match(/[^\s,]+/g) ?? []));
+  names.delete('accept-encoding');
+  return names.has('*') ? '*' : [...names].join(', ');
 }
 
 /** The reshaped value, or a Failure. `room` is the memory that the remaining parts may take. */
