@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { gunzipSync } from 'node:zlib';
 import { isJsonType, mediaTypeOf, type OperationRules, type SchemaId } from '#proxy/common/contract/api-rules.ts';
-import { sizeText, someOf } from '#proxy/common/primitives/text/wording.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { isGzip } from '#proxy/toolkit/compression/gzip.ts';
@@ -46,17 +46,18 @@ export function bodySchema(
     : headerError('content-encoding', 'must be gzip, or absent');
 }
 
+/** Null if the body exceeds the size limit once it is decompressed. */
 export function bodyErrors(
   sent: Buffer,
   headers: HeaderList,
   schema: SchemaId,
   validation: Validation,
-): RequestError[] {
+): RequestError[] | null {
   let data = sent;
   try {
     if (headers.has('content-encoding') && isGzip(headers)) data = gunzipSync(sent, { maxOutputLength: maxWholeBody });
-  } catch {
-    return bodyError(`must be valid gzip of at most ${sizeText(maxWholeBody)}`);
+  } catch (error) {
+ return error instanceof RangeError ? null : bodyError('must be valid gzip');
   }
   // The budget depends on the compressed size, so that a small request cannot buy much work.
   validation.spend(data.length >> 2);

@@ -63,6 +63,8 @@ it.each<[Record<string, string>, string | Buffer, number]>([
   [{ 'content-encoding': 'br' }, '1', 415],
   [{ 'content-encoding': 'gzip' }, gzipSync('1'), 200],
   [{ 'content-encoding': 'gzip' }, gzipSync('"x"'), 400],
+  [{ 'content-encoding': 'gzip' }, 'not gzip', 400],
+  [{ 'content-encoding': 'gzip' }, gzipSync('1'.padEnd(5_000_000)), 413],
 ])('reads a body with %j', (headers, body, status) => {
   expect(statusOf(post(benchOf(withBody(integer)), body, headers))).toBe(status);
 });
@@ -101,6 +103,8 @@ it.each<[string, object, string, string]>([
   ['query', { schema: { type: 'string', maxLength: 3 } }, '?p=007', '?q=1'],
   ['query', { schema: { enum: ['é b'] } }, '?p=%C3%A9+b', '?p=b'],
   ['query', { schema: { type: 'boolean' }, allowEmptyValue: true }, '?p', '?p=1'],
+  ['query', { schema: { const: true } }, '?p=True', '?p=False'],
+  ['query', { schema: { enum: ['True'] } }, '?p=True', '?p=true'],
   ['query', { schema: pair }, '?p=1&p=2', '?p=1,2'],
   ['query', { schema: pair, explode: false }, '?p=1%2C2', '?p=1,x'],
   ['query', { schema: pair, style: 'pipeDelimited' }, '?p=1%7C2', '?p=1'],

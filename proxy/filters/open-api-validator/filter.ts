@@ -104,9 +104,9 @@ class OpenApiValidator implements FilterInstance<Result> {
         if (Array.isArray(schema) && !isEmpty) return problemOf(schema, 415);
         const errors = parameterErrors(request, match, validation);
         if (isEmpty && rules?.required === true) errors.push(...bodyError('is required'));
-        if (!isEmpty && data !== null && typeof schema === 'number')
-          errors.push(...bodyErrors(data, headers, schema, validation));
-        return problemOf(errors);
+        if (isEmpty || data === null || typeof schema !== 'number') return problemOf(errors);
+        const inBody = bodyErrors(data, headers, schema, validation);
+        return inBody === null ? tooLarge : problemOf([...errors, ...inBody]);
       });
       return this.conclude(ctx, problem);
     };

@@ -22,6 +22,9 @@ const delimiters: Readonly<Record<string, RegExp>> = { spaceDelimited: /%20|\+/,
 const literals = new Map<string, unknown>([
   ['true', true],
   ['false', false],
+  // Python and .NET write booleans with a capital letter.
+  ['True', true],
+  ['False', false],
   ['null', null],
 ]);
 
