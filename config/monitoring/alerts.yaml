@@ -212,6 +212,13 @@ groups:
         annotations:
           summary: "A proxy cannot save its configuration. If it restarts without an operator, it will serve an older one."
           description: "Check the space in the state folder of {{ or $labels.pod $labels.instance }}."
+      - alert: EasegressUsageNearlyFull
+        expr: max by (namespace) (easegress_usage_accounts) > 72000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The totals of Consumers are nearly full. Further Consumers will not be counted, or get 503 if they have a quota."
+          description: "Export the totals with `easegress usage -o csv`, then delete the Consumers that are no longer needed."
       - alert: EasegressNoLeader
         expr: sum by (namespace) (easegress_operator_leader) == 0
         for: 5m

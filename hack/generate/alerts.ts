@@ -305,8 +305,10 @@ const alerts: readonly Alert[] = [
     expr: `max by (namespace) (easegress_usage_accounts{}) > ${0.9 * ledgers.usage.pages * ledgers.usage.pageSize}`,
     for: '5m',
     severity: 'warning',
-    summary: 'The totals of Consumers are nearly full. Further Consumers will not be counted, or get 503 if they have a quota.',
-    description: 'Export the totals with `easegress usage -o csv`, then delete the Consumers that are no longer needed.',
+    summary:
+      'The totals of Consumers are nearly full. Further Consumers will not be counted, or get 503 if they have a quota.',
+    description:
+      'Export the totals with `easegress usage -o csv`, then delete the Consumers that are no longer needed.',
   },
   {
     alert: 'EasegressNoLeader',

@@ -128,7 +128,15 @@ function answer(
 
 /** The merged answer depends on every request header that a part depends on, except that parts are decompressed. */
 function variesBy(received: readonly Received[]): string {
-  const names = new Set(received.flatMap(({ headers }) => headers.joined('vary').toLowerCase().match(/[^\s,]+/g) ?? []));
+  const names = new Set(
+    received.flatMap(
+      ({ headers }) =>
+        headers
+          .joined('vary')
+          .toLowerCase()
+          .match(/[^\s,]+/g) ?? [],
+    ),
+  );
   names.delete('accept-encoding');
   return names.has('*') ? '*' : [...names].join(', ');
 }

@@ -57,7 +57,7 @@ export function bodyErrors(
   try {
     if (headers.has('content-encoding') && isGzip(headers)) data = gunzipSync(sent, { maxOutputLength: maxWholeBody });
   } catch (error) {
- return error instanceof RangeError ? null : bodyError('must be valid gzip');
+    return error instanceof RangeError ? null : bodyError('must be valid gzip');
   }
   // The budget depends on the compressed size, so that a small request cannot buy much work.
   validation.spend(data.length >> 2);
