@@ -17,7 +17,7 @@ import { serveLocally } from '#test/support/servers/spans.ts';
 import { parseH2load } from './compare/load.ts';
 import { type Figure, median, ratioOf, type Settings, shown } from './figures.ts';
 import { litellmCommand, litellmVersion } from './peers/litellm.ts';
-import { cpuNanos, familyOf, startPinned } from './processes.ts';
+import { preciseCpuMicros, startPinned } from './processes.ts';
 
 const connections = 8;
 const key = `sk-${randomUUID()}`;
@@ -126,14 +126,13 @@ function answer(request: IncomingMessage, response: ServerResponse): void {
 }
 
 async function costOf({ pid, url, count }: Series, file: string): Promise<number> {
-  const micros = (): number => familyOf(pid).reduce((sum, member) => sum + cpuNanos(member) / 1000, 0);
   const sent = Object.entries(headers).map(([name, value]) => `--header=${name}: ${value}`);
   const command = ['h2load', '--h1', `--clients=${connections}`, `--requests=${count}`, `--data=${file}`, ...sent, url];
-  const before = micros();
+  const before = preciseCpuMicros(pid);
   const { stdout } = await promisify(execFile)('taskset', ['-c', '0', ...command], { timeout: 120_000 });
   const { requests, unexpected, socketErrors } = parseH2load(stdout);
   if (requests - unexpected - socketErrors !== count) throw new Error(`requests to ${url} failed:\n${stdout}`);
-  return (micros() - before) / count;
+  return (preciseCpuMicros(pid) - before) / count;
 }
 
 function leastMicros(work: () => unknown): number {

@@ -79,6 +79,11 @@ export function cpuNanos(pid: number): number {
   }, 0);
 }
 
+/** As `cpuMicros`, at a finer resolution. It misses threads that have ended. */
+export function preciseCpuMicros(pid: number): number {
+  return familyOf(pid).reduce((sum, member) => sum + cpuNanos(member) / 1000, 0);
+}
+
 export function familyOf(pid: number): number[] {
   const family = [pid];
   for (const member of family) {

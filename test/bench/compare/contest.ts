@@ -13,7 +13,7 @@ import { startContestant, type Contestant } from './contestant.ts';
 import { load, type LoadResult } from './load.ts';
 import { bodies, startOrigin } from './origin.ts';
 import type { Peer, Task } from '../peers/peer.ts';
-import { cpuMicros } from '../processes.ts';
+import { preciseCpuMicros } from '../processes.ts';
 import type { Row } from './rows.ts';
 
 export interface Round {
@@ -93,7 +93,7 @@ async function ask(
   row: Row,
   { dir, seconds }: { dir: string; seconds: number },
 ): Promise<Round> {
-  const before = cpuMicros(pid);
+  const before = preciseCpuMicros(pid);
   const result = await load({ row, port, dir }, seconds);
-  return { load: result, cpuPerRequest: (cpuMicros(pid) - before) / result.requests };
+  return { load: result, cpuPerRequest: (preciseCpuMicros(pid) - before) / result.requests };
 }
