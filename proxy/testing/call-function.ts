@@ -22,7 +22,10 @@ const identity = { namespace: 'default', name: 'test', revision: 'test' };
 export const callFunction: typeof Public.callFunction = async (exported, input = '/', options = {}) => {
   const { env = {}, event, invoke = event === undefined ? 'http' : 'cloudevent', ...init } = options;
   const handler = handlerOf({ default: exported });
-  const request = requestOf(input, event === undefined ? init : { ...init, method: 'POST', body: textOf(event) });
+  const request = requestOf(
+    input,
+    event === undefined ? init : { ...init, method: 'POST', body: serializeEvent(event) },
+  );
   if (event !== undefined) request.headers.set('content-type', 'application/cloudevents+json');
   const bytes = new Uint8Array(await request.arrayBuffer());
   request.signal.throwIfAborted();
@@ -81,7 +84,7 @@ function call(
   });
 }
 
-function textOf(event: NonNullable<Public.FunctionOptions['event']>): string {
+function serializeEvent(event: NonNullable<Public.FunctionOptions['event']>): string {
   return JSON.stringify(writeStructured({ specversion: '1.0', id: randomUUID(), source: '/test', ...event }));
 }
 

@@ -23,7 +23,7 @@ export interface JudgedOptions {
   readonly pool?: Readonly<Record<string, unknown>>;
   /** Fields of the filter that contains the pool. */
   readonly filter?: Readonly<Record<string, unknown>>;
-  /** Filters before that one. */
+  /** Filters that run before the forwarding filter. */
   readonly before?: readonly Readonly<Record<string, unknown>>[];
   /** Certificate of the TLS port. Default: one from an untrusted CA. */
   readonly certificate?: KeyedCertificate;

@@ -1,6 +1,6 @@
 // Additions to the built-in lists and maps.
 
-/** For lists as long as users want. `list.push(...more)` overflows the stack at about 120,000 entries. */
+/** Appends any number of items. `list.push(...more)` overflows the stack at about 120,000. */
 export function addAll<T>(list: T[], more: Iterable<T>): void {
   for (const one of more) list.push(one);
 }

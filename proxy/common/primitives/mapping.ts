@@ -11,12 +11,12 @@ export function mappingOf(value: unknown): Mapping {
   return isMapping(value) ? value : {};
 }
 
-/** Any other value reads as an empty text. */
+/** Returns the value if it is a string, and otherwise an empty string. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** Any other value reads as an empty list. */
+/** Returns the value if it is an array, and otherwise an empty array. */
 export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }

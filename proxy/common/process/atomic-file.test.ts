@@ -9,7 +9,7 @@ function* breaksOff(): Generator<string> {
   throw new Error('disk full');
 }
 
-it('keeps the old content and no draft after a failed write, and ignores the draft of a crash', async () => {
+it('keeps the old content after a failed write, and cleans up temporary files, also those of a crash', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'atomic-file-'));
   const file = join(folder.path, 'key');
   await writeFile(join(folder.path, '.key.new'), 'left behind', { mode: 0o644 });

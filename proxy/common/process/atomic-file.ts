@@ -1,5 +1,6 @@
-// Writes whole files. After a crash, a power failure or a full disk, a file has its old or its new content: a draft is
-// flushed, then gets the file's name, and then the folder is flushed. Missing folders are created for this user only.
+// Writes files atomically, so that a crash, a power failure or a full disk leaves either the old or the new content.
+// The content goes to a temporary file (the draft), which is flushed and renamed; then the folder is flushed. Missing
+// folders are created with access for this user only.
 
 import { randomUUID } from 'node:crypto';
 import { link, mkdir, open, rename, rm } from 'node:fs/promises';
@@ -21,7 +22,7 @@ export function replaceFile(file: string, content: Content, options: WriteOption
   return write(file, content, { ...options, suffix: 'new', publish: rename });
 }
 
-/** False if the file exists. Of several threads or processes, the first one wins. */
+/** Creates the file, or returns false if it exists. If several threads or processes race, exactly one succeeds. */
 export async function createFile(file: string, content: Content): Promise<boolean> {
   try {
     // Unlike a rename, a link never replaces a file.
@@ -39,7 +40,7 @@ async function write(
   options: WriteOptions & { readonly suffix: string; readonly publish: typeof rename },
 ): Promise<void> {
   const folder = dirname(file);
-  // Readers of manifests skip names that begin with a dot. A name has at most 255 bytes.
+  // The leading dot hides the draft from a gateway that watches the folder. File names are limited to 255 bytes.
   const draft = join(folder, `.${basename(file).slice(-200)}.${options.suffix}`);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await rm(draft, { force: true });

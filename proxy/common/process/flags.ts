@@ -30,7 +30,7 @@ export interface ParsedArguments {
   readonly switches: ReadonlySet<string>;
 }
 
-/** Spellings of kubectl and egctl, for the commands that have the long flag. */
+/** Flag aliases known from kubectl and egctl. An alias only applies if the command has the flag that it stands for. */
 const aliases = new Map([
   ['-A', '--all-namespaces'],
   ['-f', '--files'],
@@ -135,7 +135,7 @@ export function optionalValue(form: RegExp, text: z.ZodString) {
   return marker.pipe(text);
 }
 
-/** The form of a field's value if that is optional. Looks through defaults and transforms. */
+/** The pattern of a flag's optional value; undefined if the flag requires a value. Unwraps defaults and transforms. */
 function optionalForm(field: unknown): RegExp | undefined {
   if (!(field instanceof z.ZodType)) return undefined;
   if (field instanceof z.ZodPipe) return optionalForm(field.in);

@@ -10,7 +10,7 @@ export interface Http2Client {
   destroy(): void;
 }
 
-/** How long what was already written may take to leave. */
+/** How long pending writes may take to flush before the socket is destroyed. */
 const flushMs = 1000;
 
 export function connectHttp2(origin: string, options: SecureClientSessionOptions): Http2Client {

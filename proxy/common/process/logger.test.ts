@@ -61,7 +61,7 @@ describe('client text in the log', () => {
   });
 });
 
-it('keeps lines in order for a reader that stalls, and counts those beyond its queue', async () => {
+it('keeps lines in order for a reader that stalls, and counts the lines that it drops', async () => {
   const code = `
     import { droppedLines, lineOutlet } from './output.ts';
     for (let line = 0; line < 1000; line++) lineOutlet(2).write(String(line).padEnd(9999) + '\\n');

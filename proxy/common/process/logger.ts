@@ -22,7 +22,7 @@ const secretFields = ['authorization', 'cookie', 'token', 'key', 'password', 'se
 
 export function createLogger(options: LoggerOptions): Log {
   const destination = options.destination ?? lineOutlet(2);
-  const format = options.format === 'json' ? escapeControlsInLines : textOf;
+  const format = options.format === 'json' ? escapeControlsInLines : formatTextLine;
   const logger = pino(
     {
       level: options.level,
@@ -44,7 +44,7 @@ export function linePrinter(format: 'json' | 'text', log: Log, outlet: Destinati
 }
 
 /** `07:48:00 info  message key=value`, from pino's line so that redaction is the same. */
-function textOf(line: string): string {
+function formatTextLine(line: string): string {
   const { time, level, msg, ...fields } = JSON.parse(line) as Record<string, unknown>;
   const rest = Object.entries(fields).map(([key, value]) => ` ${key}=${fieldText(value)}`);
   return `${String(time).slice(11, 19)} ${String(level).padEnd(5)} ${escapeControls(String(msg) + rest.join(''))}\n`;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { type Address, splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { optionalValue } from './flags.ts';
 
-/** Null turns it off. `usualPort` applies if the flag has no value. */
+/** The schema of such a flag. It yields null if the port is disabled, and `usualPort` if the flag has no value. */
 export function optionalAddress(usualPort: number, example: string) {
   const form = /^(?:true|false|(?:.*:)?\d{1,5})$/;
   return optionalValue(form, z.string().regex(form, `a port, or an address such as ${example}`))

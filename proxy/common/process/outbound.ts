@@ -170,7 +170,7 @@ export function responseTo(request: ClientRequest, body?: string | Uint8Array): 
   return new Promise((resolve, reject) => request.on('response', resolve).on('error', reject).end(body));
 }
 
-/** Returns null, and ends the connection, if the body is longer. */
+/** Reads a whole body. Returns null, and closes the connection, if it exceeds `maxBytes`. */
 export async function readAtMost(body: AsyncIterable<Uint8Array>, maxBytes: number): Promise<Buffer | null> {
   const chunks: Uint8Array[] = [];
   let length = 0;

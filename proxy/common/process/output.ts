@@ -23,7 +23,10 @@ export function droppedLines(): number {
   return dropped;
 }
 
-/** Opens a pipe or terminal again, so that the mode of `fd` stays for others. -1 if it is neither, or that fails. */
+/**
+ * Opens a second, non-blocking descriptor for a pipe or terminal, so that other users of `fd` keep its blocking mode.
+ * Returns -1 for other kinds of files, and on failure.
+ */
 export function openWithoutBlocking(fd: number): number {
   try {
     const flags = constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY;
@@ -35,8 +38,9 @@ export function openWithoutBlocking(fd: number): number {
 }
 
 /**
- * For what cannot be opened again, such as the socket of journald. Node has no public call for this, and the mode is lost
- * whenever a child process inherits the descriptor. It does nothing for files, and in worker threads.
+ * Makes stdout or stderr itself non-blocking, for outputs that cannot be reopened, such as journald's socket. Node has
+ * no public call for this, and the mode is lost whenever a child process inherits the descriptor. It has no effect on
+ * files, or in worker threads.
  */
 export function stopBlocking(fd: 1 | 2): void {
   const stream: { isTTY: boolean; _handle?: { setBlocking?(blocks: boolean): void } } =
@@ -47,7 +51,9 @@ export function stopBlocking(fd: 1 | 2): void {
 class LineOutlet {
   private readonly standard: 1 | 2;
   private readonly fd: number;
-  /** Written one by one, because a pipe mixes larger writes with those of the access log. */
+  /**
+   * Queued lines. Each gets its own write, because a pipe may interleave larger writes with those of the access log.
+   */
   private readonly waiting: Buffer[] = [];
   private waitingBytes = 0;
   private timer: NodeJS.Timeout | null = null;

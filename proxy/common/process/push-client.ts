@@ -19,9 +19,9 @@ export interface PushStreamOptions<T> {
   readonly headers?: Readonly<Record<string, string>>;
   readonly windowBytes?: number;
   readonly decoder: MessageDecoder<T>;
-  /** Names the other side in the reasons for which the stream ends. */
+  /** The name of the server in error messages. */
   readonly peer: string;
-  /** Replaces the usual reason for a status or an error. */
+  /** Returns a more specific message for an HTTP status or an error, or undefined to use the default message. */
   readonly explain?: (fault: number | Error) => string | undefined;
   /** The timeout for the response head, and the interval and timeout of pings. Without them the caller must time out. */
   readonly times?: { readonly connect: number; readonly ping: number };
@@ -29,7 +29,7 @@ export interface PushStreamOptions<T> {
   readonly signal?: AbortSignal;
   readonly opened?: () => void;
   readonly take: (message: T) => void;
-  /** Must end the stream, which is all that happens by default. */
+  /** Called for a message that cannot be decoded, and must end the stream. By default, the stream is just ended. */
   readonly undecodable?: (reason: string) => void;
   readonly sent?: (bytes: number) => void;
   readonly drained?: () => void;
@@ -70,7 +70,7 @@ export class PushStream<T> {
     return this.stream.write(bytes);
   }
 
-  /** Only the first reason is kept. */
+  /** Ends the stream. If it is called several times, the first reason is reported. */
   end(reason: string): void {
     if (this.isOver) return;
     this.isOver = true;

@@ -16,7 +16,7 @@ const AF_NETLINK = 16;
 const SOCK_RAW = 3;
 const MSG_DONTWAIT = 0x40;
 
-/** Throws, with the reason, where they are not available. */
+/** Binds the calls from libc. Throws on systems other than Linux, and if Node lacks `node:ffi`. */
 export function loadSystemCalls(): SystemCalls {
   const ffi = process.platform === 'linux' ? loadFfi() : undefined;
   if (ffi === undefined) throw new Error(`Node ${process.version} on ${process.platform} has no usable node:ffi`);
@@ -54,13 +54,13 @@ export function loadSystemCalls(): SystemCalls {
   };
 }
 
-/** `errno` is negative. */
+/** Builds an error with a `code` such as `EPERM` from a negated errno, as libuv and netlink report it. */
 export function systemError(errno: number, what: string): Error {
   const code = getSystemErrorName(errno);
   return Object.assign(new Error(`${what}: ${code}`), { code });
 }
 
-/** Loads it without Node's warning about experimental modules, on which users cannot act. */
+/** Loads `node:ffi` without Node's warning about experimental modules, on which users cannot act. */
 function loadFfi(): typeof import('node:ffi') | undefined {
   const emitWarning: unknown = Reflect.get(process, 'emitWarning');
   process.emitWarning = () => {};

@@ -1,5 +1,6 @@
-// The operator that started this runner as its child (operator/features/functions/child-runner.ts). The messages of the push protocol go over
-// the IPC channel, which needs neither a port nor a token. When the channel closes, the parent has ended.
+// The operator that started this runner as its child (operator/features/functions/child-runner.ts). The messages of the
+// push protocol go over the IPC channel, which needs neither a port nor a token. When the channel closes, the parent
+// has ended.
 
 import type { FromRunner, ToRunner } from '#proxy/common/contract/runner-child.ts';
 import { logTo, type Log } from '#proxy/common/process/log.ts';

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { text as textOf } from 'node:stream/consumers';
+import { text as readText } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
@@ -29,7 +29,7 @@ const server = createServer((request, response) => {
   else if (url === '/gzip') response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('unpacked'));
   else if (url === '/large') response.end(Buffer.alloc(1_000_000));
   else if (url !== '/never')
-    void textOf(request).then((body) => response.end([method, headers.authorization, body].join()));
+    void readText(request).then((body) => response.end([method, headers.authorization, body].join()));
 }).on('connection', () => connections++);
 const neighbour = createServer((request, response) => response.end(request.headers.authorization ?? 'anonymous'));
 let port = 0;

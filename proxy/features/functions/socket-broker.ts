@@ -15,7 +15,7 @@ import {
   type TlsOptions,
 } from './worker/messages.ts';
 
-/** For connecting, and again for the TLS handshake. */
+/** The timeout for connecting. The TLS handshake gets the same time again. */
 const connectMs = 10_000;
 /** Pooled connections are idle for long. Probes keep them in NAT tables, and find peers that have vanished. */
 const keepAliveMs = 30_000;
@@ -139,7 +139,7 @@ export class SocketBroker implements Disposable {
     });
   }
 
-  /** Passes on what the socket does. `ready` is the event that ends its setup. */
+  /** Forwards the socket's events to the worker. `ready` names the event that signals an established connection. */
   private follow(id: number, connection: Connection, ready: string, describe: () => SocketEvent): void {
     const { post } = this.deps;
     const { socket, host, port } = connection;

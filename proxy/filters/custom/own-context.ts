@@ -177,11 +177,11 @@ class OwnFields implements HeaderFields {
 
   get(name: string): string | undefined {
     const value = this.list.get(name.toLowerCase());
-    return value === undefined ? undefined : textOf(value);
+    return value === undefined ? undefined : decodeHeaderValue(value);
   }
 
   getAll(name: string): string[] {
-    return this.list.getAll(name.toLowerCase()).map(textOf);
+    return this.list.getAll(name.toLowerCase()).map(decodeHeaderValue);
   }
 
   set(name: string, value: string): void {
@@ -197,7 +197,8 @@ class OwnFields implements HeaderFields {
   }
 
   *[Symbol.iterator](): Generator<[string, string]> {
-    for (const [index, name] of [...this.list.names].entries()) yield [name, textOf(this.list.values[index] ?? '')];
+    for (const [index, name] of [...this.list.names].entries())
+      yield [name, decodeHeaderValue(this.list.values[index] ?? '')];
   }
 }
 
@@ -214,7 +215,7 @@ function bytesOf(value: string | number): string {
   return notAscii.test(text) ? Buffer.from(text).toString('latin1') : text;
 }
 
-function textOf(value: string): string {
+function decodeHeaderValue(value: string): string {
   return notAscii.test(value) ? Buffer.from(value, 'latin1').toString() : value;
 }
 

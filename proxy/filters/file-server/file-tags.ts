@@ -11,10 +11,10 @@ const pieceBytes = 128 * 1024;
 const maxTags = 4096;
 
 export function tagOf(data: Buffer): string {
-  return textOf(sha256(data));
+  return formatDigest(sha256(data));
 }
 
-/** For files that are not kept in memory. */
+/** Caches the ETags of files whose content is not kept in memory. */
 export class FileTags {
   /** By `version`, the least recently used first. */
   private readonly tags = new Map<string, Promise<string>>();
@@ -44,9 +44,9 @@ async function read({ handle, size, modified, version }: OpenFile): Promise<stri
     const { bytesRead } = await handle.read(piece, 0, pieceBytes, position);
     hash.update(piece.subarray(0, bytesRead));
   }
-  return textOf(hash.digest());
+  return formatDigest(hash.digest());
 }
 
-function textOf(digest: Buffer): string {
+function formatDigest(digest: Buffer): string {
   return digest.toString('base64url', 0, 15);
 }

@@ -156,7 +156,7 @@ describe('FileServer', () => {
     ['*.txt', 'private/list.TxT', 'list.txt', ''],
     ['list.*', 'private/LIST.txt', 'list.txt', ''],
   ])('hides %s as %s where the file system ignores case', async (glob, alias, target, rest) => {
-    // Elsewhere, a link stands in for that.
+    // On a case-sensitive file system, a symbolic link simulates the other spelling.
     if (!existsSync(path.join(root, alias))) symlinkSync(target, path.join(root, alias));
     expect((await server({})(`/${alias}${rest}`)).status).toBe(200);
     expect((await server({ hidden: [glob] })(`/${alias}${rest}`)).status).toBe(403);

@@ -1,5 +1,5 @@
-// The patterns of `hidden`. On macOS and on SMB volumes, `/PRIVATE` opens `/private`, so a pattern must hide every
-// spelling there. Elsewhere those are different files, and it hides only its own.
+// Matches paths against the FileServer's `hidden` patterns. On case-insensitive file systems (macOS, SMB), `/PRIVATE`
+// opens `/private`, so a pattern must hide every spelling. On other file systems, it only hides the exact spelling.
 
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,12 +36,17 @@ function matcherOf(patterns: readonly string[]): Matcher {
   };
 }
 
-/** Such file systems also equate `ſ` with `s`, and `é` with `e` and an accent. */
+/**
+ * Folds case and Unicode forms as case-insensitive file systems do: `ſ` equals `s`, and `é` equals `e` plus an accent.
+ */
 function fold(text: string): string {
   return text.toLowerCase().toUpperCase().normalize('NFC');
 }
 
-/** Checks each name of the path, because a volume can be mounted at any of them. */
+/**
+ * Whether any segment of the path also exists in another spelling. A case-insensitive volume can be mounted at any
+ * depth.
+ */
 async function hasOtherSpelling(root: string, path: string): Promise<boolean> {
   let folder = root;
   for (const name of path.split('/')) {

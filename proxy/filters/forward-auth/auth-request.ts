@@ -44,7 +44,7 @@ export function compileAuthRequest(
   scope: FilterScope,
 ): (variables: Variables) => UpstreamRequest {
   const { origin = '', target: path = '' } = splitAuthUrl(spec.url) ?? {};
-  // A `$` in a key from a Secret starts no variable.
+  // Values from `valueFrom` are escaped, so that a `$` in a secret is not read as a variable.
   const own = Object.entries(spec.headers).map(
     ([name, field]) => [name, typeof field === 'string' ? field : literal(credentialText(scope, field))] as const,
   );

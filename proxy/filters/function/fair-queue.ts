@@ -10,31 +10,31 @@ const stepBackMs = 3;
 const maxSleepMs = 1000;
 
 /** Wakes the threads that wait for a shared slot of any function. */
-export class Bell {
+export class SlotNotifier {
   private readonly words: Int32Array;
   private readonly listeners = new Set<() => void>();
   private isAsleep = false;
 
   constructor({ shared }: ThreadDeps) {
-    this.words = shared('function bell', 1);
+    this.words = shared('function notifier', 1);
   }
 
-  /** Read this before looking for a slot, and pass it to await(). */
-  get rings(): number {
+  /** Counts the notifications. Read it before looking for a slot, and pass it to await(). */
+  get sequence(): number {
     return Atomics.load(this.words, 0);
   }
 
-  ring(): void {
+  notify(): void {
     Atomics.add(this.words, 0, 1);
     Atomics.notify(this.words, 0);
   }
 
-  /** Calls `listener` once, when the ring count exceeds `rings`. */
-  await(rings: number, listener: () => void): void {
+  /** Calls `listener` once, when there has been a notification since `sequence` was read. */
+  await(sequence: number, listener: () => void): void {
     this.listeners.add(listener);
     if (this.isAsleep || !(this.words.buffer instanceof SharedArrayBuffer)) return;
     this.isAsleep = true;
-    const { value } = Atomics.waitAsync(this.words, 0, rings, maxSleepMs);
+    const { value } = Atomics.waitAsync(this.words, 0, sequence, maxSleepMs);
     void Promise.resolve(value).then(() => this.wake());
   }
 
@@ -58,15 +58,19 @@ export class FairQueue {
   /** Per thread: when its oldest request started to wait, in milliseconds modulo 2^32; 0 = none. */
   private readonly words: Int32Array;
   private readonly deps: ThreadDeps;
-  private readonly bell: Bell;
+  private readonly notifier: SlotNotifier;
   private readonly line: Line;
   private isDue = false;
   private hasSteppedBack = false;
 
-  constructor(key: string, { deps, bell }: { readonly deps: ThreadDeps; readonly bell: Bell }, line: Line) {
+  constructor(
+    key: string,
+    { deps, notifier }: { readonly deps: ThreadDeps; readonly notifier: SlotNotifier },
+    line: Line,
+  ) {
     this.words = deps.shared(key, deps.count);
     this.deps = deps;
-    this.bell = bell;
+    this.notifier = notifier;
     this.line = line;
     Atomics.store(this.words, deps.index, 0);
   }
@@ -88,21 +92,21 @@ export class FairQueue {
 
   /** Called when this thread has freed a shared slot. */
   freed(): void {
-    if (this.isContended) this.bell.ring();
+    if (this.isContended) this.notifier.notify();
     if (this.line.oldest() !== null) this.advanceSoon();
   }
 
   private advance(mayGo: (since: number) => boolean): void {
-    const { words, deps, bell, line } = this;
+    const { words, deps, notifier, line } = this;
     // Published before the attempt, so that a thread that frees a slot afterwards knows that it must wake this thread.
     const before = Atomics.exchange(words, deps.index, stampOf(line.oldest()));
-    const { rings } = bell;
+    const { sequence } = notifier;
     line.advance(mayGo);
     const stamp = stampOf(line.oldest());
     const during = Atomics.exchange(words, deps.index, stamp);
     // It may be another thread's turn.
-    if ((during !== stamp || (before !== 0 && before !== stamp)) && this.isContended) bell.ring();
-    if (stamp !== 0) bell.await(rings, this.advanceSoon);
+    if ((during !== stamp || (before !== 0 && before !== stamp)) && this.isContended) notifier.notify();
+    if (stamp !== 0) notifier.await(sequence, this.advanceSoon);
   }
 
   private isOldest(since: number): boolean {

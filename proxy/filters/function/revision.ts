@@ -1,8 +1,8 @@
 // One revision behind one filter: tracks which of its instances can accept a request.
 //
 // Kubernetes still lists an instance briefly after it stops listening, and a runner receives a revision slightly later
-// than a proxy.
-// An instance that rejects a request unprocessed is therefore skipped briefly, and then probed with one request.
+// than a proxy. An instance that rejects a request unprocessed is therefore skipped briefly, and then probed with one
+// request.
 
 import { demandKey } from '#proxy/common/contract/reports/function-demand.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
@@ -78,7 +78,10 @@ export class Revision {
     this.usage = new Usage(demandKey(state.namespace, parts.name), state.thread.demand);
   }
 
-  /** A terminating container needs a successor, which waiting requests start. That of a runner is already on its way. */
+  /**
+   * The usable instances. Terminating containers are left out, so that requests wait and trigger a replacement.
+   * Terminating runners stay in use, because their replacements are already starting.
+   */
   get servers(): readonly string[] {
     return (this.isRunner ? this.upstream?.servingServers : undefined) ?? this.upstream?.readyServers ?? noServers;
   }

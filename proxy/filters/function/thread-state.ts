@@ -1,11 +1,11 @@
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { DemandReports } from './demand.ts';
 import { InstanceSlots } from './slots.ts';
-import { Bell } from './fair-queue.ts';
+import { SlotNotifier } from './fair-queue.ts';
 
 export class ThreadState {
   readonly deps: ThreadDeps;
-  readonly bell: Bell;
+  readonly notifier: SlotNotifier;
   readonly demand: DemandReports;
   /** Bytes that asynchronous calls hold. */
   asyncBytes = 0;
@@ -13,7 +13,7 @@ export class ThreadState {
 
   constructor(deps: ThreadDeps) {
     this.deps = deps;
-    this.bell = new Bell(deps);
+    this.notifier = new SlotNotifier(deps);
     this.demand = new DemandReports(deps);
   }
 

@@ -1,6 +1,7 @@
 // HeaderToJSON: adds request headers as properties to the JSON body. Requests that have none of the headers are left
 // unchanged, and their body streams.
 
+import { headerText } from '#proxy/common/primitives/paths/request-path.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
@@ -49,16 +50,10 @@ function fieldsOf(headers: HeaderList, entries: readonly { header: string; json:
   const found: [string, string | string[]][] = [];
   for (const { header, json } of entries) {
     if (!headers.has(header)) continue;
-    const values = headers.getAll(header).map(textOf);
+    const values = headers.getAll(header).map(headerText);
     found.push([json, values.length === 1 ? (values[0] as string) : values]);
   }
   return found.length === 0 ? null : Object.fromEntries(found);
-}
-
-/** Header values have one character per byte. Clients that send more than ASCII mostly mean UTF-8. */
-function textOf(value: string): string {
-  const text = Buffer.from(value, 'latin1').toString('utf8');
-  return text.includes('\uFFFD') ? value : text;
 }
 
 function isEncoded(headers: HeaderList): boolean {

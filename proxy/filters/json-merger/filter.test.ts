@@ -94,7 +94,7 @@ it.each([...cases.entries()])('merges case %d: %j', async (index, [, answer, mis
   expect(headers.has('cache-control')).toBe(missing !== undefined || status !== 200);
 });
 
-it("keeps the client's text one value in the path of a branch", async () => {
+it("escapes text from the client's URL in the path of a branch", async () => {
   expect(JSON.parse((await world.get(port, '/ppaths/x7%26a%3F?q=1')).body)).toEqual({
     a: '/users/7%26a%3F?q=1',
     b: '/orders?user=7%26a%3F',

@@ -17,7 +17,7 @@ interface Part extends PartSpec {
   readonly shape: (value: unknown) => unknown;
 }
 
-/** Why a part is missing, and the status of the answer if it is required. */
+/** Why a part is missing, and the status that the client gets unless the part is optional. */
 class Failure {
   readonly reason: string;
   readonly status: number;
@@ -33,7 +33,7 @@ interface Received {
   readonly data: Buffer;
 }
 
-/** Null for 204. */
+/** The outcome of reading one branch's response. Null stands for 204, which adds nothing to the merged response. */
 type Reading = Received | Failure | null;
 
 const late = new ProxyError('UpstreamTimeout', 'the body took too long');

@@ -4,10 +4,10 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isMapping, type Mapping, memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { PartSpec } from './schema.ts';
 
-/** Node has these, but the declarations that the project is compiled with do not. */
+/** Node has rawJSON() and isRawJSON(), but TypeScript's library does not declare them. */
 const json = JSON as JSON & { rawJSON(text: string): unknown; isRawJSON(value: unknown): boolean };
 
-/** Throws SyntaxError, or RangeError if it is nested too deeply. */
+/** Parses JSON without rounding numbers. Throws SyntaxError, or RangeError if the text is nested too deeply. */
 export function parseExactly(text: string): unknown {
   return JSON.parse(text, (_, value: unknown, { source = '' } = {}) =>
     typeof value === 'number' && String(value) !== source ? json.rawJSON(source) : value,
@@ -26,7 +26,10 @@ interface Field {
   name?: string;
 }
 
-/** The result is undefined if the value lacks the field to unwrap, or has no fields to pick. */
+/**
+ * Returns a function that applies `unwrap`, `pick` and `rename`. It gives undefined if the value lacks the field to
+ * unwrap, or has no fields to pick.
+ */
 export function compileShape({ unwrap, pick, rename = {} }: PartSpec): (value: unknown) => unknown {
   const root: Field = { inner: new Map() };
   const fieldAt = (path: string, picks: boolean): Field =>

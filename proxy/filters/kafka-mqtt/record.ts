@@ -26,7 +26,7 @@ export function recordBuilder(spec: z.infer<typeof kafkaMqttSchema.spec>): (sour
   return ({ packet, headers, data, payload }) => {
     const missing = keys.find((key) => !Object.hasOwn(data, key));
     if (missing !== undefined) return `no earlier filter has set the data \`${missing}\`; check the keys in \`mqtt\``;
-    const stated = topicKey === '' ? '' : textOf(data[topicKey]);
+    const stated = topicKey === '' ? '' : stringOrJson(data[topicKey]);
     // Clients may only choose the topic if the spec says nothing about it.
     const topic = stated || (spec.topic === undefined && topicKey === '' ? packet.topic : topicOf(headers));
     if (!isTopic(topic)) {
@@ -40,10 +40,10 @@ export function recordBuilder(spec: z.infer<typeof kafkaMqttSchema.spec>): (sour
       ['username', packet.username],
       ['mqttTopic', packet.topic],
     ]);
-    for (const [name, value] of Object.entries(more)) fields.set(name, textOf(value));
+    for (const [name, value] of Object.entries(more)) fields.set(name, stringOrJson(value));
     const key = spec.key === undefined ? Buffer.from(packet.clientId) : Buffer.from(keyOf(headers), 'latin1');
     // The payload is copied, because it may be a slice that keeps a much larger read buffer alive.
-    const value = payloadKey === '' ? Buffer.from(payload) : Buffer.from(textOf(data[payloadKey]));
+    const value = payloadKey === '' ? Buffer.from(payload) : Buffer.from(stringOrJson(data[payloadKey]));
     return { topic, message: key.length === 0 ? { value, headers: fields } : { key, value, headers: fields } };
   };
 }
@@ -51,7 +51,7 @@ export function recordBuilder(spec: z.infer<typeof kafkaMqttSchema.spec>): (sour
 // TypeScript does not declare it yet.
 const { rawJSON } = JSON as JSON & { readonly rawJSON: (text: string) => unknown };
 
-function textOf(value: unknown): string {
+function stringOrJson(value: unknown): string {
   if (typeof value === 'string') return value;
   // Templates represent integers as bigint.
   return JSON.stringify(value, (_, member: unknown) => (typeof member === 'bigint' ? rawJSON(String(member)) : member));

@@ -57,12 +57,14 @@ export type MockSpec = z.infer<typeof spec>;
 
 type Rule = z.infer<typeof mockRuleSchema>;
 
-/** A 404 for one path hides it. For all paths, it is only the answer of a default backend. */
+/**
+ * Whether the rule denies access. A 404 only counts if it hides certain paths; for all paths, it is a default backend.
+ */
 function refuses({ code, match }: Rule): boolean {
   return code === 401 || code === 403 || (code === 404 && Boolean(match.path || match.pathPrefix));
 }
 
-/** Weaker unless each refusal is still covered by one rule. */
+/** For `easegress diff`: a change is weaker unless each old denying rule is covered by a new one. */
 function refusingRules(before: unknown, after: unknown): Direction {
   // `diff` only passes values that the schema has accepted.
   const matchesOf = (rules: unknown) => (rules as Rule[]).filter(refuses).map(({ match }) => match);

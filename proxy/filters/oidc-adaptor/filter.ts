@@ -125,7 +125,7 @@ export const oidcAdaptor = defineFilter({
       return send(ctx, page, cookies.begin({ state, nonce, verifier, target: isRetry ? '/' : targetOf(ctx, request) }));
     }
 
-    async function comeBack(ctx: RequestContext, query: string, login: Login, ended: string[]): Promise<Result> {
+    async function finishLogin(ctx: RequestContext, query: string, login: Login, ended: string[]): Promise<Result> {
       let kept: Kept | null;
       try {
         kept = keep(await provider.session(query, login, redirectOf(ctx)));
@@ -198,7 +198,7 @@ export const oidcAdaptor = defineFilter({
           ctx.addTag('the login cookie is missing or expired; starting a new login');
           return logIn(ctx, request, true);
         }
-        if (error === null) return comeBack(ctx, rawQueryOf(callback), login, cookies.end(request.headers, login));
+        if (error === null) return finishLogin(ctx, rawQueryOf(callback), login, cookies.end(request.headers, login));
         const [status, verb] = isOutage(error) ? [503, 'failed'] : [403, 'refused'];
         return refuse(ctx, rejection(scope, status, `the provider ${verb} the login: ${error.slice(0, 100)}`));
       },

@@ -71,7 +71,7 @@ export class ProviderRequests {
   }
 }
 
-/** These codes say nothing about the user. */
+/** Whether an OAuth error code reports a problem of the provider, as opposed to a refusal of the user. */
 export function isOutage(code: string): boolean {
   return ['temporarily_unavailable', 'server_error', 'slow_down', 'invalid_client'].includes(code);
 }

@@ -340,7 +340,7 @@ describe.skipIf(reason !== '')(`a small compressed body${reason}`, () => {
   it.each([
     ['yaml.unmarshal', (count: number) => '- a\n'.repeat(count)],
     ['io.jwt.decode', (count: number) => token(`{"a":[${'{},'.repeat(count)}1]}`)],
-  ])('cannot make %s build too many values', async (call, textOf) => {
+  ])('cannot make %s build too many values', async (call, buildBody) => {
     const deps = new TestDeps(opaFilter);
     const reasons: unknown[] = [];
     deps.warn = (fields) => reasons.push(fields['reason']);
@@ -348,7 +348,7 @@ describe.skipIf(reason !== '')(`a small compressed body${reason}`, () => {
     const policy = { valueFrom: { configMapKeyRef: { name: 'policy', key: 'bundle' } } };
     const bench = await FilterBench.prepared(opaFilter, { policy, readBody: true }, deps);
     const results = [10, 400_000].map((count) => {
-      const body = new BufferBody(Buffer.from(textOf(count)));
+      const body = new BufferBody(Buffer.from(buildBody(count)));
       return bench.send('/', { method: 'POST', body }, ({ request }) => request && noteDecompressed(request, 2000))
         .result;
     });

@@ -27,7 +27,7 @@ export function inputReader(included: string): ReadInput {
       if (!headers.has(header.name)) continue;
       // The policy sees all lines of the header, but not its other spellings.
       dropOtherSpellings(headers, header.name);
-      shown[header.shown] = textOf(headers.getAll(header.name).join(', '));
+      shown[header.shown] = decodeUtf8(headers.getAll(header.name).join(', '));
     }
     return {
       request: {
@@ -37,7 +37,7 @@ export function inputReader(included: string): ReadInput {
         normalized_path: normalized,
         normalized_path_parts: partsOf(normalized),
         sent_target: sentTarget,
-        raw_query: textOf(query),
+        raw_query: decodeUtf8(query),
         query: query === '' ? {} : valuesOf(query),
         headers: shown,
         scheme,
@@ -53,14 +53,14 @@ function partsOf(path: string): string[] {
 }
 
 /** `bytes` has one character for each byte, as the head of a request does. */
-function textOf(bytes: string): string {
+function decodeUtf8(bytes: string): string {
   return /[\x80-\xff]/.test(bytes) ? validText(Buffer.from(bytes, 'latin1')) : bytes;
 }
 
 /** Go drops a parameter with `;` or an invalid escape. Servers may still read it, so it is passed to the policy. */
 function valuesOf(query: string): Record<string, string[]> {
   const values = new Map<string, string[]>();
-  const decode = (part: string): string => (/[%+]/.test(part) ? validText(queryBytes(part)) : textOf(part));
+  const decode = (part: string): string => (/[%+]/.test(part) ? validText(queryBytes(part)) : decodeUtf8(part));
   for (const pair of query.split('&')) {
     if (pair === '') continue;
     const equals = pair.includes('=') ? pair.indexOf('=') : pair.length;

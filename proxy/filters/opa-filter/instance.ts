@@ -21,7 +21,7 @@ interface Engine {
 
 export const engine = (globalThis as unknown as { readonly WebAssembly: Engine }).WebAssembly;
 
-/** Undefined makes the call undefined in Rego. */
+/** Runs a built-in function for the policy. Returning undefined makes the Rego expression undefined. */
 type HostCall = (name: string, args: Value[]) => Value | undefined;
 
 /** After a method has thrown, the state of the instance is undefined. */
@@ -36,7 +36,7 @@ export class PolicyInstance {
   private readonly heap: number;
   private host: HostCall | null = null;
 
-  /** `module` counts its fuel. `data` is JSON. */
+  /** `module` must have been instrumented to count its steps (fuel). `data` is the policy's data document, as JSON. */
   constructor(module: object, data: Buffer) {
     const builtin = (id: number, _context: number, ...args: number[]): number => this.callHost(id, args);
     const env = {

@@ -109,7 +109,7 @@ class Reader {
   }
 
   private scalar(event: Scalar, tag: string, inFlow: boolean): Value {
-    const text = this.textOf(event, inFlow);
+    const text = this.scalarText(event, inFlow);
     this.length += text.length;
     const isPlain = event.style === SCALAR_STYLE.PLAIN;
     if (tag === '!!str' || (tag === '' && !isPlain)) return text;
@@ -127,7 +127,7 @@ class Reader {
     return value ?? null;
   }
 
-  private textOf(event: Scalar, inFlow: boolean): string {
+  private scalarText(event: Scalar, inFlow: boolean): string {
     const { source } = this;
     const text = getScalarValue(source, event);
     const raw = source.slice(event.valueStart, event.valueEnd);

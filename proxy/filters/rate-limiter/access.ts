@@ -1,5 +1,6 @@
-// How the fields of the RateLimiter bear on access, for `easegress diff`. Entries shadow each other and name their
-// policies, so both are compared by what they mean for a request at each boundary that the entries draw.
+// Tells `easegress diff` which changes to a RateLimiter weaken it. The first matching entry of `urls` selects a policy,
+// so fields cannot be compared one by one. Instead, example requests are derived from the entries of both versions, and
+// the policies that they get are compared.
 
 import {
   type AccessFields,
@@ -19,7 +20,7 @@ import { type Mapping, mappingOf, mappingsIn, listOf, textOf } from '#proxy/comm
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { rateAccess } from '#proxy/toolkit/pools/pool-access.ts';
 
-/** With `regex`, it stands for a path that only this expression and the prefix `/` match. */
+/** An example request. If `regex` is set, it stands for a path that only this expression and the prefix `/` match. */
 interface Example {
   readonly method: unknown;
   readonly path: string;

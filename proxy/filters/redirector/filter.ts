@@ -22,7 +22,7 @@ export const redirector = defineFilter({
       return result === text ? null : toLocation(result);
     };
     const locationOf = (request: Url): string | null => {
-      const location = replaced(textOf(request, matchPart));
+      const location = replaced(urlPart(request, matchPart));
       // In Easegress `full` is path and query only, so existing objects may use expressions such as `^/old`.
       return location === null && matchPart === 'full' ? replaced(request.target) : location;
     };
@@ -54,7 +54,7 @@ function locationOfSpelling(request: PipelineRequest, locationOf: (request: Url)
   return locate(path.replaceAll(/%[2-7][\da-f]/gi, (escape) => /[\w.~-]/.exec(decodeEscapes(escape))?.[0] ?? escape));
 }
 
-function textOf({ target, scheme, authority }: Url, part: 'uri' | 'path' | 'full'): string {
+function urlPart({ target, scheme, authority }: Url, part: 'uri' | 'path' | 'full'): string {
   if (part === 'path') return readablePath(rawPathOf(target));
   return part === 'full' ? `${scheme}://${authority}${target}` : target;
 }

@@ -73,15 +73,18 @@ function compileStep(step: Step): CompiledStep {
   const text = JSON.stringify(step);
   const known = recent.get(text);
   if (known !== undefined) return known;
-  const tests = (step.when ?? []).map((condition) => withoutCopies(condition, step));
+  const tests = (step.when ?? []).map((condition) => compileStepCondition(condition, step));
   const compiled = step.onResponse === true ? postponed(tests, step) : { tests, effects: step.do.map(compileAction) };
   if (recent.size >= maxRecent) recent.clear();
   recent.set(text, compiled);
   return compiled;
 }
 
-/** A condition that refuses requests, or tests who sends them, passes on only the values that it has seen. */
-function withoutCopies(condition: Condition, step: Step): Test {
+/**
+ * Compiles a condition. If it controls access, it also removes duplicates of the headers, cookies and parameters that
+ * it reads, so that the server cannot act on a value that was not checked.
+ */
+function compileStepCondition(condition: Condition, step: Step): Test {
   const test = compileCondition(condition);
   const { value = '', equals = '' } = condition;
   const isCheck = isIdentityName(value) || step.do.some(({ respond }) => (respond?.status ?? 0) >= 400);

@@ -147,7 +147,10 @@ export type Condition = z.infer<typeof condition>;
 export type Action = z.infer<typeof action>;
 export type Step = z.infer<typeof step>;
 
-/** Limits a step with `onResponse` to what a server has sent. Proxies that lack the variable apply it to all responses. */
+/**
+ * Restricts an `onResponse` step to upstream responses. Older proxies lack the variable, and run the step for all
+ * responses.
+ */
 export const fromServer: Condition = { value: '$easegress_own_response', not: true };
 
 export const rewriterSchema = defineFilterSchema({

@@ -1,4 +1,4 @@
-// How the fields of the Validator bear on access, for `easegress diff`.
+// Tells `easegress diff` which changes to a Validator weaken it.
 
 import {
   type AccessRule,
@@ -17,7 +17,7 @@ import {
 } from '#proxy/common/contract/access.ts';
 import { tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 
-/** A value passes if it is listed or matches, so a first `regexp` accepts more. */
+/** A value is accepted if it is in `values` or matches `regexp`, so adding a `regexp` accepts more. */
 const accepted = (values: AccessRule) => group(weakerIfUnset, { values, regexp: weakerIfSet });
 
 const token = {
@@ -38,7 +38,7 @@ const ldap = {
 };
 
 export const validatorAccess = {
-  // It admits nobody, but decides where clients log in.
+  // The metadata grants no access, but it decides where clients log in.
   resourceMetadata: { ...each(noDirection, 'resource', 'authorizationServers'), ...harmless('scopes') },
   headers: accepted(credentials),
   jwt: group(weakerIfUnset, token),

@@ -82,7 +82,7 @@ class HeaderCheck implements Check {
 
   check({ headers }: PipelineRequest): Refusal | null {
     for (const { name, test, refusal } of this.rules) {
-      const accepted = headers.getAll(name).find((value) => test(textOf(value)));
+      const accepted = headers.getAll(name).find((value) => test(decodeHeaderValue(value)));
       if (accepted === undefined) return refusal;
       keepHeader(headers, name, accepted);
     }
@@ -91,6 +91,6 @@ class HeaderCheck implements Check {
 }
 
 /** Header values have one character per byte, and are usually meant as UTF-8. */
-function textOf(value: string): string {
+function decodeHeaderValue(value: string): string {
   return /[\x80-\xff]/.test(value) ? Buffer.from(value, 'latin1').toString() : value;
 }

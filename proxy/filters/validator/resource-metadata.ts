@@ -1,4 +1,5 @@
-// Protected resource metadata (RFC 9728). A refusal names the URL of a public document, and that names the issuers of tokens.
+// Protected resource metadata (RFC 9728). The WWW-Authenticate header of a refusal links to a public document, which
+// lists the authorization servers at which the client can get a token.
 
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';

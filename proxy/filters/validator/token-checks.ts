@@ -67,7 +67,10 @@ export class JwtCheck implements Check {
     return this.checkCookie(request, first, others);
   }
 
-  /** A stale cookie of another path or domain must not hide a valid one. If none is valid, the first gives the reason. */
+  /**
+   * Tries each cookie of the configured name, because a browser may also send a stale one for another path or domain.
+   * If none is valid, the refusal of the first is returned.
+   */
   private checkCookie(
     request: PipelineRequest,
     cookie: string,
@@ -86,7 +89,7 @@ export class JwtCheck implements Check {
   }
 }
 
-/** Cookies of one name that are tried. Each costs the check of a signature. */
+/** How many cookies of the same name are tried. Each costs a signature check. */
 const maxCookies = 4;
 
 const acceptAll = (): null => null;

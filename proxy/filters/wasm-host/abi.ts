@@ -80,7 +80,7 @@ const allExports: Readonly<Record<string, string>> = { ...requiredExports, wasm_
 export interface CheckedModule {
   readonly binary: Uint8Array;
   readonly outline: Outline;
-  /** It is built for proxy-wasm. */
+  /** True if the module uses the proxy-wasm ABI, false if it uses that of Easegress. */
   readonly isPlugin: boolean;
 }
 

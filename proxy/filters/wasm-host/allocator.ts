@@ -1,10 +1,8 @@
 // Allocates the values that the gateway returns to a module, normally with the module's `wasm_alloc`.
 //
 // In the Rust SDK of Easegress (0.1.0), that function frees the memory before it returns the address. Writing there
-// corrupts the
-// free list, and the module traps sooner or later. That SDK copies each value immediately and never calls `wasm_free`,
-// so its
-// modules get all values in one region that is unknown to their allocator.
+// corrupts the free list, and the module traps sooner or later. That SDK copies each value immediately and never calls
+// `wasm_free`, so its modules get all values in one region that is unknown to their allocator.
 
 import type { Memory } from '#proxy/toolkit/wasm/engine.ts';
 import { pageBytes } from '#proxy/toolkit/wasm/fuel.ts';

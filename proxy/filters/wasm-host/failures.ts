@@ -1,4 +1,5 @@
-// Failed runs and new instances take time from all other requests of the thread. Beyond a tenth of it, a module pauses.
+// Failed runs and new instances delay all other requests of the thread. A module is paused when they take more than a
+// tenth of the thread's time.
 
 import { asError } from '#proxy/common/primitives/errors.ts';
 

@@ -2,7 +2,8 @@
 //
 //   buffer the bodies that it can ask for ─▶ take a slot ─▶ wasm_run ─▶ result
 //
-// That is the ABI of Easegress; proxy-wasm/ has the other one. A module from a URL is fetched in the background. Until it has arrived, the filter's previous module runs.
+// That is the ABI of Easegress; proxy-wasm/ has the other one. A module from a URL is fetched in the background. Until
+// it has arrived, the filter's previous module runs.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';

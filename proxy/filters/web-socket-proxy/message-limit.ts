@@ -1,7 +1,6 @@
 // Limits the size of WebSocket messages (RFC 6455 5). Frames are counted at their start, so an oversized message is
-// never
-// forwarded beyond the limit. Both sides then get a Close frame with code 1009, each at a frame boundary of its own
-// stream.
+// never forwarded beyond the limit. Both sides then get a Close frame with code 1009, each at a frame boundary of its
+// own stream.
 //
 //   client ─▶ LimitedMessages (up) ─▶ server
 //   client ◀─ LimitedMessages (down) ◀─ server

@@ -7,7 +7,9 @@ import { controlCharacter } from '#proxy/toolkit/fields/header-schema.ts';
 
 type Scope = Pick<FilterScope, 'bytes'>;
 
-/** Editors and `echo` add a line break, which is no part of the credential. Throws unless one line remains. */
+/**
+ * Trims a value from `valueFrom`, because editors and `echo` add a line break. Throws unless exactly one line remains.
+ */
 export function credentialText(scope: Scope, field: SourcedText): string {
   if (typeof field === 'string') return field;
   const text = fileText(scope.bytes(field)).trim();

@@ -1,14 +1,16 @@
-// How edits of headers bear on access, for `easegress diff`. The name of a header is the only hint of its purpose.
+// Tells `easegress diff` which changes to header edits weaken a protection. It judges each header by its name.
 
 import type { AccessRule } from '#proxy/common/contract/access.ts';
 import { type Mapping, listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 
-/** Identities and credentials, and what tells browsers and caches who may read a response. */
+/** Headers that carry an identity or a credential, or that tell browsers and caches who may read a response. */
 const bearsOnAccess =
   /auth|key|token|secret|cookie|user(?!-agent)|role|group|tenant|admin|internal|email|cert|forwarded-for|real-ip|access-control|security|policy|-options|cache-control/i;
 
-/** A map of headers that a filter overwrites. Without an entry, the value of the client or server passes. */
+/**
+ * The rule for headers that a filter overwrites. Removing an entry is weaker, because the sender's value then passes.
+ */
 export const overwrittenHeaders: AccessRule = (before, after) => {
   const [old, now] = [relevantHeaders(before), relevantHeaders(after)];
   const isLost = (name: string): boolean => !(name in now) && !/^(?:access|cache)-control/.test(name);

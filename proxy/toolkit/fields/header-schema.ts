@@ -24,7 +24,9 @@ export function headerMap(description: string) {
   return byHeaderName(headerValue, description);
 }
 
-/** For headers that go to a server, which may need a key. Read them with `credentialTexts`. */
+/**
+ * A header map whose values may use `valueFrom`, for example for an upstream's API key. Read it with `credentialTexts`.
+ */
 export function sourcedHeaderMap(description: string) {
   return byHeaderName(sourced(headerValue, { secrets: true }), description);
 }

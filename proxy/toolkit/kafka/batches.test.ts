@@ -8,7 +8,7 @@ import type { Brokers, Failure, ProduceRequest, ProducerId, RecordBatch } from '
 type Fault = 'none' | 'dropped' | 'unanswered' | 'silent' | 'crashed';
 
 const settled = () => new Promise((resolve) => setImmediate(resolve));
-const textOf = ({ value }: { readonly value: Buffer }): string => value.toString().trimEnd();
+const messageText = ({ value }: { readonly value: Buffer }): string => value.toString().trimEnd();
 
 /** Brokers that check leaders, sizes and sequence numbers as Kafka does. A key is the number of its partition. */
 class Cluster implements Brokers {
@@ -74,7 +74,7 @@ class Cluster implements Brokers {
     if (this.partitions[partition] !== leader) return { kind: 'transient', reason: 'not the leader' };
     const bytes = messages.reduce((sum, { value }) => sum + value.length, 0);
     if (bytes > this.maxBytes) return { kind: 'tooLarge', reason: 'too large' };
-    const culprits = messages.flatMap((message, at) => (textOf(message).startsWith('bad') ? [at] : []));
+    const culprits = messages.flatMap((message, at) => (messageText(message).startsWith('bad') ? [at] : []));
     if (culprits.length > 0)
       return { kind: 'invalid', reason: 'invalid', culprits: this.namesCulprits ? culprits : [] };
     if (producer !== null) {
@@ -87,7 +87,7 @@ class Cluster implements Brokers {
         return { kind: 'sequence', reason: 'out of order' };
       this.sequences.set(`${id} ${partition}`, { epoch, first: sequence, next });
     }
-    this.logs[partition]?.push(...messages.map(textOf));
+    this.logs[partition]?.push(...messages.map(messageText));
     return null;
   }
 }

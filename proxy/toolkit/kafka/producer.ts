@@ -30,7 +30,7 @@ const produceMs = { durable: 5000, leader: 10_000 };
 /** How long a leader waits for its replicas. It reads no other request of the connection meanwhile. */
 const replicationMs = { idempotent: 1000, other: 4000 };
 
-/** Errors that need more than a retry or a refusal. */
+/** Kafka error codes that need special handling, beyond retrying or failing the batch. */
 const kinds: Readonly<Record<string, Failure['kind']>> = {
   MESSAGE_TOO_LARGE: 'tooLarge',
   RECORD_LIST_TOO_LARGE: 'tooLarge',

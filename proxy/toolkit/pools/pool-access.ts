@@ -1,5 +1,5 @@
-// How the fields of pools bear on access, for `easegress diff`. Compile moves most of them into an upstream unit, together
-// with the policies that they name. `diff` compares units, so such a field gets its direction in `upstreamAccess`.
+// Tells `easegress diff` which changes to a pool weaken a protection. `diff` compares compiled units, and the compiler
+// moves most pool fields and their policies into an upstream unit. Those are judged by `upstreamAccess`.
 
 import {
   type AccessFields,
@@ -32,7 +32,9 @@ export function rateAccess(count: string, period: string): AccessFields {
   return each(rule, count, period);
 }
 
-/** If no field is left, the cache may have been removed, and then it shares nothing. */
+/**
+ * Fewer key headers make more clients share a response. But empty settings may mean that the whole cache was removed.
+ */
 const cacheKey: AccessRule = (before, after, parents) =>
   Object.keys(parents[1]).length === 0 ? 'unknown' : weakerIfRemoved(before, after, parents);
 
@@ -72,7 +74,7 @@ export const upstreamAccess = {
     'retry',
     'breaker',
   ),
-  ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'timeLimit', 'timesBody', 'maxConcurrent', 'keepsVersion'),
+  ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'timeLimit', 'timesBody', 'maxConcurrent'),
   ...harmless('serverMaxBodySize', 'serverMaxHeaderFields', 'maxIdleConns', 'maxIdleConnsPerHost'),
   redirects: noDirection,
   rate: group(weakerIfUnset, {
@@ -81,7 +83,7 @@ export const upstreamAccess = {
     burst: weakerIfHigher,
     fleet: weakerIfUnset,
   }),
-  // For servers without TLS, `diff` leaves `tls` out, so that is where another scheme shows.
+  // A change from https to http is reported as the removal of `tls`, so the scheme itself need not be judged.
   ...harmless('endpointScheme'),
   tls: group(weakerIfUnset, {
     ...each(weakerIfUnset, 'verify', 'mesh'),

@@ -80,7 +80,7 @@ const serverErrors = new Uint8Array(1000).fill(1, 500);
 type PoolFailure = 'clientError' | 'internalError' | 'serverError' | 'shortCircuited' | 'timeout';
 export type PoolResult = PoolFailure | 'failureCode' | '';
 
-/** One request passing through this filter. `R` leaves out the results that a subclass or its pool rules out. */
+/** One request to a pool. `R` narrows the results to those that the calling filter can produce. */
 export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCallbacks, AbortListener {
   protected readonly ctx: RequestContext;
   private readonly pool: CompiledPool;

@@ -69,13 +69,13 @@ export class DataFile {
     try {
       await replaceFile(this.file, `{"stores":[${texts.join()}]}`);
       this.savedState = state;
-      this.tell(isComplete ? '' : 'there is too much of it, so the data of the largest filters is left out');
+      this.reportProblem(isComplete ? '' : 'there is too much of it, so the data of the largest filters is left out');
     } catch (error) {
-      this.tell(messageOf(error));
+      this.reportProblem(messageOf(error));
     }
   }
 
-  private tell(reason: string): void {
+  private reportProblem(reason: string): void {
     if (reason !== '' && reason !== this.lastWarning) this.warn({ file: this.file, reason }, 'cannot save shared data');
     this.lastWarning = reason;
   }

@@ -26,9 +26,12 @@ export interface ReplicaDeps {
 const dayMs = 86_400_000;
 /** If a key has more parts than this, its parts from before yesterday are folded into one. */
 const foldAbove = 16;
-/** Ends the stamp of a tombstone, the record of a deleted key. Proxies of version 0.3 see a put of the empty value. */
+/**
+ * The suffix of the stamp of a tombstone (the record of a deleted key). Version 0.3 reads it as a put of an empty
+ * value.
+ */
 const deletedMark = '.deleted';
-/** Roughly what a tombstone takes beside its key. Together they may take as much as the data. */
+/** Estimated bytes of a tombstone, without its key. All tombstones together are limited to `dataLimits.bytes`. */
 const tombstoneOverhead = 200;
 
 export class Replica {
@@ -45,7 +48,7 @@ export class Replica {
   private readonly records = new Map<string, DataRecord>();
   private readonly checksums = new Int32Array(bucketCount);
   private readonly buckets = Array.from({ length: bucketCount }, () => new Set<string>());
-  /** Oldest first. Summaries leave them out, so each proxy can forget them on its own. */
+  /** Deleted keys, oldest first. They are not part of the checksums, so each proxy can discard them independently. */
   private readonly tombstones = new Set<string>();
   private tombstoneBytes = 0;
   private readonly fresh = new Set<string>();
@@ -116,9 +119,9 @@ export class Replica {
     this.reach(record.era);
     if (record.era < this.era) return;
     const { key } = record;
-    const text = textOf(record);
-    if (textOf(this.records.get(key)) !== text) this.settle(key, record);
-    if (textOf(this.records.get(key)) === text) {
+    const text = serializeRecord(record);
+    if (serializeRecord(this.records.get(key)) !== text) this.settle(key, record);
+    if (serializeRecord(this.records.get(key)) === text) {
       this.fresh.delete(key);
       this.repairs.delete(key);
     } else if (this.fresh.delete(key)) {
@@ -153,14 +156,14 @@ export class Replica {
     return { store: this.store, era: this.era, turn: 0, key, stamp: '', base: '', parts: [] };
   }
 
-  /** Merges a key's record with the threads' latest change and `heard`, and publishes it to the threads. */
-  private settle(key: string, heard: DataRecord | null): void {
+  /** Merges a key's record with the threads' latest change and `received`, and publishes it to the threads. */
+  private settle(key: string, received: DataRecord | null): void {
     const known = this.records.get(key);
     let own = known;
     let joined = known;
     const fits = this.table.settle(bytesOf(key), (value, change) => {
       if (change !== changes.none) own = this.changed(known ?? this.blank(key), value, change);
-      joined = own === undefined || heard === null ? (own ?? heard ?? undefined) : joinRecords(own, heard);
+      joined = own === undefined || received === null ? (own ?? received ?? undefined) : joinRecords(own, received);
       if (joined === undefined) return value;
       return isLive(joined) ? valueOf(joined) : null;
     });
@@ -192,7 +195,8 @@ export class Replica {
     const keys = isLive(record) ? this.buckets[bucket] : this.tombstones;
     if (step === 1) keys?.add(key);
     else keys?.delete(key);
-    if (isLive(record)) this.checksums[bucket] = (this.checksums[bucket] as number) + step * crc32(textOf(record));
+    if (isLive(record))
+      this.checksums[bucket] = (this.checksums[bucket] as number) + step * crc32(serializeRecord(record));
     else this.tombstoneBytes += step * (key.length + tombstoneOverhead);
   }
 
@@ -248,7 +252,7 @@ function bytesOf(base64: string): string {
   return Buffer.from(base64, 'base64').toString('latin1');
 }
 
-function textOf(record: DataRecord | undefined): string {
+function serializeRecord(record: DataRecord | undefined): string {
   return record === undefined
     ? ''
     : JSON.stringify([record.key, record.stamp, record.base, record.parts, record.folded]);

@@ -134,7 +134,10 @@ export class DataTable {
     });
   }
 
-  /** For the main thread: atomically stores what `next` makes of the value and its change. Null is a missing key. False without room. */
+  /**
+   * For the main thread: atomically replaces a value with the result of `next`, which also gets the data threads'
+   * pending change. Null stands for a missing key. Returns false if the table is full.
+   */
   settle(key: string, next: (value: string | null, change: Change) => string | null): boolean {
     return withLock(this.words, word.lock, () => {
       this.reclaim();
@@ -266,7 +269,10 @@ export class DataTable {
     this.words[word.clears] = this.at(word.clears) + 1;
   }
 
-  /** If the next write may not fit, drops the deleted entries that the main thread need not hear of. Others move up. */
+  /**
+   * Compacts the entries when the table is nearly full. A deleted entry is dropped, unless the main thread knows its
+   * key and has not collected the deletion yet.
+   */
   private reclaim(): void {
     const freeBytes = heapBytes - this.at(word.usedBytes);
     const hasRoom = this.entries < maxEntries && freeBytes >= dataLimits.keyBytes + dataLimits.valueBytes;

@@ -95,7 +95,7 @@ export class Evaluator {
     if (operand.kind === 'constant' || operand.kind === 'number' || operand.kind === 'nil') {
       const value = constantFor(operand, param);
       if (value === undefined) {
-        const found = operand.kind === 'constant' ? JSON.stringify(operand.value) : textOf(operand);
+        const found = operand.kind === 'constant' ? JSON.stringify(operand.value) : describeConstant(operand);
         this.fail(`expected ${typeNames[param]}, found ${found}`, operand.at);
       }
       return () => value;
@@ -224,7 +224,7 @@ function constantFor(operand: Constant, param: Param): unknown {
   }
 }
 
-function textOf(operand: Constant): string {
+function describeConstant(operand: Constant): string {
   return operand.kind === 'number' ? operand.text : operand.kind;
 }
 

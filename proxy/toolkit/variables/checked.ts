@@ -10,7 +10,7 @@ import { variablesIn } from './text.ts';
 
 export type CopyRemover = (request: PipelineRequest) => void;
 
-/** One for each header, cookie and parameter that the texts read. */
+/** For each header, cookie and parameter that the texts read as a variable, a function that removes its duplicates. */
 export function copyRemovers(texts: readonly string[]): CopyRemover[] {
   return [...new Set(texts.flatMap(variablesIn))].flatMap((variable) => {
     const [, family = '', name = ''] = /^(http|cookie|arg)_(.+)$/.exec(variable.toLowerCase()) ?? [];
@@ -19,7 +19,7 @@ export function copyRemovers(texts: readonly string[]): CopyRemover[] {
 }
 
 const removers: Readonly<Record<string, (name: string) => CopyRemover>> = {
-  // The variable has all lines of the header.
+  // `$http_NAME` contains all lines of the header, so only other spellings of its name are unchecked.
   http(name) {
     const lower = name.replaceAll('_', '-');
     return ({ headers }) => {

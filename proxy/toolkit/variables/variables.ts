@@ -45,7 +45,7 @@ export class Variables {
     return this.decoded;
   }
 
-  /** The current path certainly has one reading. */
+  /** True if the current path has nothing that servers interpret differently, such as escapes or dot segments. */
   get hasPlainPath(): boolean {
     this.readPath();
     return this.isPlain;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { request } from 'node:http';
-import { text as textOf } from 'node:stream/consumers';
+import { text as readText } from 'node:stream/consumers';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
@@ -37,7 +37,7 @@ describe.skipIf(reason !== '')(`orders-to-kafka.yaml${reason}`, () => {
     const headers = { host: 'orders-to-kafka.localhost:8080', cookie, ...more };
     const options = { hostname: '127.0.0.1', port: ports.get('8080'), method: body ? 'POST' : 'GET', headers };
     const response = await responseTo(request(url, options), body);
-    return { status: response.statusCode, headers: response.headersDistinct, body: await textOf(response) };
+    return { status: response.statusCode, headers: response.headersDistinct, body: await readText(response) };
   };
   const cookiesOf = ({ headers }: Awaited<ReturnType<typeof ask>>): string =>
     (headers['set-cookie'] ?? []).map((cookie) => cookie.slice(0, cookie.indexOf(';'))).join('; ');

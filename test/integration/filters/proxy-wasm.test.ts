@@ -12,7 +12,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 
 const signatures = Object.fromEntries(Object.entries(pluginSignatures).map(([name, type]) => [`env.${name}`, type]));
-/** The address and the size. */
+/** Passes a string to a host function, as its address and its size. */
 const span =
   (data: string | Buffer): Code =>
   (assembly) =>
@@ -26,7 +26,7 @@ function plugin(callback: string, run: readonly Code[], more = {}) {
   ]);
 }
 
-it('sends a call from the start of a module to the pool of its own version', async () => {
+it('sends the HTTP call of a starting module to the pool of the new configuration', async () => {
   const port = await reservePort();
   const head = serialized(Object.entries({ ':method': 'GET', ':path': '/keys', ':authority': 'keys' }));
   const run = [drop(call('env.proxy_http_call', span('keys'), span(head), span(''), span(''), 0, 8)), returns(1)];

@@ -26,7 +26,10 @@ import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** How the gateway comes to depend on a silent server. A filter gets a route, on which a request must fail. */
+/**
+ * Configuration that makes the gateway depend on an unresponsive server. Each filter gets a route whose requests must
+ * fail.
+ */
 interface Use {
   readonly filter?: Fields;
   readonly authorization?: string;
@@ -209,7 +212,7 @@ async function start(args: readonly string[]) {
   };
 }
 
-/** Asks like a browser, on a new connection. 0 if there is no response. */
+/** Sends a browser's request on a new connection. Returns the status, or 0 if there is no response. */
 async function statusOf(port: number, path: string, { authorization = '', body = '' } = {}): Promise<number> {
   const headers = { accept: 'text/html', ...(authorization && { authorization }) };
   const sent = request(`http://127.0.0.1:${port}/${path}`, { method: body ? 'POST' : 'GET', headers, agent: false });
@@ -311,7 +314,7 @@ describe.runIf(spawnSync('unshare', ['-rm', 'true']).status === 0)('silence', { 
       }
     });
 
-    it('does not keep it unready', async () => {
+    it('does not keep the process from becoming ready', async () => {
       await expect.poll(() => statusOf(gateway.admin, 'readyz'), { timeout: 60_000 }).toBe(200);
     });
 

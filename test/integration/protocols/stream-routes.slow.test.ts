@@ -252,7 +252,7 @@ describe('a TCPRoute', () => {
     await once(idle.socket.resume(), 'close');
   });
 
-  it('closes all connections if an annotation is misspelt, and leaves the port to no younger route', async () => {
+  it('closes all connections if an annotation is misspelt, and does not hand the port to a newer route', async () => {
     const younger = streamRoute('TCPRoute', 'younger', 'tcp', { to: { b: 1 } });
     await using world = await start([tcpRoute({ to: { a: 1 }, 'allow-ip': '10.0.0.0/8' }), younger]);
     expect([await talk(), world.findings('TCPRoute younger')]).toEqual(['', ['HostConflict spec.parentRefs']]);
@@ -351,7 +351,7 @@ describe('TLSRoutes', () => {
     expect((await ask('web.test', request('ends.test'))).text).toMatch(/^HTTP\/1.1 421/);
   });
 
-  it('agree to the protocol of the Service, and accept clients that offer others', async () => {
+  it('negotiate the protocol of the Service by ALPN, and accept clients that offer others', async () => {
     await using world = await start([]);
     const [service, slice = {}] = streamService('app', (mute.address() as AddressInfo).port);
     const route = streamRoute('TLSRoute', 'ends', 'ends', { to: { app: 1 }, hostnames: ['ends.test'] });
@@ -394,7 +394,7 @@ describe('TLSRoutes', () => {
     expect(await quic.run('closed', before.id)).toMatchObject({ code: 0x100 });
   });
 
-  it('have a browser connect again that reuses the connection of another name', async () => {
+  it('make a browser reconnect if it reuses the connection of another host', async () => {
     await using _ = await start([
       streamRoute('TLSRoute', 'db', 'through', { to: { secure: 1 }, hostnames: ['through.test'] }),
     ]);

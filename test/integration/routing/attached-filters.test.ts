@@ -115,7 +115,7 @@ describe('the annotation', () => {
     expect(gateway.world.findings(`Ingress ${host}`)).toEqual([expect.stringContaining(code)]);
   });
 
-  it('follows address lists, logins and CORS', async () => {
+  it('runs after address lists, logins and CORS', async () => {
     for (const host of ['office', 'pages', 'nginx-resource']) expect(await gateway.outcome(host, '/')).toBe('403');
     expect(await gateway.outcome('any', '/', key)).toBe('401');
     expect((await gateway.world.ask(gateway.http, 'OPTIONS / HTTP/1.1\r\nHost: office\r\n\r\n')).status).toBe(204);
@@ -127,7 +127,7 @@ describe('the annotation', () => {
     expect(await gateway.outcome(host, '/old/a%20b?c')).toBe('app /new/a%20b?c');
   });
 
-  it('keeps requests from a canary whose filters they would skip', async () => {
+  it('sends no requests to a canary if they would skip its filters', async () => {
     expect(await gateway.outcome('unchecked', '/')).toBe('app /');
     expect(gateway.world.findings('Ingress checked-canary')).toContain('CanaryNotServed spec.rules[0].http.paths[0]');
   });

@@ -46,7 +46,9 @@ interface Program {
   readonly inst: readonly { op: number; out: number; arg: number; runes: readonly number[] }[];
 }
 
-/** Random walks through the pattern's program, as UTF-8 or as single bytes, each also with a change. */
+/**
+ * Generates texts by random walks through the compiled pattern, as UTF-8 or as single bytes, and a mutation of each.
+ */
 function textsFor(pattern: string): string[] {
   const { start, inst } = (compileRe2(pattern).re2() as unknown as { prog: Program }).prog;
   const [lastBranch, match, firstRune] = [2, 6, 8];

@@ -46,7 +46,7 @@ class Faults implements AsyncDisposable {
 
   /** Waits until the source has reported what was written. */
   async caughtUp(): Promise<void> {
-    await this.witness.until(() => this.told() === textOf(this.written));
+    await this.witness.until(() => this.told() === formatSorted(this.written));
   }
 
   /** How many upserts and deletes were reported for an object. */
@@ -69,11 +69,11 @@ class Faults implements AsyncDisposable {
   }
 
   private told(): string {
-    return textOf([...this.witness.objects.values()].map(({ name, spec }) => [name, spec['port']] as const));
+    return formatSorted([...this.witness.objects.values()].map(({ name, spec }) => [name, spec['port']] as const));
   }
 }
 
-function textOf(objects: Iterable<readonly [string, unknown]>): string {
+function formatSorted(objects: Iterable<readonly [string, unknown]>): string {
   return [...objects]
     .map((one) => one.join('='))
     .toSorted()

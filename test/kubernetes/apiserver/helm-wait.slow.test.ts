@@ -1,5 +1,5 @@
-// What `--wait` of Helm 4, and so kstatus, makes of our objects. The API server has the CRDs as the chart installs them,
-// with service registries enabled and MQTT disabled.
+// Tests how `--wait` of Helm 4, which uses kstatus, judges the readiness of our objects. The API server has the CRDs as
+// the chart installs them, with service registries enabled and MQTT disabled.
 
 import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises';

@@ -198,7 +198,7 @@ it('refuses outsiders under `strict`, but not members or the gateway', async () 
   await expect.poll(async () => (await askAt(await proxyAddress(), 'intercepted.test')).status, poll).toBe(200);
 });
 
-it('shows that in `status` and `explain`', () => {
+it('shows the state of the mesh in `status` and `explain`', () => {
   const output = (...args: string[]): string =>
     spawnSync(process.execPath, [cli, ...args, '--kubeconfig', inject('cluster').kubeconfig], {
       encoding: 'utf8',

@@ -32,7 +32,7 @@ export async function smallRequests(load: MixedLoad, tally: Tally, kept: boolean
     const began = performance.now();
     await one(tally, never, async () => {
       const response = await ask(load, { secure, agent }, body === null ? `/k/${key}` : '/echo', body);
-      const text = await textOf(response);
+      const text = await readText(response);
       return response.statusCode === 200 && text === expectedBody(key)
         ? null
         : `status ${response.statusCode}, ${text.length} bytes for ${key}`;
@@ -42,14 +42,16 @@ export async function smallRequests(load: MixedLoad, tally: Tally, kept: boolean
   if (agent !== false) agent.destroy();
 }
 
-/** A pool with one silent server must serve every request, and a pool with no other must answer 504. */
+/**
+ * A pool with a silent and a healthy server must serve every request. A pool with only a silent one must answer 504.
+ */
 export async function silentServers(load: MixedLoad, tally: Tally, secure: boolean): Promise<void> {
   const agent = keptAgent(load, secure);
   for (let n = load.seed(); await load.pace.turn(); n++) {
     const path = n % 4 === 0 ? '/silent' : `/half-silent/k/${n}`;
     await one(tally, never, async () => {
       const response = await ask(load, { secure, agent }, path, null);
-      const text = await textOf(response);
+      const text = await readText(response);
       const isRight = path === '/silent' ? response.statusCode === 504 : text === expectedBody(n);
       return isRight ? null : `status ${response.statusCode} for ${path}`;
     });
@@ -87,7 +89,7 @@ async function upload(load: MixedLoad, target: Http1Target, bytes: number, slowl
   const answered = answerOf(sending);
   await sendPattern(sending, bytes, answered);
   const response = await answered;
-  const text = await textOf(response);
+  const text = await readText(response);
   return text === String(bytes) ? null : `status ${response.statusCode}: an upload of ${bytes} bytes became ${text}`;
 }
 
@@ -120,7 +122,7 @@ export function ask(load: MixedLoad, target: Http1Target, path: string, body: st
   return answered;
 }
 
-export async function textOf(response: IncomingMessage): Promise<string> {
+export async function readText(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
   return Buffer.concat(chunks).toString();

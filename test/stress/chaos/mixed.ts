@@ -13,7 +13,7 @@ import { testAuthority, type TestAuthority } from '#test/support/fixtures/tls.ts
 import { reservePort } from '#test/support/ports.ts';
 import { startDeafPort } from '#test/support/servers/deaf-port.ts';
 import { startMuteServer } from '#test/support/servers/mute-server.ts';
-import { textOf } from './http1-clients.ts';
+import { readText } from './http1-clients.ts';
 import { MixedLoad } from './mixed-load.ts';
 import { host, markerOf, writeMixed, type MixedWorld } from './mixed-manifests.ts';
 import { Leavers, MixedOrigin } from './mixed-origin.ts';
@@ -150,7 +150,7 @@ export class Swaps {
 function get(port: number, target: string): Promise<{ status: number; text: string }> {
   return new Promise((resolve) => {
     const sending = request({ host: '127.0.0.1', port, path: target, headers: { host }, agent: false }, (response) => {
-      void textOf(response).then(
+      void readText(response).then(
         (text) => resolve({ status: response.statusCode ?? 0, text }),
         () => resolve({ status: 0, text: '' }),
       );

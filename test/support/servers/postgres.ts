@@ -11,10 +11,13 @@ import { reservePort } from '../ports.ts';
 import { Program } from '../program.ts';
 
 const execute = promisify(execFile);
-/** It refuses to run as root. */
+/** Arguments for `unshare`, because PostgreSQL refuses to run as root. */
 const asUser = ['--user', '--map-user=1000'];
 
-/** With `tls`, clients may ask for it, and all other users must: they log in by SCRAM. `alsoAt`: a test cluster's node. */
+/**
+ * With `tls`, TLS is optional for the user `test`, and required for other users, who log in by SCRAM. `alsoAt` is a
+ * further address to listen on, such as that of a test cluster's node.
+ */
 export async function startPostgres(tls?: KeyedCertificate, alsoAt?: string) {
   const script = join(import.meta.dirname, '../../../hack/install/test-servers/postgres.sh');
   const bin = execFileSync(script, { encoding: 'utf8' }).trim();

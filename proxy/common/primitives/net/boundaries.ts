@@ -1,6 +1,9 @@
 import { addressBytes, ipVersion } from './ip.ts';
 
-/** At least one address of each range that these networks cut the address space into. The first is for documentation. */
+/**
+ * Sample addresses for comparing two address lists: the first of each network, and the neighbours on both sides of it.
+ * The result begins and ends with an address that is reserved for documentation, which stands for any other client.
+ */
 export function boundaryAddresses(networks: readonly string[]): string[] {
   const found = new Set(['203.0.113.1']);
   for (const network of networks) {

@@ -97,7 +97,7 @@ describe('the resolver', () => {
     resolver.dispose();
   });
 
-  it('limits concurrent queries, lets others pass silent ones, and sends no duplicates', () => {
+  it('limits concurrent queries, stops counting unanswered ones, and sends no duplicates', () => {
     const { clock, dns, resolver } = setUp(2);
     const names = ['a.test', 'b.test', 'c.test', 'd.test', 'e.test'];
     void resolver.use(names);

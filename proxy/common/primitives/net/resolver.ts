@@ -1,7 +1,7 @@
 // Keeps the addresses of a set of host names, so that no request waits for DNS. A proxy resolves its static servers
 // with it, and the operator the instances of registries. A name is looked up on first use and then every ten seconds.
-// The last result stays valid while DNS fails. Only changes are reported. Silent names cannot hold up the others: new
-// names go first, and a slow lookup gives up its place.
+// The last result stays valid while DNS fails. Only changes are reported. Unanswered lookups cannot block the others:
+// new names go first, and a lookup stops counting towards `concurrency` after `slowMs`.
 
 import { codeOf } from '../errors.ts';
 

@@ -9,7 +9,7 @@
 // decision. Functions here take raw paths without a query, unless stated otherwise. Readings are decoded.
 
 import { decodedPathOf } from './decoded-path.ts';
-import { inOneAccount } from '../text/regexp.ts';
+import { withSharedBudget } from '../text/regexp.ts';
 import { rawPathOf } from './request-path.ts';
 
 /** The request is at fault, and gets 400. */
@@ -53,7 +53,7 @@ export function settledPath(
   agree: (readings: readonly string[], form: string) => boolean,
 ): string | null {
   if (!isAmbiguous(path)) return path;
-  return inOneAccount(() => {
+  return withSharedBudget(() => {
     if (agree(readingsOf(path), path)) return path;
     const tidy = tidyForm(path);
     if (tidy === null) return null;

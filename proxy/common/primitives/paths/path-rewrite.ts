@@ -8,7 +8,7 @@ import { escapeInPath } from './request-path.ts';
 
 export const leavesPrefix = 'the rewritten path would leave its prefix';
 
-/** Even pieces come from the rewrite, odd ones from the request. Null if one of those escapes its prefix. */
+/** Joins literal text (even indexes) and text from the request (odd indexes). Null if the latter escapes its prefix. */
 export function joinedPath(pieces: readonly string[]): string | null {
   let path = '';
   for (const piece of pieces) path += piece;

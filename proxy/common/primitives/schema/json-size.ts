@@ -1,7 +1,7 @@
 // Estimates the memory that parsing a JSON text takes, without building anything. It depends on the number of values and not
 // on the length: `{},` has three bytes and takes a hundred. The text need not be valid.
 
-/** Bytes, including what the parser needs while it works. */
+/** Estimated bytes for each kind of JSON element, including the parser's temporary memory. */
 const sizes = { slot: 8, container: 96, string: 24, member: 24, number: 104 };
 
 /** Numbers of up to this many characters are shared, not built. */

@@ -121,7 +121,10 @@ function redactNode(schema: SchemaNode, value: unknown, depth: number): unknown 
 /** A bearer token in a template, or a key in the query of a URL. */
 const tokenInText = /(\bBearer (?=[\w.~+/-]{8})|[?&][\w-]{0,32}(?:key|token|secret|password)=)[\w.~+/=%-]+/gi;
 
-/** For `{name: X-Api-Key, value: …}`, `{key: token, values: […]}` and `{value: $arg_token, equals: …}`. */
+/**
+ * Redacts an object in which one field names a credential and another holds its value, such as `{name: X-Api-Key,
+ * value: …}`, `{key: token, values: […]}` or `{value: $arg_token, equals: …}`.
+ */
 function withoutNamedValue(holder: unknown): unknown {
   if (!isMapping(holder) || !isCredentialName(textOf(holder['name'] ?? holder['key'] ?? holder['value'])))
     return holder;
@@ -134,7 +137,9 @@ function withoutNamedValue(holder: unknown): unknown {
   );
 }
 
-/** Hides the texts below names of credentials. References and variables, such as `$http_cookie`, reveal nothing. */
+/**
+ * Redacts all strings under keys that name a credential. `valueFrom` and variables such as `$http_cookie` stay visible.
+ */
 function withoutNamedEntries(value: unknown, isSecret = false): unknown {
   if (typeof value === 'string') return isSecret && !/^(?:\$[a-z]+_[a-z_]+)?$/.test(value) ? redactedText : value;
   if (Array.isArray(value)) return value.map((item) => withoutNamedEntries(item, isSecret));

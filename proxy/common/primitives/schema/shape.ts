@@ -81,7 +81,7 @@ function deriveMeta(schema: z.ZodType): FieldMeta {
     secret: found['secret'] === true,
     protects: found['protects'] === true,
     restricts: typeof found['restricts'] === 'boolean' ? found['restricts'] : undefined,
-    // Only schemas set it.
+    // The cast is safe because only our own schemas set this metadata.
     whenAbsent: found['whenAbsent'] as FieldMeta['whenAbsent'],
     inactive: found['inactive'] === true,
     inactiveValues: Array.isArray(found['inactiveValues']) ? found['inactiveValues'] : [],

@@ -1,9 +1,10 @@
-// Users choose the names of headers, parameters and map entries, so only the name tells what such a value is.
+// Guesses from the name of a header, parameter or map entry whether its value is a credential. No schema can mark these
+// values, because users choose the names.
 
 const credential = /authorization|cookie$|(?:key|auth|jwt|session|token)s?$|secret|passw|credential$|signature/i;
 const identity = /user(?!-agent)|role|tenant|admin|client.?id/i;
 
-/** Such as `X-Api-Key` or `dbPassword`. */
+/** True for names such as `X-Api-Key` and `dbPassword`. */
 export function isCredentialName(name: string): boolean {
   return credential.test(name) && /^[\w${}.-]+$/.test(name);
 }

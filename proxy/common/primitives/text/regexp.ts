@@ -13,7 +13,9 @@ import { abridged } from './wording.ts';
 /** Longer patterns are refused: the automaton grows with them. */
 export const maxPatternLength = 4096;
 
-/** In characters and classes. Counted repetitions are expanded, so 4 KB could take hundreds of megabytes. */
+/**
+ * Maximum size of a pattern with its counted repetitions expanded. Without it, 4 KB could take hundreds of megabytes.
+ */
 const maxWrittenOut = 20_000;
 
 const maxCached = 2048;
@@ -61,7 +63,7 @@ export function beginEffort(milliseconds = 0): void {
 }
 
 /** Runs `ask` under one budget, for a decision with several evaluations. Inside, beginEffort() does nothing. */
-export function inOneAccount<T>(ask: () => T): T {
+export function withSharedBudget<T>(ask: () => T): T {
   beginEffort();
   isAccountShared = true;
   try {

@@ -2,8 +2,8 @@
 // a time, cannot cancel them, and waits for them before it exits. On Linux we therefore send the queries ourselves, with
 // Node's asynchronous resolver and the system's search rules.
 //
-// getaddrinfo still decides wherever it may know better, but only once DNS has proved to answer for the name: it knows
-// other sources than DNS, and the order of IPv4 and IPv6. It also gets the names of /etc/hosts, which need no DNS.
+// getaddrinfo is still needed for sources other than DNS, and to order mixed IPv4 and IPv6 addresses. It is only called
+// when it is unlikely to hang: after DNS has answered promptly for the name, or for a name in /etc/hosts.
 
 import type { LookupAddress, LookupOptions } from 'node:dns';
 import { lookup, Resolver } from 'node:dns/promises';
@@ -19,12 +19,12 @@ export interface NameService {
   readonly system: (name: string, options: LookupOptions) => Promise<LookupAddress[]>;
 }
 
-/** `absent`: there is no such record. `failed`: the server has reported an error, or refused the connection. */
+/** `absent`: there is no such record. `failed`: the server reported an error or is unreachable. `silent`: a timeout. */
 type Answer = LookupAddress[] | 'absent' | 'failed' | 'silent';
 
 /** getaddrinfo only gets names for which DNS has answered within this time. */
 const promptMs = 1000;
-/** How long IPv4 addresses wait for those of IPv6. Some firewalls drop AAAA queries. */
+/** How long to wait for the AAAA answer after the A answer has arrived. Some firewalls drop AAAA queries. */
 const ipv6WaitMs = 2000;
 const configMs = 1000;
 
@@ -71,7 +71,7 @@ function systemLookup(name: string, options: LookupOptions): Promise<LookupAddre
   return lookup(name, { ...options, all: true });
 }
 
-/** Renewed often, because the files can change, and a Resolver reads its servers only once. */
+/** Rereads the configuration after `configMs`, because the files can change and a Resolver reads them only once. */
 function nameService(): NameService {
   if (current !== null && performance.now() < current.until) return current.service;
   // The C library lets these variables override the file.
@@ -98,7 +98,10 @@ function readOptional(file: string): string {
   }
 }
 
-/** After a silent search domain, the later ones are skipped, because they could name another server. */
+/**
+ * Tries the name with each search domain. After a timeout, the remaining domains are skipped, because the same short
+ * name may belong to a different host there.
+ */
 async function search(name: string, options: LookupOptions, service: NameService): Promise<Answer> {
   const { search: domains, ndots } = service.config;
   const qualified = name.endsWith('.') ? [] : domains.map((domain) => `${name}.${domain}`);

@@ -13,7 +13,10 @@ export interface SeriesFamily {
   readonly what: string;
   /** Whether bytes are counted for it. */
   readonly bytes: boolean;
-  /** On a compact page it is left out, or has only what dashboards and alerts need. Default: it is complete. */
+  /**
+   * How the family appears in compact metrics: not at all, or with only what dashboards and alerts need. Default: in
+   * full.
+   */
   readonly compact?: 'omitted' | 'brief';
   /** The failure reasons that are counted, in cell order; at most 11. */
   readonly failures?: readonly string[];

@@ -45,7 +45,7 @@ export function readEvents(mode: EventMode, headers: Headers, body: Uint8Array):
 export function isWanted(event: CloudEvent, path: string, triggers: readonly EventTrigger[]): boolean {
   const matches = (filter: Readonly<Record<string, string>>): boolean =>
     Object.entries(filter).every(([name, wanted]) => {
-      const value = textOf(event[name.toLowerCase()]);
+      const value = formatAttribute(event[name.toLowerCase()]);
       return wanted.endsWith('*') ? value?.startsWith(wanted.slice(0, -1)) === true : value === wanted;
     });
   const passes = ({ path: only, filters }: EventTrigger): boolean =>
@@ -56,12 +56,12 @@ export function isWanted(event: CloudEvent, path: string, triggers: readonly Eve
 export function writeBinary({ data, datacontenttype, ...attributes }: CloudEvent): Response {
   const headers: Record<string, string> = {};
   for (const [name, value] of Object.entries(attributes)) {
-    const text = textOf(value);
+    const text = formatAttribute(value);
     if (text !== undefined) headers[`ce-${name}`] = text.toWellFormed().replace(/[^!#$&-~]+/g, encodeURIComponent);
   }
   if (data === undefined) return new Response(null, { headers });
   const type =
-    textOf(datacontenttype) ?? (data instanceof Uint8Array ? 'application/octet-stream' : 'application/json');
+    formatAttribute(datacontenttype) ?? (data instanceof Uint8Array ? 'application/octet-stream' : 'application/json');
   const raw = data instanceof Uint8Array || (typeof data === 'string' && !isJson(type));
   return new Response(raw ? data : JSON.stringify(data), { headers: { ...headers, 'content-type': type } });
 }
@@ -98,7 +98,7 @@ function readStructured(value: unknown, subject: string): CloudEvent {
     throw new EventError(`${subject} must have either data, or data_base64 in base64`);
   }
   const bytes = new Uint8Array(Buffer.from(encoded, 'base64'));
-  return { ...event, data: dataOf(bytes, textOf(event['datacontenttype']) ?? '') };
+  return { ...event, data: dataOf(bytes, formatAttribute(event['datacontenttype']) ?? '') };
 }
 
 function checked(event: CloudEvent, subject: string, place: string): CloudEvent {
@@ -146,7 +146,7 @@ function essenceOf(type: string): string {
   return (type.split(';')[0] ?? '').trim().toLowerCase();
 }
 
-function textOf(value: unknown): string | undefined {
+function formatAttribute(value: unknown): string | undefined {
   if (value instanceof Date) return value.toISOString();
   if (value instanceof URL) return value.href;
   return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean'

@@ -12,7 +12,7 @@ import { standIns } from './stand-ins.ts';
 const standInScheme = 'stand-in:';
 const ownModules = standIns((specifier) => require(specifier));
 let require: (specifier: string) => unknown;
-/** By URL. */
+/** The URLs of the modules that stand-ins.ts replaces. */
 const isStandIn = Object.create(null) as Record<string, true | undefined>;
 for (const name of Object.keys(ownModules)) isStandIn[standInScheme + name] = true;
 

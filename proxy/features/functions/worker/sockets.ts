@@ -48,7 +48,7 @@ export class Socket extends Duplex {
   /** Writes wait until the connection, and TLS if it is used, is established. */
   protected isReady = false;
   #acknowledged = 0;
-  /** Continues the write or the end that waits. */
+  /** Resumes the pending write() or end(). */
   #next: (() => void) | null = null;
   #timer: NodeJS.Timeout | undefined;
 
@@ -144,7 +144,7 @@ export class Socket extends Duplex {
     done(error);
   }
 
-  /** Node passes `close` whether there was an error. */
+  /** Adds the `hadError` argument that Node's sockets pass to listeners of `close`. */
   override emit(name: string | symbol, ...values: unknown[]): boolean {
     return name === 'close' ? super.emit(name, this.errored !== null) : super.emit(name, ...values);
   }
@@ -227,7 +227,7 @@ export class TLSSocket extends Socket {
     if (event.op !== 'secured') return super.receive(event);
     const { authorized, authorizationError, alpnProtocol, certificate } = event.handshake;
     const { servername, host = this.link?.host ?? '', checkServerIdentity, rejectUnauthorized } = this.#options;
-    // A message turns buffers into plain arrays of bytes.
+    // postMessage() has turned each Buffer into a plain Uint8Array.
     for (const [name, value] of Object.entries(certificate)) {
       if (value instanceof Uint8Array) Reflect.set(certificate, name, Buffer.from(value));
     }

@@ -9,7 +9,7 @@ type Members = Readonly<Record<string, unknown>>;
 /** Node's modules, without any restriction. */
 const builtin = process.getBuiltinModule.bind(process);
 
-/** By module name. They are built on demand, because most functions need none. */
+/** Factories of the reduced modules, by name. They run on demand, because most functions need none. */
 export function standIns(require: (specifier: string) => unknown): Readonly<Record<string, () => Members>> {
   return {
     net() {
@@ -75,7 +75,7 @@ function lookup(address: string, ...rest: unknown[]): void {
   process.nextTick(rest.at(-1) as () => void, null, ...(all ? [[{ address, family: 0 }]] : [address, 0]));
 }
 
-/** Has a function for each of the module's, which fails in the way that its callers expect. */
+/** Builds a copy of `module` whose functions all fail with `message`: by throwing, calling back or rejecting. */
 function refusing(module: object, message: string, promises = false): Members {
   function refuse(...values: unknown[]): unknown {
     const done = values.at(-1);

@@ -1,5 +1,5 @@
 // One connection to Redis or Valkey, through the connect policy. It never reconnects and never repeats a command,
-// because a command whose reply was lost may have run. link.ts starts afresh instead.
+// because a command whose reply was lost may have run. redis-connection.ts starts afresh instead.
 
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';

@@ -13,7 +13,7 @@ import type {
   Subscription,
 } from '../store/store.ts';
 import { splitShared } from '#proxy/common/primitives/mqtt-topics.ts';
-import type { Link } from './link.ts';
+import type { RedisConnection } from './redis-connection.ts';
 import { encodeMessage, type HeldPage, type RetainedSearch, type Results, routingOf } from './protocol.ts';
 
 /** QoS 0 messages are dropped above this. The script bounds the others. */
@@ -30,7 +30,7 @@ export interface SessionHome {
 }
 
 interface Attachment {
-  readonly link: Link;
+  readonly redis: RedisConnection;
   readonly home: SessionHome;
   readonly receiver: Receiver;
   readonly receiveMaximum: number;
@@ -119,7 +119,7 @@ export class RedisSession implements Session {
   }
 
   async publish(message: Message, packetId?: number): Promise<PublishResult> {
-    if (this.#at.link.congested) return 'quotaExceeded';
+    if (this.#at.redis.congested) return 'quotaExceeded';
     const result = await this.#run('publish', { ...routingOf(message), packetId }, encodeMessage(message));
     if (result === false || result === 'quotaExceeded') return 'quotaExceeded';
     if (packetId !== undefined) (this.#held ??= new Set()).add(packetId);
@@ -172,12 +172,12 @@ export class RedisSession implements Session {
   close({ publishWill, expirySeconds }: Parameters<Session['close']>[0], recorded?: () => void): void {
     if (!this.#detach()) return recorded?.();
     const capped = expirySeconds && Math.min(expirySeconds, this.#at.home.limits().maxSessionExpirySeconds);
-    this.#at.link.post('close', { ...this.#at.origin, publishWill, expirySeconds: capped }, recorded);
+    this.#at.redis.post('close', { ...this.#at.origin, publishWill, expirySeconds: capped }, recorded);
   }
 
   #run<Kind extends keyof Results>(kind: Kind, fields: object, body?: Buffer): Promise<Results[Kind] | false> {
     if (this.#state === 'ended') return Promise.resolve(false);
-    return this.#at.link.run(kind, { ...fields, ...this.#at.origin }, body);
+    return this.#at.redis.run(kind, { ...fields, ...this.#at.origin }, body);
   }
 
   #detach(): boolean {
@@ -195,7 +195,7 @@ export class RedisSession implements Session {
   }
 
   #settle(packetId: number): void {
-    this.#at.link.post('acknowledge', { ...this.#at.origin, packetId });
+    this.#at.redis.post('acknowledge', { ...this.#at.origin, packetId });
     this.#acknowledgements++;
     if (this.#paging === 'blocked') this.#paging = 'idle';
   }
@@ -230,7 +230,7 @@ export class RedisSession implements Session {
     if (!page || this.#state !== 'sending' || this.#paging !== 'idle' || this.#unsent.length > 0) return;
     this.#paging = 'asked';
     const acknowledgements = this.#acknowledgements;
-    this.#at.link.post('retained', { ...this.#at.origin, ...page }, (result) => {
+    this.#at.redis.post('retained', { ...this.#at.origin, ...page }, (result) => {
       if (result === false) return;
       if (result.search) page.search = result.search;
       else this.#pages = this.#pages.filter((other) => other !== page);

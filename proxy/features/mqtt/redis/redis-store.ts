@@ -19,7 +19,7 @@ import type {
   StoreOptions,
 } from '../store/store.ts';
 import type { Policy, RedisServer } from './client.ts';
-import { Link } from './link.ts';
+import { RedisConnection } from './redis-connection.ts';
 import { script } from './lua/script.ts';
 import { encodeMessage, type Outcome, type Parcel, type Results, routingOf, type StoreEvent } from './protocol.ts';
 import { RedisSession, type SessionHome } from './redis-session.ts';
@@ -54,8 +54,8 @@ class RedisStore implements Store {
   readonly #sessions = new Map<number, RedisSession>();
   readonly #home: SessionHome;
   #limits: StoreLimits;
-  #link: Link;
-  /** The last link that held a lease. */
+  #redis: RedisConnection;
+  /** The name of the last Redis connection that held a lease. */
   #member: string | undefined;
   #connections = 0;
   #retryMs = FIRST_RETRY_MS;
@@ -81,7 +81,7 @@ class RedisStore implements Store {
       onDrop: options.onDrop,
       forget: (connection) => void this.#sessions.delete(connection),
     };
-    this.#link = this.#connect();
+    this.#redis = this.#connect();
   }
 
   get isStarting(): boolean {
@@ -90,12 +90,12 @@ class RedisStore implements Store {
 
   async open(request: OpenRequest, receiver: Receiver): Promise<Session | OpenRefusal> {
     const { clientId, username, commonName, address, cleanStart, receiveMaximum, will } = request;
-    const link = this.#link;
-    if (link.congested) return 'quotaExceeded';
+    const redis = this.#redis;
+    if (redis.congested) return 'quotaExceeded';
     const connection = ++this.#connections;
     const expirySeconds = Math.min(request.expirySeconds, this.#limits.maxSessionExpirySeconds);
     const origin = { from: clientId, connection };
-    const session = new RedisSession({ link, home: this.#home, receiver, receiveMaximum, expirySeconds, origin });
+    const session = new RedisSession({ redis, home: this.#home, receiver, receiveMaximum, expirySeconds, origin });
     // The reply may already contain messages for this session.
     this.#sessions.set(connection, session);
     const connectOptions = {
@@ -113,9 +113,9 @@ class RedisStore implements Store {
     const body = will && encodeMessage(will.message);
     let result: Results['open'] | false = false;
     try {
-      result = await link.run('open', fields, body);
+      result = await redis.run('open', fields, body);
       // The operations of other clients run in between.
-      while (result === 'again') result = await link.run('open', { ...fields, isRepeated: true }, body);
+      while (result === 'again') result = await redis.run('open', { ...fields, isRepeated: true }, body);
     } finally {
       if (typeof result !== 'object') this.#sessions.delete(connection);
     }
@@ -125,19 +125,19 @@ class RedisStore implements Store {
   }
 
   async publish(message: Message): Promise<PublishResult> {
-    if (this.#link.congested) return 'quotaExceeded';
-    return (await this.#link.run('publish', routingOf(message), encodeMessage(message))) || 'quotaExceeded';
+    if (this.#redis.congested) return 'quotaExceeded';
+    return (await this.#redis.run('publish', routingOf(message), encodeMessage(message))) || 'quotaExceeded';
   }
 
   async list(query: SessionQuery): Promise<{ total: number; sessions: SessionSummary[] }> {
-    const link = this.#link;
-    const { total, ids = [] } = await findSessions(link, query);
-    const found = await Promise.all(ids.map((clientId) => summaryOf(link, clientId)));
+    const redis = this.#redis;
+    const { total, ids = [] } = await findSessions(redis, query);
+    const found = await Promise.all(ids.map((clientId) => summaryOf(redis, clientId)));
     return { total, sessions: found.filter((session) => session !== undefined) };
   }
 
   end(clientId: string): Promise<boolean> {
-    return this.#link.run('terminate', { clientId: clientId.toWellFormed() });
+    return this.#redis.run('terminate', { clientId: clientId.toWellFormed() });
   }
 
   figures(): StoreStats {
@@ -152,12 +152,12 @@ class RedisStore implements Store {
     if (this.#closed) return;
     this.#closed = true;
     clearTimeout(this.#retry);
-    await this.#link.leave();
+    await this.#redis.leave();
   }
 
-  #connect(): Link {
+  #connect(): RedisConnection {
     const { server, outbound, object, log } = this.#options;
-    const link = new Link({
+    const redis = new RedisConnection({
       server,
       policy: outbound,
       prefix: `easegress:mqtt:{${object}}:`,
@@ -173,9 +173,9 @@ class RedisStore implements Store {
         ),
       onFailure: (error) => this.#failed(error),
     });
-    // The clients of the previous link are gone, and their sessions need not wait for its lease to expire.
-    if (this.#member !== undefined) link.post('retire', { node: this.#member });
-    return link;
+    // The clients of the previous connection are gone, and their sessions need not wait for its lease to expire.
+    if (this.#member !== undefined) redis.post('retire', { node: this.#member });
+    return redis;
   }
 
   #dispatch({ events, messages }: Parcel): void {
@@ -200,7 +200,7 @@ class RedisStore implements Store {
     if (this.#closed) {
       // The broker is gone, so another proxy has to publish the will. Nothing can be done if this fails.
       const will = { ...client, expirySeconds, sequence };
-      this.#link.run('returnWill', { will }, encodeMessage(message)).catch(() => {});
+      this.#redis.run('returnWill', { will }, encodeMessage(message)).catch(() => {});
       return;
     }
     const expiresAt = expirySeconds === undefined ? undefined : Date.now() + expirySeconds * 1000;
@@ -217,7 +217,7 @@ class RedisStore implements Store {
 
   #ticked({ figures, outOfMemory, sequence }: Results['tick']): void {
     const { log } = this.#options;
-    if (this.#member !== this.#link.node) log.info(this.#fields(), 'connected to the MQTT store');
+    if (this.#member !== this.#redis.node) log.info(this.#fields(), 'connected to the MQTT store');
     if (outOfMemory && !this.#outOfMemory) {
       log.error(this.#fields(), 'the MQTT store is out of memory and refuses new messages; raise its maxmemory');
     }
@@ -225,7 +225,7 @@ class RedisStore implements Store {
       log.error(this.#fields(), 'the MQTT store has lost sessions or messages; give its server an append-only file');
     }
     this.#sequence = sequence;
-    this.#member = this.#link.node;
+    this.#member = this.#redis.node;
     this.#outOfMemory = outOfMemory;
     this.#figures = figures;
     this.#retryMs = FIRST_RETRY_MS;
@@ -242,7 +242,7 @@ class RedisStore implements Store {
       );
     }
     this.fault = error.message;
-    this.#retry = setTimeout(() => (this.#link = this.#connect()), jittered(this.#retryMs)).unref();
+    this.#retry = setTimeout(() => (this.#redis = this.#connect()), jittered(this.#retryMs)).unref();
     this.#retryMs = Math.min(this.#retryMs * 2, MAX_RETRY_MS);
   }
 
@@ -251,25 +251,28 @@ class RedisStore implements Store {
   }
 }
 
-async function findSessions(link: Link, { contains, offset, limit }: SessionQuery): Promise<Results['slice']> {
+async function findSessions(
+  redis: RedisConnection,
+  { contains, offset, limit }: SessionQuery,
+): Promise<Results['slice']> {
   if (!contains) {
     const range = { offset: Math.min(offset, MAX_RANK), limit: Math.min(limit, MAX_RANK) };
-    return (await link.run('slice', range)) || { total: 0 };
+    return (await redis.run('slice', range)) || { total: 0 };
   }
   const ids: string[] = [];
   let page: Results['list'] = {};
   do {
-    page = (await link.run('list', { contains: contains.toWellFormed(), after: page.after })) || {};
+    page = (await redis.run('list', { contains: contains.toWellFormed(), after: page.after })) || {};
     ids.push(...(page.ids ?? []));
   } while (page.after !== undefined);
   return { total: ids.length, ids: ids.slice(offset, offset + limit) };
 }
 
-async function summaryOf(link: Link, clientId: string): Promise<SessionSummary | undefined> {
+async function summaryOf(redis: RedisConnection, clientId: string): Promise<SessionSummary | undefined> {
   // A scan may return a subscription twice.
   const byFilter = new Map<string, SessionSummary['subscriptions'][number]>();
   for (let from = '0'; ;) {
-    const page = await link.run('summary', { clientId, cursor: from });
+    const page = await redis.run('summary', { clientId, cursor: from });
     if (!page) return undefined;
     const { cursor, subscriptions = [], ...session } = page;
     for (const subscription of subscriptions) byFilter.set(subscription.filter, subscription);

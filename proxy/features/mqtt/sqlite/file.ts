@@ -12,7 +12,7 @@ export type SqliteThreadRole = 'easegress-sqlite-thread';
 const timeoutMs = 60_000;
 
 export class StoreFile {
-  /** Without the write-ahead log. */
+  /** The size of the file, not counting the write-ahead log. */
   bytes = 0;
   readonly #worker: Worker;
   readonly #asked: ((reply: Reply) => void)[] = [];

@@ -9,18 +9,18 @@ import { type Entry, qosOf, type Terms } from '../store/outbox.ts';
 import { type Batch, digestOf, op, toJson } from './format.ts';
 
 export class Journal implements StoreObserver {
-  /** Rises with every change. */
+  /** Counts all changes, so that a caller can tell whether an operation has changed anything. */
   changes = 0;
   readonly #onChange: () => void;
   #lastId = 0;
 
-  // What the file holds, with the id of each row. For a message, the number of rows that refer to it.
+  // The objects that are saved in the file, with their row ids. Messages have a reference count instead.
   readonly #sessions = new Map<SessionState, number>();
   readonly #entries = new Map<Entry, number>();
   readonly #retained = new Set<Kept>();
   readonly #references = new Map<Kept, number>();
 
-  // What has changed. Clients wait for the changes in `#batch`, so those cannot pile up and need not be merged.
+  // The unsaved changes. Clients wait for those in `#batch`, so they cannot pile up and need not be merged.
   #batch: Batch = [];
   readonly #changedSessions = new Set<SessionState>();
   /** The id of the entry's session, or 0 if the entry is gone. */
@@ -124,7 +124,7 @@ export class Journal implements StoreObserver {
       }
     }
     this.#changedRetained.clear();
-    // Last, because a message may have moved to another queue.
+    // Unreferenced messages are deleted last, because a message may have moved to another queue.
     for (const kept of unreferred) {
       const left = (this.#references.get(kept) ?? 1) - 1;
       if (left > 0) this.#references.set(kept, left);
@@ -150,7 +150,7 @@ export class Journal implements StoreObserver {
     return state.outbox.onChange && this.#sessions.get(state);
   }
 
-  /** True for the first reference. */
+  /** Increments the message's reference count. Returns true if this is its first reference. */
   #refer(kept: Kept): boolean {
     const count = this.#references.get(kept) ?? 0;
     this.#references.set(kept, count + 1);

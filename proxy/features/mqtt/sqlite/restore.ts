@@ -55,7 +55,7 @@ export async function restore(file: StoreFile, memory: MemoryStore, journal: Jou
     journal.adoptRetained(kept);
     memory.restoreRetained(kept);
   });
-  // Last, so that the journal does not take the restored queues for changes.
+  // Sessions are registered last. Otherwise the journal would record their restored queues as new changes.
   for (const [id, state] of sessions) journal.adoptSession(state, id, true);
   return lastSequence;
 }

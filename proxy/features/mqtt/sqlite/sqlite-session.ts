@@ -92,7 +92,7 @@ export class DeliveryGate implements Receiver {
   readonly #receiver: Receiver;
   readonly #commits: Commits;
   readonly #onTooLarge: () => void;
-  /** What the last held packet waits for. */
+  /** The commit that the most recently delayed packet waits for. */
   #awaited: Promise<void> | undefined;
   #heldBytes = 0;
 

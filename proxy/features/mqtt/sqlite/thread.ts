@@ -16,7 +16,7 @@ export type Request =
 
 export type Reply = { readonly rows: Value[][]; readonly fileBytes: number } | { readonly fault: string };
 
-/** The store that this one replaces may still be closing. */
+/** How long to wait for the file lock, which the previous store may hold while it closes. */
 const lockWaitMs = 1000;
 /** A page is small, so that the data thread serves requests in between. */
 const maxPageRows = 1000;

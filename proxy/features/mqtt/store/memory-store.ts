@@ -156,7 +156,7 @@ export class MemoryStore implements Store {
     return Object.assign(this.#create(saved.client), saved);
   }
 
-  /** Limits do not apply, because lower limits discard nothing. */
+  /** Adds a saved subscription without checking limits, because lowering a limit must not discard existing state. */
   restoreSubscription(state: SessionState, subscription: Subscription): void {
     const { limits } = this.#account;
     this.#account.limits = { ...limits, maxSubscriptions: Infinity, maxSessionBytes: Infinity };
@@ -181,7 +181,9 @@ export class MemoryStore implements Store {
     for (const state of this.#sessions.values()) this.#disconnect(state, undefined);
   }
 
-  /** Forgets everything without a word to the observer, and publishes no wills. A reason also ends the connections. */
+  /**
+   * Drops all state without notifying the observer or publishing wills. With a `reason`, it also ends the connections.
+   */
   abandon(reason?: EndReason): void {
     this.#cancelSweep?.();
     for (const state of this.#sessions.values()) {

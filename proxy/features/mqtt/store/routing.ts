@@ -16,7 +16,7 @@ export class Routing {
   readonly retained = new RetainedMessages();
   readonly #scope: OutboxScope;
   readonly #evict: (session: SessionState) => void;
-  /** That of the latest message. */
+  /** The sequence number of the latest message. */
   sequence = 0;
 
   /** `evict` ends a session that is not persistent and has a full queue. */

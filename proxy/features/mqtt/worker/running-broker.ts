@@ -18,7 +18,7 @@ import { BrokerLog } from './broker-log.ts';
 export interface RunningDeps {
   readonly log: Log;
   readonly outbound: Outbound;
-  /** Empty if the proxy has none. */
+  /** The value of --state-dir, or empty if it is not set. */
   readonly stateDir: string;
   readonly slot: (pipeline: string) => PipelineSlot<PipelineInstance>;
 }

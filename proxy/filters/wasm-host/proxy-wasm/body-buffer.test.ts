@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
 import { BodyBuffer } from './body-buffer.ts';
 
-it('behaves like a string, and leaves the first chunk unchanged', () => {
+it('splices as a string would, and leaves the first chunk unchanged', () => {
   fc.assert(
     fc.property(fc.string(), fc.array(fc.tuple(fc.nat(20), fc.nat(20), fc.string())), (first, edits) => {
       const [buffer, chunk] = [new BodyBuffer(), Buffer.from(first)];
@@ -17,7 +17,7 @@ it('behaves like a string, and leaves the first chunk unchanged', () => {
   );
 });
 
-it('moves a body of 4,000 chunks only a few times', () => {
+it('reallocates only a few times for 4,000 chunks', () => {
   const buffer = new BodyBuffer();
   const places = new Set<unknown>();
   for (let i = 0; i < 4000; i++) {

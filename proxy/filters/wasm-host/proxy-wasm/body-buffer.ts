@@ -1,11 +1,14 @@
-// The part of a body that a module has not let go yet, in one piece. A module may read or change it after each chunk, so
-// the memory grows by doubling, and a change moves only the bytes behind it.
+// A contiguous buffer for the body bytes that a proxy-wasm module has paused. The module may read or change them after
+// each chunk. To keep that linear, the capacity doubles, and a change only moves the bytes that follow it.
 
 const empty = Buffer.alloc(0);
 
 export class BodyBuffer {
   bytes: Buffer = empty;
-  /** Starts with `bytes`, unless those are still the first chunk, which belongs to its sender. */
+  /**
+   * The allocation behind `bytes`. It is empty while `bytes` is the first chunk, which is borrowed and must not be
+   * changed.
+   */
   private memory: Buffer = empty;
 
   append(data: Buffer): void {
@@ -26,7 +29,7 @@ export class BodyBuffer {
     this.bytes = this.memory.subarray(0, length);
   }
 
-  /** The former `bytes` never change again. */
+  /** Empties the buffer without reusing its memory, so the caller can keep the previous `bytes`. */
   clear(): void {
     this.bytes = this.memory = empty;
   }

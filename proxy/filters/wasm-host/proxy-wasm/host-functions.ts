@@ -49,7 +49,7 @@ export function hostFunctions(instance: InstanceHost): Readonly<Record<PluginImp
   };
 }
 
-/** Runs a change to the current request, which holds `bytes` more afterwards. */
+/** Applies a module's change to the current request. `bytes` is how much the change adds to its headers. */
 function change({ stream }: InstanceHost, bytes: number, make: (stream: StreamHost) => void): number {
   if (stream === null) return status.badArgument;
   try {
@@ -69,8 +69,8 @@ function headerFunctions(instance: InstanceHost) {
     if (type === 2) return stream?.responseHead;
     if (type === 6) return calls.response?.head;
     if (type === 7) return calls.response === null ? undefined : { headers: calls.response.trailers };
-    const passage = type < 2 ? stream?.request : type < 4 ? stream?.response : null;
-    return type % 2 === 0 ? passage?.message : passage?.trailers;
+    const filtered = type < 2 ? stream?.request : type < 4 ? stream?.response : null;
+    return type % 2 === 0 ? filtered?.message : filtered?.trailers;
   };
   const edit = (type: number, bytes: number, make: (map: HeaderMap) => void): number => {
     const map = type < 4 ? mapOf(type) : undefined;
@@ -102,11 +102,11 @@ function headerFunctions(instance: InstanceHost) {
 }
 
 function bufferFunctions(instance: InstanceHost) {
-  const passageOf = (type: number) =>
+  const messageOfBuffer = (type: number) =>
     type === 0 ? instance.stream?.request : type === 1 ? instance.stream?.response : null;
   const bufferOf = (type: number): Buffer | undefined => {
     if (type === 4) return instance.calls.response?.body;
-    return type === 6 ? empty : type === 7 ? instance.plugin.configuration : passageOf(type)?.body;
+    return type === 6 ? empty : type === 7 ? instance.plugin.configuration : messageOfBuffer(type)?.body;
   };
   return {
     proxy_get_buffer_bytes: (type: number, start: number, most: number, result: number, size: number) =>
@@ -117,10 +117,10 @@ function bufferFunctions(instance: InstanceHost) {
       return instance.memory.giveNumber(buffer.length, size) || instance.memory.giveNumber(0, flags);
     },
     proxy_set_buffer_bytes(type: number, start: number, replaced: number, data: number, size: number) {
-      const passage = passageOf(type);
-      if (passage?.body === undefined) return status.notFound;
+      const filtered = messageOfBuffer(type);
+      if (filtered?.body === undefined) return status.notFound;
       const bytes = instance.memory.data(data, size);
-      return change(instance, 0, () => passage.spliceBody(start >>> 0, replaced >>> 0, bytes));
+      return change(instance, 0, () => filtered.spliceBody(start >>> 0, replaced >>> 0, bytes));
     },
   } satisfies Functions;
 }
@@ -135,8 +135,8 @@ function flowFunctions(instance: InstanceHost) {
       return status.ok;
     },
     proxy_continue_stream(type: number) {
-      const passage = type === 0 ? instance.stream?.request : instance.stream?.response;
-      instance.later(() => passage?.proceed());
+      const filtered = type === 0 ? instance.stream?.request : instance.stream?.response;
+      instance.later(() => filtered?.proceed());
       return status.ok;
     },
     proxy_close_stream: () => change(instance, 0, (stream) => stream.fail(new Error('it reset the request'))),
@@ -196,7 +196,10 @@ function dataFunctions(instance: InstanceHost) {
   // Modules that import the functions for shared data always have a table.
   const table = instance.plugin.table as DataTable;
   const text = (address: number, size: number): string => instance.memory.text(address, size);
-  /** A version that all proxies agree on. It is never 0, which means any version. */
+  /**
+   * The compare-and-swap token of a value. It is a hash, so that all proxies agree. It is never 0, which skips the
+   * comparison.
+   */
   const casOf = (value: string): number => createHash('sha256').update(value, 'latin1').digest().readInt32LE() || 1;
   const mismatch = new Error('the value has changed');
   return {
@@ -217,7 +220,7 @@ function dataFunctions(instance: InstanceHost) {
       try {
         table.update(text(key, keySize), changes.put, (former) => {
           if (cas !== 0 && former !== '' && cas !== casOf(former)) throw mismatch;
-          // The ABI has no other way to delete a key.
+          // An empty value deletes the key, because the ABI has no call for that.
           return text(value, size) || null;
         });
         return status.ok;

@@ -1,4 +1,5 @@
-// What the parts of the proxy-wasm host see of each other. A plug-in has instances, and an instance has a stream for each request.
+// The interfaces between the parts of the proxy-wasm host. A plug-in has instances, and an instance has a stream for
+// each request.
 
 import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
@@ -11,7 +12,7 @@ import type { Callbacks } from './abi.ts';
 import { HttpCalls } from './http-calls.ts';
 import { PluginMemory } from './memory.ts';
 import { Metrics } from './metrics.ts';
-import { Passage } from './passage.ts';
+import { FilteredMessage } from './filtered-message.ts';
 
 export interface PluginHost {
   readonly loaded: LoadedModule;
@@ -47,9 +48,9 @@ export interface InstanceHost {
 export interface StreamHost {
   readonly id: number;
   readonly ctx: RequestContext;
-  readonly request: Passage<PipelineRequest>;
-  readonly response: Passage<PipelineResponse> | null;
-  /** Also that of a local response, which a module reads when it logs the request. */
+  readonly request: FilteredMessage<PipelineRequest>;
+  readonly response: FilteredMessage<PipelineResponse> | null;
+  /** The head of the upstream's response or of a local one. A module reads it when it logs the request. */
   readonly responseHead: PipelineResponse | undefined;
   properties: Map<string, string> | null;
   headerBytes: number;

@@ -37,15 +37,15 @@ interface Caller {
   later(step: () => void): void;
 }
 
-/** For each instance. */
+/** Maximum concurrent calls of one module instance. */
 export const maxHttpCalls = 1000;
 const usualTimeoutMs = 30_000;
 
 export class HttpCalls {
-  /** Only while the module is told of it. */
+  /** The response that the module can read. It is only set during `proxy_on_http_call_response`. */
   response: CallResponse | null = null;
   private readonly instance: Caller;
-  /** By token: ends the call. */
+  /** For each call in progress, by its token: a function that cancels it. */
   private readonly open = new Map<number, () => void>();
   private lastToken = 0;
 
@@ -93,8 +93,8 @@ export class HttpCalls {
     const finish = (response: CallResponse | null): void => {
       stopTimer();
       // A pool can fail at once, and a module that then calls again must not starve the thread.
-      if (call === null) scope.timer(0, () => this.tell(token, response));
-      else this.tell(token, response);
+      if (call === null) scope.timer(0, () => this.deliverResponse(token, response));
+      else this.deliverResponse(token, response);
     };
     let stopWatching: (() => void) | undefined;
     const giveUp = (): void => {
@@ -128,8 +128,8 @@ export class HttpCalls {
     });
   }
 
-  /** A call that failed has no headers. */
-  private tell(token: number, response: CallResponse | null): void {
+  /** Passes a response to the module. The ABI reports a failed call (null) as a response without headers. */
+  private deliverResponse(token: number, response: CallResponse | null): void {
     if (!this.open.delete(token)) return;
     const { instance } = this;
     const sizes =

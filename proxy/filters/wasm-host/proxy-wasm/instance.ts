@@ -1,7 +1,7 @@
 // One instance of a proxy-wasm module, with its root context, its timer and a context for each request.
 //
-// A module must not be entered while it runs. So what a host function sets off, such as resuming a request, waits in later()
-// until the callback has returned.
+// A module is not reentrant. Effects of a host function that could call it again, such as resuming a request, are
+// therefore queued with later() until the current callback has returned.
 
 import { discard } from '#proxy/toolkit/wasm/discard.ts';
 import { engine, type Memory, type Table } from '#proxy/toolkit/wasm/engine.ts';
@@ -26,7 +26,7 @@ export class Instance implements InstanceHost {
   readonly streams = new Map<number, StreamHost>();
   readonly rootProperties = new Map<string, string>();
   stream: StreamHost | null = null;
-  /** It takes no new requests, and ends with its last one. */
+  /** A retired instance takes no new requests, and stops when its last request ends. */
   isRetired = false;
   private isOver = false;
   private readonly limit = new TimeLimit();

@@ -13,7 +13,7 @@ const maxDefined = 10_000;
 
 interface Metric {
   readonly type: number;
-  /** One element. */
+  /** A one-element view of the metric's value. */
   readonly value: BigInt64Array;
   readonly add: ((amount: number) => void) | null;
   readonly count: (() => void) | null;

@@ -65,7 +65,7 @@ const ofRequest = new Map(
   }),
 );
 
-/** A further part of the path selects one field. */
+/** Properties that are header maps. A longer path, such as `request.headers.accept`, selects one header. */
 const headerMaps = new Map<string, (stream: StreamHost) => HeaderMap | undefined>([
   ['request.headers', ({ request }) => request.message],
   ['response.headers', ({ responseHead }) => responseHead],
@@ -89,7 +89,7 @@ export function propertyOf(
   return value ?? stream?.properties?.get(name) ?? rootProperties.get(name);
 }
 
-/** Only this module can read it. */
+/** Stores a property. Other modules and filters cannot read it. */
 export function setProperty({ stream, rootProperties }: InstanceHost, path: string, value: string): void {
   const own = stream === null ? rootProperties : (stream.properties ??= new Map());
   if (own.set(nameOf(path), value).size > maxOwnProperties)
@@ -100,7 +100,7 @@ function nameOf(path: string): string {
   return (path.endsWith('\0') ? path.slice(0, -1) : path).replaceAll('\0', '.');
 }
 
-/** Modules trust these values, so a certificate that is not valid has none. */
+/** A property of the client certificate. It is absent unless the certificate was verified, because modules trust it. */
 function ofClient(read: (certificate: PeerCertificate) => Value): (stream: StreamHost) => Value {
   return ({ ctx }) => {
     const { authorized = false, certificate = null } = ctx.peer.tls ?? {};

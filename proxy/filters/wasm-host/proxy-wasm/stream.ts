@@ -8,7 +8,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { rootId } from './abi.ts';
 import type { InstanceHost, StreamHost } from './host.ts';
-import { Passage } from './passage.ts';
+import { FilteredMessage } from './filtered-message.ts';
 
 export type StreamResult = '' | 'responded' | 'wasmError';
 
@@ -16,8 +16,8 @@ export class Stream implements StreamHost {
   readonly id: number;
   readonly instance: InstanceHost;
   readonly ctx: RequestContext;
-  readonly request: Passage<PipelineRequest>;
-  response: Passage<PipelineResponse> | null = null;
+  readonly request: FilteredMessage<PipelineRequest>;
+  response: FilteredMessage<PipelineResponse> | null = null;
   properties: Map<string, string> | null = null;
   headerBytes = 0;
   /** The module's own response, or ours for its failure. Nothing reaches the module afterwards. */
@@ -31,10 +31,10 @@ export class Stream implements StreamHost {
     this.instance = instance;
     this.ctx = ctx;
     this.id = instance.add(this);
-    this.request = new Passage(this, request, () => this.forward());
+    this.request = new FilteredMessage(this, request, () => this.forward());
   }
 
-  /** Whether the module still takes part. */
+  /** Whether the module still gets callbacks for this request. */
   get isLive(): boolean {
     return this.local === null && !this.isDone;
   }
@@ -86,10 +86,10 @@ export class Stream implements StreamHost {
       }
       // Without a response yet, this ends the upstream call, and the hook replaces its outcome.
       if (this.response === null) return this.request.drop(cause);
-      const { message, hasLeft } = this.response;
+      const { message, isHeadForwarded } = this.response;
       this.response.drop(cause);
-      if (!hasLeft) this.replace(message);
-      this.letGo();
+      if (!isHeadForwarded) this.replace(message);
+      this.releaseResponse();
     });
   }
 
@@ -107,9 +107,9 @@ export class Stream implements StreamHost {
     if (!this.isLive) return this.replace(response);
     this.release = this.ctx.holdResponse();
     const mayWait = this.release !== null;
-    this.response = new Passage(this, response, () => this.letGo());
+    this.response = new FilteredMessage(this, response, () => this.releaseResponse());
     this.response.begin(mayWait);
-    if (mayWait || this.response.hasLeft) return;
+    if (mayWait || this.response.isHeadForwarded) return;
     throw new Error(`filter ${this.instance.plugin.scope.name}: the module stopped a response that cannot wait`);
   }
 
@@ -120,7 +120,7 @@ export class Stream implements StreamHost {
     this.ctx.fail(this.local.error);
   }
 
-  private letGo(): void {
+  private releaseResponse(): void {
     const { release } = this;
     this.release = null;
     release?.();

@@ -31,9 +31,9 @@ export const builtinFunctions: Functions = {
   print: variadic([], 'any', (...values) => sprintAll(values)),
   println: variadic([], 'any', (...values) => `${values.map(sprint).join(' ')}\n`),
   printf: variadic(['string'], 'any', (format, ...values) => sprintf(format, values)),
-  html: variadic([], 'any', (...values) => escapeHtml(textOf(values))),
-  js: variadic([], 'any', (...values) => escapeJs(textOf(values))),
-  urlquery: variadic([], 'any', (...values) => escapeQuery(textOf(values))),
+  html: variadic([], 'any', (...values) => escapeHtml(printArguments(values))),
+  js: variadic([], 'any', (...values) => escapeJs(printArguments(values))),
+  urlquery: variadic([], 'any', (...values) => escapeQuery(printArguments(values))),
   eq: variadic(['any'], 'any', (first, ...others) => {
     if (others.length === 0) throw new Fault('`eq` needs two values');
     return others.some((other) => isEqual(first, other));
@@ -128,7 +128,7 @@ function isLess(a: unknown, b: unknown): boolean {
   return (a as number) < (b as number);
 }
 
-function textOf(values: readonly unknown[]): string {
+function printArguments(values: readonly unknown[]): string {
   const text =
     values.length === 1 && typeof values[0] === 'string'
       ? values[0]

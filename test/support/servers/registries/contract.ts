@@ -278,7 +278,7 @@ function announcements(server: Server): void {
   const lists = (service: string, places: readonly string[]): Promise<void> =>
     expect.poll(async () => (await server().list(service)).toSorted(), soon).toEqual(places);
 
-  test('announces beyond its own end, and a successor withdraws only its own entries', async () => {
+  test('leaves its entries registered when it stops, and a successor withdraws only its own entries', async () => {
     await fill(server(), 'd7', 1);
     {
       await using _ours = reconciler('one', [entry('d7', 2), entry('d7', 3), entry('d7-gone', 3)]);
@@ -297,7 +297,7 @@ function announcements(server: Server): void {
     await lists('d7', at(1, 4));
   });
 
-  test('announces again when the registry has forgotten', async () => {
+  test('announces again when the registry has lost its entries', async () => {
     await using _reconciler = reconciler('three', [entry('again', 1)]);
     await lists('again', at(1));
     await server().forget('again');

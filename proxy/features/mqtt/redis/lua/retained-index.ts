@@ -1,4 +1,4 @@
-// The script's part that finds the retained topics for a filter. `retained-topics` is sorted, which is enough for filters
+// The part of the script that finds the retained topics for a filter. `retained-topics` is sorted, which is enough for filters
 // without `+`. For the others, `retained-levels` lists each topic once for each of its levels:
 //
 //   digest of (position, level) · depth of the topic · name of the topic

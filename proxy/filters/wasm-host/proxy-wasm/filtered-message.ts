@@ -1,8 +1,9 @@
 // A request or a response on its way through a proxy-wasm module: head, body and trailers. The module can pause at each. A paused
 // head stops everything until the module resumes it. A paused body is buffered, and the module is called again with more.
 //
-// The head waits for the first bytes that the module lets go, so a module that buffers a body can still answer instead, and
-// the length of a changed body is known. Streams, and responses of unknown length, do not wait.
+// The head is held back until the module releases the first body bytes. A module that buffers a body can therefore
+// still send its own response, and the length of a changed body is known. The heads of streams, and of responses of
+// unknown length, are forwarded at once.
 
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { adjustValidators, dropLengthAndDigests } from '#proxy/pipeline/bodies/content-fields.ts';
@@ -19,7 +20,7 @@ import type { Callbacks } from './abi.ts';
 import { type HeaderMap, countOf } from './header-maps.ts';
 import { BodyBuffer } from './body-buffer.ts';
 
-/** The stream that a passage is part of. */
+/** What a message needs from its proxy-wasm stream (stream.ts). */
 interface Owner {
   readonly id: number;
   readonly isLive: boolean;
@@ -30,35 +31,35 @@ interface Owner {
   shed(): void;
 }
 
-export class Passage<M extends PipelineRequest | PipelineResponse> implements Body, BodySink {
+export class FilteredMessage<M extends PipelineRequest | PipelineResponse> implements Body, BodySink {
   readonly message: M;
-  /** The head has gone on, and changes to it have no effect. */
-  hasLeft = false;
+  /** Once the head has been forwarded, changes to it have no effect. */
+  isHeadForwarded = false;
   length = -1;
   receivedBytes = 0;
   private readonly stream: Owner;
   private readonly isRequest: boolean;
-  private readonly onLeave: () => void;
+  private readonly onHeadForwarded: () => void;
   private step: 'head' | 'body' | 'ended' | 'passed' | 'dropped' = 'head';
   private mayWait = false;
   private source: Body | null = null;
   private sink: BodySink | null = null;
   private failure: ProxyError | null = null;
   private trailerList: HeaderList | null = null;
-  /** What the module has not let go yet. */
+  /** Body bytes that the module has not released yet. */
   private readonly kept = new BodyBuffer();
   private held: HeldBytes | null = null;
   private bodyReads = 0;
   private isChanged = false;
-  /** What it has let go, until the reader takes it. */
+  /** Chunks that the module has released, and that the sink has not taken yet. */
   private readonly ready: Buffer[] = [];
   private isPaused = false;
 
-  constructor(stream: Owner, message: M, onLeave: () => void) {
+  constructor(stream: Owner, message: M, onHeadForwarded: () => void) {
     this.stream = stream;
     this.message = message;
     this.isRequest = 'method' in message;
-    this.onLeave = onLeave;
+    this.onHeadForwarded = onHeadForwarded;
   }
 
   // ── for the stream and the host functions ──
@@ -72,14 +73,14 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
     if (this.passes(callback, countOf(message), isLast) && this.step === 'head') this.proceed();
   }
 
-  /** Lets go what is paused. */
+  /** Resumes the paused head or body. */
   proceed(): void {
     if (!this.stream.isLive) return;
     if (this.step === 'head') this.readBody();
-    else if (this.step === 'body' || this.step === 'ended') this.letGo();
+    else if (this.step === 'body' || this.step === 'ended') this.releaseBody();
   }
 
-  /** Undefined outside of the body. */
+  /** The buffered body bytes. Undefined before the body starts, and after all of it has been released. */
   get body(): Buffer | undefined {
     if (this.step !== 'body' && this.step !== 'ended') return undefined;
     this.bodyReads++;
@@ -92,7 +93,7 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
     const [from, to] = [Math.min(start, length), Math.min(start + count, length)];
     const growth = data.length - (to - from);
     if (length + growth > maxWholeBody * 2) throw new Error(`it set a body of more than ${sizeText(maxWholeBody * 2)}`);
-    if (this.hasLeft && this.length !== -1 && growth !== 0) {
+    if (this.isHeadForwarded && this.length !== -1 && growth !== 0) {
       throw new Error(
         'it changed the size of a body whose length was sent; remove `content-length` from the headers first',
       );
@@ -132,7 +133,7 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
       return this.stream.fail(error, this.isRequest ? 413 : 500);
     }
     if (this.held !== null && this.account?.over === true) return this.stream.shed();
-    // The last bytes are shown together with the end, which follows.
+    // The module gets the last chunk from end(), together with `end_of_stream`.
     if (this.receivedBytes !== this.source?.length && this.bodyPasses(false)) this.proceed();
   }
 
@@ -148,7 +149,7 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
 
   error(cause: ProxyError): void {
     if (this.step === 'dropped') return;
-    if (this.hasLeft) this.drop(cause);
+    if (this.isHeadForwarded) this.drop(cause);
     else
       this.stream.respond({ status: cause.status, reason: '', headers: new HeaderList(), body: null }, cause.message);
   }
@@ -217,36 +218,36 @@ export class Passage<M extends PipelineRequest | PipelineResponse> implements Bo
       ('status' in message && message.status === 101)
     ) {
       this.step = 'passed';
-      return this.leave();
+      return this.forwardHead();
     }
     this.step = 'body';
     this.source = body;
     message.body = this;
     const waits = this.mayWait && !isStream(message) && (this.isRequest || body.length !== -1);
-    if (!waits) this.leave();
+    if (!waits) this.forwardHead();
     if (this.step === 'body') body.start(this);
   }
 
-  private letGo(): void {
+  private releaseBody(): void {
     const data = this.kept.bytes;
     this.forget();
     if (this.step === 'ended') this.step = 'passed';
     if (this.trailerList?.length === 0) this.trailerList = null;
     if (data.length > 0) this.ready.push(data);
-    if (this.hasLeft) return this.flush();
+    if (this.isHeadForwarded) return this.flush();
     if (this.step === 'passed') this.message.body = new BufferBody(data, this.trailerList);
     else this.source?.pause();
-    this.leave();
+    this.forwardHead();
   }
 
-  private leave(): void {
+  private forwardHead(): void {
     const { headers, body } = this.message;
     if (this.isChanged) dropLengthAndDigests(headers);
     if (this.isChanged && !this.isRequest) adjustValidators(headers, 'weaken');
     // A module that removes the header announces that it will change the size.
     if (body === this && headers.has('content-length')) this.length = this.source?.length ?? -1;
-    this.hasLeft = true;
-    this.onLeave();
+    this.isHeadForwarded = true;
+    this.onHeadForwarded();
   }
 
   private flush(): void {

@@ -1,9 +1,9 @@
-// One membership of a proxy in the store, from connecting to the first failure. It has a random name and a lease, which
-// each run of the script renews. Operations are sent in order, one batch at a time, so batches grow with the load.
+// A proxy's connection to the shared MQTT store, from connecting to the first failure. It has a random name and a
+// lease, which each run of the Lua script renews. Operations are sent in order, one batch at a time, so batches grow
+// with the load.
 //
-// After a failure, it is unknown which operations of the last batch ran. The link therefore ends permanently and its
-// clients are
-// disconnected. When they reconnect, MQTT's own retransmissions resolve whatever was pending.
+// After a failure, it is unknown which operations of the last batch ran. The connection therefore ends permanently, and
+// the proxy's MQTT clients are disconnected. When they reconnect, MQTT's retransmissions resolve whatever was pending.
 
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
@@ -24,7 +24,7 @@ const OPERATION_BYTES = 512;
 /** Also replaces the library's messages for a closed connection, which name options that users cannot set. */
 const CLOSED = 'the server closed the connection';
 
-export interface LinkOptions {
+export interface RedisConnectionOptions {
   readonly server: RedisServer;
   readonly policy: Policy;
   readonly prefix: string;
@@ -44,9 +44,9 @@ interface Waiting {
   readonly reject: (error: Error) => void;
 }
 
-export class Link {
+export class RedisConnection {
   readonly node = NODE_PREFIX + randomUUID();
-  readonly #options: LinkOptions;
+  readonly #options: RedisConnectionOptions;
   readonly #commands: Redis;
   /** Receives a notification when another proxy has put something into this proxy's inbox. */
   readonly #wakeUps: Redis;
@@ -63,7 +63,7 @@ export class Link {
   #silentMs = 0;
   #failure: Error | undefined;
 
-  constructor(options: LinkOptions) {
+  constructor(options: RedisConnectionOptions) {
     this.#options = options;
     this.#commands = createClient(options.server, options.policy);
     this.#wakeUps = createClient(options.server, options.policy);
@@ -83,7 +83,7 @@ export class Link {
     return this.#waitingBytes > BACKLOG_BYTES;
   }
 
-  /** Rejects if the link fails first. */
+  /** Rejects if the connection fails first. */
   run<Kind extends keyof Results>(kind: Kind, fields: object, body?: Buffer): Promise<Results[Kind] | false> {
     if (this.#failure) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
