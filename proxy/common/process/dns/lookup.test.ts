@@ -13,7 +13,7 @@ const usual: ResolverFiles = {
   hostname: 'machine.lan',
 };
 
-/** By name, with `6 ` in front for AAAA: an address, `silent`, or `fails late`. */
+/** By name, with `6 ` in front for AAAA: an address, `silent`, `nxdomain`, or `fails late`. */
 type Zone = Readonly<Record<string, string>>;
 
 it.each<[string, string, Zone, string, Partial<ResolverFiles>?]>([
@@ -31,6 +31,18 @@ it.each<[string, string, Zone, string, Partial<ResolverFiles>?]>([
     { nsswitch: 'hosts: nis dns' },
   ],
   ['IPv4 if AAAA is silent', 'web', { 'web.a': '10.0.0.1', '6 web.a': 'silent' }, 'web.a: 10.0.0.1'],
+  [
+    'the next domain after NXDOMAIN, even if AAAA is silent',
+    'web',
+    { 'web.a': 'nxdomain', '6 web.a': 'silent', 'web.b': '10.0.0.1' },
+    'web.a web.b: 10.0.0.1',
+  ],
+  [
+    'no other domain if the name may have only IPv6',
+    'web',
+    { '6 web.a': 'silent', 'web.b': '10.0.0.1' },
+    'web.a web: EAI_AGAIN',
+  ],
   ['no domain after a silent one', 'web', { 'web.a': 'silent', 'web.b': '10.0.0.1' }, 'web.a web: EAI_AGAIN'],
   ['no thread for a server that fails late', 'web.', { 'web.': 'fails late' }, 'web.: EAI_AGAIN'],
 ])('uses %s', async (...[, name, zone, expected, files]) => {
@@ -39,6 +51,7 @@ it.each<[string, string, Zone, string, Partial<ResolverFiles>?]>([
     new Promise<string[]>((resolve, reject) => {
       const found = zone[key];
       if (found === 'fails late') setTimeout(reject, 3000, new Error('SERVFAIL'));
+      else if (found === 'nxdomain') reject(Object.assign(new Error(key), { code: 'ENOTFOUND' }));
       else if (found !== 'silent') resolve(found === undefined ? [] : [found]);
     });
   const service = {

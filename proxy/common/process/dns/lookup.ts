@@ -19,8 +19,11 @@ export interface NameService {
   readonly system: (name: string, options: LookupOptions) => Promise<LookupAddress[]>;
 }
 
-/** `absent`: there is no such record. `failed`: the server reported an error or is unreachable. `silent`: a timeout. */
-type Answer = LookupAddress[] | 'absent' | 'failed' | 'silent';
+/**
+ * `nxdomain`: the name does not exist. `absent`: it has no such record. `failed`: the server reported an error or is
+ * unreachable. `silent`: a timeout.
+ */
+type Answer = LookupAddress[] | 'nxdomain' | 'absent' | 'failed' | 'silent';
 
 /** getaddrinfo only gets names for which DNS has answered within this time. */
 const promptMs = 1000;
@@ -122,6 +125,8 @@ async function queryFamilies(name: string, { family }: LookupOptions, { dns, con
   if (family === 4 || family === 6) return ask(family);
   const [asking4, asking6] = [ask(4), ask(6)];
   const ipv4 = await asking4;
+  // NXDOMAIN covers all record types (RFC 8020), so a dropped AAAA query must not end the search.
+  if (ipv4 === 'nxdomain') return within(ipv6WaitMs, asking6).then((ipv6) => (ipv6 === 'silent' ? ipv4 : ipv6));
   return combined(ipv4, await (typeof ipv4 === 'string' ? asking6 : within(ipv6WaitMs, asking6)));
 }
 
@@ -131,7 +136,8 @@ async function query(name: string, family: 4 | 6, dns: NameService['dns']): Prom
     return addresses.length === 0 ? 'absent' : addresses.map((address) => ({ address, family }));
   } catch (error) {
     const code = codeOf(error);
-    if (code === 'ENOTFOUND' || code === 'ENODATA') return 'absent';
+    if (code === 'ENOTFOUND') return 'nxdomain';
+    if (code === 'ENODATA') return 'absent';
     return code === 'ETIMEOUT' ? 'silent' : 'failed';
   }
 }
