@@ -15,6 +15,7 @@ const bodies: Record<string, string> = {
 const origin = createServer(({ url = '' }, response) => {
   response.setHeader('Vary', url === '/user' ? 'Accept-Encoding, Accept-Language' : 'X-Tenant, accept-language');
   if (url === '/stalls') response.write('{');
+  else if (url === '/private') response.setHeader('CDN-Cache-Control', 'private').end('{}');
   else if (url === '/zipped') response.setHeader('Content-Encoding', 'gzip').end(gzipSync('\uFEFF[2]'));
   else if (/^\/\d+$/.test(url)) response.writeHead(Number(url.slice(1))).end('{}');
   else if (url !== '/silent')
@@ -63,7 +64,7 @@ function merging(
   });
 }
 
-const names = [...cases.keys(), 'paths', 'guarded'].map((name) => `p${name}`);
+const names = [...cases.keys(), 'paths', 'guarded', 'caching'].map((name) => `p${name}`);
 const world = await startWorld({
   via: 'in-process',
   graceMs: 0,
@@ -79,6 +80,7 @@ const world = await startWorld({
         [call('a', '/users/$1')],
         [call('b', `/orders?user=\${id}`)],
       ]),
+      merging('pcaching', { private: {} }),
       merging('pguarded', { user: {} }, [[call('user')], [{ filter: 'guard', namespace: 'check' }]]),
     ),
   },
@@ -100,6 +102,11 @@ it("escapes text from the client's URL in the path of a branch", async () => {
     b: '/orders?user=7%26a%3F',
   });
   expect((await world.get(port, '/ppaths/x..')).status).toBe(502);
+});
+
+it('forbids caching if a part forbids it only for CDNs', async () => {
+  const { headers } = await world.get(port, '/pcaching/x');
+  expect(headers.get('cache-control')).toEqual(['no-store']);
 });
 
 it('does not go on after the failure of a branch that is not among its parts', async () => {

@@ -118,7 +118,9 @@ function answer(
   }
   const vary = variesBy(received);
   if (vary !== '') headers.append('Vary', vary);
-  const isPrivate = received.some((one) => /private|no-store|no-cache/i.test(one.headers.joined('cache-control')));
+  const isPrivate = ['cache-control', 'cdn-cache-control', 'surrogate-control'].some((name) =>
+    received.some((one) => /private|no-store|no-cache/i.test(one.headers.joined(name))),
+  );
   if (missing.length > 0 || isPrivate) forbidStoring(headers);
   // A later filter may set a lifetime that is meant for complete answers.
   if (missing.length > 0) ctx.onResponse((response) => forbidStoring(response.headers));
