@@ -4,7 +4,7 @@
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { PathError, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
-import { keepHeader } from '#proxy/protocols/exchange/copies.ts';
+import { keepHeader, normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
@@ -67,8 +67,12 @@ class ForwardAuth implements FilterInstance<Result> {
   handle(ctx: RequestContext): HandleResult<Result> {
     if (ctx.request === null) return this.fail(ctx, 'there is no request to check in this namespace');
     const { headers } = ctx.request;
-    // It is unknown which of two credentials the server would check.
-    for (const name of new Set(headers.names.filter(isCredentialName))) keepHeader(headers, name.toLowerCase());
+    // It is unknown which of two credentials the server would check. `X-Key` wins over `X_Key`, because an
+    // earlier filter may have set it.
+    for (const name of new Set(headers.names.filter(isCredentialName))) {
+      const normal = normalName(name);
+      keepHeader(headers, headers.has(normal) ? normal : name.toLowerCase());
+    }
     for (const remove of this.removers) remove(ctx.request);
     const found = variablesOf(ctx, ctx.request);
     const variables = this.afterRewrites ? found : clientView(found);

@@ -31,9 +31,10 @@ export const headerLookup = defineFilter({
         if (group !== null) name += `-${group}`;
         const entry = entries.get(name);
         if (entry === undefined) return '';
+        // A separate pass, because the setters themselves may name both `X-User` and `X_User`.
+        for (const setter of spec.headerSetters) dropOtherSpellings(headers, setter.headerKey.toLowerCase());
         for (const { etcdKey, headerKey: header } of spec.headerSetters) {
           const text = Object.hasOwn(entry, etcdKey) ? entry[etcdKey] : undefined;
-          dropOtherSpellings(headers, header.toLowerCase());
           // One character for each byte.
           if (text !== undefined) headers.set(header, Buffer.from(text).toString('latin1'));
         }

@@ -49,6 +49,12 @@ const filters = {
     headers: { 'X-Gate': stored },
     cache: { key: '$cookie_id', durations: {} },
   },
+  lookup: {
+    kind: 'HeaderLookup',
+    headerKey: 'X-Key',
+    data: 'good: {id: ada}',
+    headerSetters: ['X-User', 'X_User'].map((headerKey) => ({ etcdKey: 'id', headerKey })),
+  },
   adapt: { kind: 'RequestAdaptor', header: { set: { Authorization: stored } } },
 };
 const before = (name: string, filter: Fields) =>
@@ -94,6 +100,9 @@ it.each<[string, string[], string]>([
   ['/cookie', ['Cookie: id=good; id=other'], 'id=good'],
   ['/mock', ['X-Id: good', 'X-Id: other'], 'X-Id good'],
   ['/external', ['Cookie: id=good; id=other', 'X-Key: good', 'X-Key: other'], 'X-Key good'],
+  ['/external', ['X_Key: other', 'X-Key: good'], 'X-Key good'],
+  ['/external', ['X_Key: good', 'X_Key: other'], 'X_Key good'],
+  ['/lookup', ['X-Key: good', 'X.User: other'], 'X-User ada X_User ada'],
   ['/route', ['X-Tenant: good', 'X-Tenant: other'], 'X-Tenant good'],
   ['/route?token=other;&token=good&token=other', [], '?token=good '],
   ['/route?tag=good&tag=more', [], '?tag=good&tag=more '],
@@ -119,6 +128,8 @@ it.each<Fields>([
   { kind: 'Validator', headers: { 'X-Any': { values: [canary], regexp: canary } } },
   { kind: 'RequestAdaptor', header: { set: { Authorization: canary }, add: { 'x-api-key': canary } } },
   { kind: 'RequestBuilder', template: `url: /a?api_key=${canary}\nheaders: {Authorization: [Bearer ${canary}]}` },
+  { kind: 'RequestBuilder', template: `url: /a?password=p@!${canary}&token=12:${canary}&sig=${canary}` },
+  { kind: 'RequestBuilder', template: `headers: {Authorization: [Bearer 1|${canary}]}` },
   { kind: 'ForwardAuth', url, headers: { 'X-Gate-Token': canary } },
   {
     kind: 'HeaderLookup',
