@@ -118,7 +118,7 @@ describe('TLS', () => {
     expect(await ask(`${ca}, minVersion: 'none'`)).toMatch(/^ERR_TLS_INVALID_PROTOCOL_VERSION/);
   });
 
-  it("asks the function's own check of the name, which does not replace that of the chain", async () => {
+  it("calls the function's checkServerIdentity, and still verifies the chain", async () => {
     expect(await ask(`${ca}, host: '127.0.0.1', checkServerIdentity() {}`)).toBe('hi false,true,DNS:localhost');
     expect(await ask(`${ca}, checkServerIdentity: (host) => new Error('not ' + host)`)).toContain('not localhost');
     expect(await ask('checkServerIdentity() {}')).toMatch(/^SELF_SIGNED_CERT_IN_CHAIN/);

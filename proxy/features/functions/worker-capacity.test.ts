@@ -13,7 +13,7 @@ it.each([
   expect(nextCapacity(60, { bytes: used * mebibyte, bound: 1000 * mebibyte, loaded: 60, stopping })).toBe(capacity);
 });
 
-it('expects a frequent function first, then the next in turn, the last in turn, and an abandoned one', () => {
+it('ranks functions by their expected next call: frequent, due soon, just called, abandoned', () => {
   const waits = [timeToNextCall(1, 5), timeToNextCall(990, 1000), timeToNextCall(10, 1000), timeToNextCall(9000, 5)];
   expect(waits).toEqual(waits.toSorted((a, b) => a - b));
 });

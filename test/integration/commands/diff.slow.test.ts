@@ -104,7 +104,7 @@ function objectsOf(all: readonly Route[], port: number) {
   return [...servers, ...others];
 }
 
-it('is silent about no difference between two real gateways', { timeout: 600_000 }, async () => {
+it('reports every difference between two real gateways', { timeout: 600_000 }, async () => {
   using one = await serveLocally(({ url }, response) => response.end(`one ${url}`));
   using two = await serveLocally(({ url }, response) => response.end(`two ${url}`));
   const port = await reservePort();

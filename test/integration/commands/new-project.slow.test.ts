@@ -28,7 +28,7 @@ it.each(['function', 'filter'])('creates a %s that has types, passes its tests a
     text: expect.stringContaining('it already exists') as string,
   });
   const cwd = path.join(place.path, 'hello');
-  // Instead of `npm install`.
+  // This stands in for `npm install`, which would need a registry.
   mkdirSync(path.join(cwd, 'node_modules'));
   symlinkSync('../.easegress', path.join(cwd, 'node_modules/easegress'));
   for (const name of ['node_modules/@types', 'node_modules/hono'])

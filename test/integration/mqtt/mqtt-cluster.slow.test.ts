@@ -7,7 +7,7 @@ import { isFullRun } from '#test/support/full-run.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startValkey, valkeyIsMissing } from '#test/support/servers/valkey-server.ts';
 
-/** Per publisher. */
+/** The number of messages that each publisher sends. */
 const messages = isFullRun ? 3000 : 500;
 
 function startGateway(port: number, store: string): Promise<GatewayProcess> {

@@ -218,7 +218,7 @@ describe('failures', () => {
     expectNothingLost(report('API server down', result));
   });
 
-  it('a node dies without a packet: requests fail only until Kubernetes notices', async () => {
+  it('a node dies silently: requests fail only until Kubernetes notices', async () => {
     const proxies = await podsOf('proxy');
     const node = proxies[0]?.node ?? '';
     expect(proxies.filter((each) => each.node === node)).toHaveLength(1);

@@ -125,7 +125,7 @@ async function mqtt(load: Load, counts: Tally): Promise<void> {
   };
   const device = (role: string) =>
     connect(`mqtt://${load.address}`, { ...options, clientId: `${role}-${topic}`, reconnectOnConnackError: true })
-      // Errors of connections only lead to new ones.
+      // Connection errors are ignored, because the client reconnects.
       .on('error', () => {});
   const [publisher, subscriber] = [device('pub'), device('sub')];
   const received = new Set<string>();

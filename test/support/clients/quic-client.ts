@@ -31,7 +31,7 @@ function start(mode: string, options: object = {}) {
   return spawn(quicProgram(), [mode, JSON.stringify(options)], { stdio: ['pipe', 'pipe', 'inherit'] });
 }
 
-/** Returns a port for HTTP/2 in cleartext. */
+/** Starts a bridge that forwards cleartext HTTP/2 as HTTP/3, and returns its port. */
 export async function startBridge(to: Dial): Promise<Disposable & { readonly port: number }> {
   const child = start('bridge', to);
   const [line] = await once(createInterface(child.stdout), 'line');
@@ -49,7 +49,7 @@ export interface Load extends Dial {
 export interface Tally {
   readonly ok: number;
   readonly bytes: number;
-  /** By error. */
+  /** The number of failed requests, by error message. */
   readonly failed: Readonly<Record<string, number>>;
 }
 

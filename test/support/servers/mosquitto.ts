@@ -20,7 +20,8 @@ export async function startMosquitto(
     writeFileSync(`${file}.acl`, `${acl}\n`);
     settings.push(`acl_file ${file}.acl`);
   }
-  // It then saves its memory every second, the shortest interval. It acknowledges messages before that.
+  // With persistence, Mosquitto saves its state every second, the shortest interval. It acknowledges messages before
+  // that.
   if (persists) settings.push('persistence true', `persistence_location ${dir}/`, 'autosave_interval 1');
   // As root, it would change to another user, who cannot use these files.
   settings.push(`user ${userInfo().username}`);

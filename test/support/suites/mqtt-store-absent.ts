@@ -7,7 +7,7 @@ import type { Start } from './mqtt-store-world.ts';
 const soon = { interval: 5, timeout: 10_000 };
 
 export function absentSubscribers(start: Start): void {
-  it('one with a full queue misses new messages, also on its return, until it has caught up', async () => {
+  it('a client with a full queue misses new messages, also on its return, until it has caught up', async () => {
     const { store, open, leave, publish, drops, fullQueues } = await start({ maxQueuedMessages: 2, skipsAbsent: true });
     const [away, here] = [await open('away'), await open('here')];
     await away.subscribe('t/#');
@@ -29,7 +29,7 @@ export function absentSubscribers(start: Start): void {
     await back.gets('1', '2', '5', '6');
   });
 
-  it('one cannot use up the memory that connected ones need for a backlog', async () => {
+  it('an absent client cannot use up the memory that connected clients need for a backlog', async () => {
     const { open, leave, publish, drops } = await start({ maxSessionBytes: 12_000_000, skipsAbsent: true });
     const [away, slow] = [await open('away'), await open('slow')];
     await away.subscribe('old');

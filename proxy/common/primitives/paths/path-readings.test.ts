@@ -24,7 +24,7 @@ it('normalises to one reading, and never to a reading that the path did not have
   fc.assert(property, { numRuns: 2000 });
 });
 
-it('charges the regular expressions of all readings to one account', () => {
+it('charges the regular expressions of all readings to one budget', () => {
   const regexp = compile('^b[a-z]{999}');
   const matches = (text: string): boolean => {
     beginEffort();

@@ -95,7 +95,7 @@ describe('effort', () => {
     .replaceAll('0', 'a')
     .replaceAll('1', 'b');
 
-  it('stops matching once an account is spent, and resets with the next account', () => {
+  it('stops matching once the budget is spent, and resumes with a new budget', () => {
     const regexp = compile(ambiguous);
     beginEffort();
     expect([regexp.test(text), regexp.test(text)]).toEqual([false, false]);

@@ -124,7 +124,7 @@ describe('after a crash, the SQLite store', () => {
     expect(texts()).toEqual(['clean', 'absent']);
   });
 
-  it('keeps what exceeds lower limits, and the owner of a session', async () => {
+  it('keeps data that exceeds a lowered limit, and the owner of a session', async () => {
     const { store, stateDir } = start();
     const client = await StoreClient.open(store, 'c', { username: 'ann' });
     for (const topic of ['a', 'b']) {
