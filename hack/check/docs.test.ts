@@ -50,6 +50,15 @@ it('links from the index to every page', () => {
   expect(manual.slice(1).toSorted()).toEqual(globSync('docs/*/*.md', { cwd: root }).toSorted());
 });
 
+it('marks the same filters as beta in the table of features and in the generated list of filters', () => {
+  const filters = [...read('docs/reference/filters.md').matchAll(/^- \[(\w+)\]\S+( \(beta\))?:/gm)];
+  const betaRows = read('docs/reference/features.md').match(/^\|[^|]+(?=\| beta \|)/gm) ?? [];
+  const named = new Set(betaRows.join('').match(/\w+/g));
+  const differing = filters.filter(([, kind = '', mark]) => named.has(kind) !== (mark !== undefined));
+  expect(filters.length).toBeGreaterThan(40);
+  expect(differing.map(([, kind]) => kind)).toEqual([]);
+});
+
 it('packs every file that the README and the index link to', () => {
   const linked = ['README.md', 'docs/README.md'].flatMap((page) =>
     [...read(page).matchAll(/\]\((?!https?:)([^)#]+)/g)].map(([, target = '']) =>
