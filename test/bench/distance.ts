@@ -45,7 +45,7 @@ export async function measureDistance({ dir }: Settings): Promise<Figure[]> {
     }),
   );
   const values = Object.fromEntries(results);
-  const title = `Upload of 12 MiB over HTTP/2, ${roundTripMs} ms away`;
+  const title = `an upload of 12 MiB over HTTP/2, ${roundTripMs} ms away`;
   const ratio = (values[easegress.name] ?? Number.NaN) / (values[caddy.name] ?? Number.NaN);
   const detail = results.map(([name, seconds]) => `${name} ${shown(seconds, ' s')}`).join(', ');
   return [{ ...atMost(`${title}: time ÷ caddy`, 1, ratio), detail, headline: { title, unit: ' s', values } }];
