@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { readShared } from './shared-reads.ts';
+import { copyOfRead, readShared } from './shared-reads.ts';
 
-it('works on this Node: data is delivered as copies, a pause holds it back, and the end is reported', async () => {
+it('works on this Node: data is delivered, a pause holds it back, and the end is reported', async () => {
   await using open = new AsyncDisposableStack();
   const { near, far } = await pair(open);
   const told: Buffer[] = [];
   let heard = Promise.withResolvers<void>();
   const receive = (data: Buffer): void => {
-    told.push(data);
+    told.push(copyOfRead(data));
     heard.resolve();
   };
   const ended = once(near, 'end');

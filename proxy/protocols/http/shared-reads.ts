@@ -5,7 +5,7 @@
 
 import type { Socket } from 'node:net';
 
-/** Shared by all connections of the thread. Each owner gets a copy of its data. */
+/** Shared by all connections of the thread. The next read overwrites it. */
 const shared: Buffer = Buffer.allocUnsafeSlow(64 * 1024);
 
 type OnRead = (this: Socket, size: number, from: Uint8Array) => boolean;
@@ -21,22 +21,26 @@ interface Places {
 
 let places: Places | null | undefined;
 
-/** Returns false if the version of Node or the state of the socket does not allow it. */
+/** `receive` must copy what it keeps. Returns false if the version of Node or the state of the socket does not allow it. */
 export function readShared(socket: Socket, receive: (this: Socket, data: Buffer) => void): boolean {
   places ??= placesIn(socket);
   const handle: unknown = Reflect.get(socket, '_handle');
   if (places === null || !isHandle(handle) || socket.readableLength > 0) return false;
   handle.useUserBuffer(shared);
   const onRead: OnRead = function (size) {
-    // A separate allocation, because a slice of Node's shared pool would keep the whole pool in memory.
-    const data = Buffer.allocUnsafeSlow(size);
-    shared.copy(data, 0, 0, size);
-    receive.call(this, data);
+    receive.call(this, shared.subarray(0, size));
     return true;
   };
   Reflect.set(socket, places.buffer, shared);
   Reflect.set(socket, places.callback, onRead);
   return true;
+}
+
+/** A separate allocation, because a slice of Node's buffer pool would keep the whole pool in memory. */
+export function copyOfRead(data: Buffer, from = 0): Buffer {
+  const copy = Buffer.allocUnsafeSlow(data.length - from);
+  data.copy(copy, 0, from);
+  return copy;
 }
 
 function placesIn(socket: Socket): Places | null {

@@ -4,10 +4,12 @@
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import { readShared } from './shared-reads.ts';
+import { copyOfRead, readShared } from './shared-reads.ts';
 
 export interface SocketOwner {
   receive(data: Buffer): void;
+  /** Replaces receive() for an owner that copies what it keeps. The next read of any socket overwrites `data`. */
+  receiveShared?(data: Buffer): void;
   inputEnded(): void;
   drained(): void;
   closed(): void;
@@ -44,9 +46,15 @@ function plainPush(this: Socket, chunk: Buffer | null): boolean {
   return Readable.prototype.push.call(this, chunk);
 }
 
-/** For a socket with an owner: reads through the shared buffer. The owner gets copies. */
+/** For a socket with an owner: reads through the shared buffer. */
 export function readCheaply(socket: Socket): void {
-  readShared(socket, onData);
+  readShared(socket, onSharedData);
+}
+
+function onSharedData(this: Socket, data: Buffer): void {
+  const owner = (this as OwnedSocket)[ownerOf];
+  if (owner.receiveShared === undefined) owner.receive(copyOfRead(data));
+  else owner.receiveShared(data);
 }
 
 function onData(this: Socket, data: Buffer): void {

@@ -222,3 +222,21 @@ describe('borrowed parts', () => {
     expect(back).toEqual([]);
   });
 });
+
+it('does not reuse the shared buffer while a socket still has to send it', async () => {
+  await using slow = await pair();
+  await using other = await pair();
+  // A corked socket keeps what it is given, as it does when the kernel's buffer is full.
+  slow.near.cork();
+  for (const [{ near }, letter] of [
+    [slow, 'a'],
+    [other, 'b'],
+  ] as const) {
+    const batch = new WriteBatch(near, new Owner());
+    batch.add(letter);
+    batch.add(Buffer.alloc(2999, letter));
+  }
+  expect(String(await read(other.far, 3000))).toBe('b'.repeat(3000));
+  slow.near.uncork();
+  expect(String(await read(slow.far, 3000))).toBe('a'.repeat(3000));
+});

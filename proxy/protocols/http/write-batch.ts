@@ -3,6 +3,7 @@
 // must respect back-pressure: stop when `full` is true, and continue when `writable` is called.
 
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { type Lender, LentMemory } from './lent-memory.ts';
 
 export interface WriteOwner {
@@ -21,6 +22,9 @@ const smallPart = 1024;
  * contain ten thousand chunks, and an iteration one read for each connection.
  */
 const maxParts = 256;
+/** Larger messages, up to this size, are joined in a buffer that the connections of a thread share. */
+const sharedBytes = 8 * 1024;
+let shared = Buffer.allocUnsafeSlow(sharedBytes);
 
 export class WriteBatch {
   /** Bytes passed to the socket so far. */
@@ -103,7 +107,8 @@ export class WriteBatch {
     const { socket, parts } = this;
     if (parts.length > 0) {
       this.written += this.queued;
-      const copied = parts.length > 1 && (this.queued <= joinBytes || this.queued < parts.length * smallPart);
+      const isSmall = this.queued <= joinBytes || this.queued < parts.length * smallPart;
+      const copied = parts.length > 1 && (isSmall || this.canShare);
       // Marked as blocked during the write, so that data queued from a callback waits for the result.
       this.blocked = !(copied ? this.writeCopy(parts) : this.write(parts));
       this.parts = parts.length === 1 ? (parts.pop(), parts) : [];
@@ -126,7 +131,17 @@ export class WriteBatch {
 
   private writeCopy(parts: (string | Buffer)[]): boolean {
     const { socket, queued } = this;
-    return queued <= joinBytes ? socket.write(join(parts), 'latin1') : socket.write(copyOf(parts, queued));
+    if (queued <= joinBytes) return socket.write(join(parts), 'latin1');
+    if (!this.canShare) return socket.write(copyOf(parts, queued));
+    const more = socket.write(copyInto(shared, parts).subarray(0, queued));
+    // The kernel has not accepted everything, so the socket keeps this buffer.
+    if (socket.writableLength > 0) shared = Buffer.allocUnsafeSlow(sharedBytes);
+    return more;
+  }
+
+  /** Whether the write will probably be done with the shared buffer when it returns. With TLS it never is. */
+  private get canShare(): boolean {
+    return this.queued <= sharedBytes && this.socket.writableLength === 0 && !(this.socket instanceof TLSSocket);
   }
 
   private write(parts: (string | Buffer)[]): boolean {
@@ -168,7 +183,10 @@ function join(parts: readonly (string | Buffer)[]): string {
 }
 
 function copyOf(parts: readonly (string | Buffer)[], size: number): Buffer {
-  const whole = Buffer.allocUnsafeSlow(size);
+  return copyInto(Buffer.allocUnsafeSlow(size), parts);
+}
+
+function copyInto(whole: Buffer, parts: readonly (string | Buffer)[]): Buffer {
   let at = 0;
   for (const part of parts) at += typeof part === 'string' ? whole.write(part, at, 'latin1') : part.copy(whole, at);
   return whole;

@@ -3,6 +3,7 @@
 
 import type { Socket } from 'node:net';
 import { headsPerTurn } from '#proxy/protocols/http/limits.ts';
+import { copyOfRead } from '#proxy/protocols/http/shared-reads.ts';
 import { type MessageParser, parseEvent } from './parser.ts';
 
 /** The methods of the connection that the reader uses. */
@@ -71,6 +72,13 @@ export class RequestReader {
     this.run(data, 0);
   }
 
+  /** For data that the next read overwrites. Most reads are a single head, which is parsed without a copy. */
+  receiveShared(data: Buffer): void {
+    const { owner } = this;
+    if (!this.busy && this.parser.idle && owner.takesRequests && owner.ready()) this.run(data, 0, true);
+    else this.receive(copyOfRead(data));
+  }
+
   /** Must be called when the result of ready() may have changed. */
   goOn(): void {
     if (this.running) return;
@@ -100,9 +108,10 @@ export class RequestReader {
     this.held = null;
   }
 
-  /** Processes the events in `data` until it is used up or the connection is not ready. */
-  private run(data: Buffer, from: number): void {
+  /** Processes the events in `input` until it is used up or the connection is not ready. */
+  private run(input: Buffer, from: number, isShared = false): void {
     const { owner, parser } = this;
+    let data = input;
     let at = from;
     let heads = 0;
     this.running = true;
@@ -118,6 +127,11 @@ export class RequestReader {
       }
       const event = parser.next(data, at);
       at = parser.offset;
+      if (isShared && data === input) {
+        // The parser has copied the head. What follows it is copied before the connection can see it.
+        data = at === input.length ? noBytes : copyOfRead(input, at);
+        at = 0;
+      }
       this.rest = data.length - at;
       if (event === parseEvent.more) {
         owner.onNeedsMore();

@@ -48,6 +48,10 @@ export class ServerConnection
     this.reader.receive(data);
   }
 
+  receiveShared(data: Buffer): void {
+    this.reader.receiveShared(data);
+  }
+
   get takesRequests(): boolean {
     return this.mode <= mode.discard;
   }

@@ -59,7 +59,7 @@ export class LogWriter {
   private torn = false;
   private failing = false;
   private readonly flushMs: number;
-  private readonly flushLength: number;
+  private flushLength: number;
   private readonly shares: QueueShares;
   /** The lines of the next batch, in the first `length` bytes. */
   private batch: Buffer = Buffer.allocUnsafeSlow(batchBytes);
@@ -80,6 +80,8 @@ export class LogWriter {
     try {
       // Open immediately, because there may be no descriptor left when the first line arrives.
       this.open();
+      // Standard output may be redirected to a file.
+      if (fstatSync(this.fd).isFile()) this.flushLength = options.flushLength ?? fileBatchBytes;
     } catch (error) {
       this.fail(error);
     }
