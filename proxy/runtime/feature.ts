@@ -12,16 +12,16 @@ export interface ProxyFeature {
   /** Runs in the main thread once the units from disk are served. Import the code here, to keep it out of data threads. */
   readonly start?: (context: MainContext) => Promise<MainPart>;
   readonly thread?: ThreadFeature;
-  /** Runs in the main thread before any unit is built, for what filters need from there while they are created. */
+  /** Runs in the main thread before any unit is built, so that filters can use the service while they are created. */
   readonly service?: (context: ServiceContext) => MainService;
 }
 
 export type ServiceContext = Omit<MainContext, 'serving'>;
 
 export interface MainService {
-  /** By subject, for what filters `tell` the main thread. */
+  /** Handlers for the messages that filters send to the main thread with `tell`, by subject. */
   readonly listeners: Readonly<Record<string, (value: never) => void>>;
-  /** By the operator's question. */
+  /** Handlers for the operator's questions, by the name of the question. */
   readonly answers: Readonly<Record<string, (input: unknown) => Promise<unknown>>>;
 }
 

@@ -44,13 +44,13 @@ interface Routing {
   readonly refusal: ProxyErrorCode | null;
 }
 
-/** The owner that takes the whole connection. `streams`: that field of the listener. */
+/** Finds the owner that relays the whole connection without reading HTTP. `streams` is the listener's field of that name. */
 export function streamOwnerOf(table: Table, streams: string | undefined, head: RequestHead): Router | null {
   const name = streams === 'tcp' || streams === 'udp' ? '' : (hostOf(head.authority) ?? '');
   return head.scheme === 'https' || streams !== undefined ? table.chooseStream(name) : null;
 }
 
-/** `solved`: an owner of challenges takes the request. */
+/** `solved` is true if the request goes to a route that answers ACME challenges. */
 export function routeHead(
   units: Units,
   table: Table,
@@ -69,7 +69,7 @@ export function routeHead(
         ({ name, kind }) => kind === 'CORSAdaptor' && (flow.length === 0 || flow.some(({ filter }) => filter === name)),
       ),
   });
-  // No encoding of a challenge path reaches the rules of an HTTPServer.
+  // No encoding of the path of an ACME challenge reaches the rules of an HTTPServer.
   if (isAcmeChallenge(match.text) && (match.owner?.content.semantics ?? 'longest') !== 'longest')
     refusal = 'RouteUnavailable';
   return { match, refusal, solved, isPreflight: preflight !== null && !solved };

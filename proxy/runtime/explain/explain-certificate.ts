@@ -8,7 +8,7 @@ import { isFor } from '#proxy/listeners/tls/tls-missing-hosts.ts';
 import { Certificates } from '#proxy/runtime/worker/certificates.ts';
 import { contentOf, ofKind, type Units } from './dry-run.ts';
 
-/** The result takes a host without port. It returns null if the listener has no TLS. */
+/** The returned function takes a host without a port. It returns null if the listener has no TLS. */
 export function certificateFinder(
   units: Units,
   listener: string,

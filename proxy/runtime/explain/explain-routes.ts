@@ -198,7 +198,7 @@ const shortTexts: Partial<Record<Verdict, string>> = {
   address: refusalTexts.IpDenied,
 };
 
-/** With ordered routing, the lines end at the last path that gets such requests. */
+/** With ordered routing, the explanation ends at the last path that may get this request. */
 function linesOf(all: readonly ConsideredRoute[], isOrdered: boolean): string[] {
   const last = isOrdered ? all.findLastIndex(({ verdict }) => verdict === 'selected' || verdict === 'shares') : -1;
   const told = last === -1 ? all : all.slice(0, last + 1);

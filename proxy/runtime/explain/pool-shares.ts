@@ -12,7 +12,7 @@ import type { RequestMatcher } from '#proxy/toolkit/pools/pool-schema.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { Variables } from '#proxy/toolkit/variables/variables.ts';
 
-/** From 0 to 1, by upstream unit. Pools without an alternative are absent. */
+/** The probability that each pool gets the request, by upstream unit. Pools without an alternative are absent. */
 export function poolShares({ filters, flow }: PipelineContent, head: RequestHead, realIp: string): Map<string, number> {
   // Matchers read nothing else of the request and its context.
   const [request, ctx] = [head as PipelineRequest, { realIp, matchesAsSent: true } as RequestContext];
@@ -20,7 +20,7 @@ export function poolShares({ filters, flow }: PipelineContent, head: RequestHead
   const named = (wanted: string) => filters.find(({ name }) => name === wanted);
   const poolsOf = (name: string): string[] => Object.values(named(name)?.upstreams ?? {});
   for (const { filter, jumpIf } of flow) {
-    // A split jumps to another filter with pools for each result, including the empty one.
+    // A filter splits traffic if each of its results, including the empty one, jumps to a filter with pools.
     const targets = Object.entries(jumpIf).filter(([, target]) => poolsOf(target).length > 0);
     const isSplit =
       targets.some(([result]) => result === '') && new Set(targets.map(([, to]) => to)).size === targets.length;

@@ -46,7 +46,7 @@ export interface RuntimeSettings {
   readonly portOffset: number;
   /** How long a removed listener keeps serving. Its address stays locked for that time. */
   readonly grace: number;
-  /** Milliseconds until a listener that could not bind, or a filter that was late, is tried again. */
+  /** Milliseconds until a listener that could not bind, or a filter whose build timed out, is tried again. */
   readonly retryMs?: number;
   /** The operator in the same process reports rejected units, so they are not logged here. */
   readonly tellsRejections?: boolean;

@@ -13,10 +13,10 @@ function retriesAfter(message: string, hashes: readonly string[]): number[] {
   });
 }
 
-it('gives each version of a late filter three attempts', () => {
+it('tries each version of a filter three times if its build times out', () => {
   expect(retriesAfter(preparationTimedOut, ['a', 'a', 'a', 'b'])).toEqual([1, 1, 0, 1]);
 });
 
-it('does not retry a filter that is wrong', () => {
+it('does not retry an invalid filter', () => {
   expect(retriesAfter('no such policy', ['a'])).toEqual([0]);
 });

@@ -17,7 +17,7 @@ interface Refused {
   readonly attempts: number;
 }
 
-/** A busy machine can make a filter late. Each attempt holds up other changes, so one that hangs must be given up. */
+/** On a busy machine, building a filter can time out. Retries are limited, because each holds up other changes. */
 const maxLateAttempts = 3;
 
 export class UnitTable {

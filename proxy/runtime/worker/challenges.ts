@@ -1,4 +1,4 @@
-// The open ACME challenges of a data thread. Listeners ask here before they ask their routes.
+// The open ACME challenges of a data thread. Listeners answer them before they route a request.
 
 import type { ChallengeContent } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
@@ -10,7 +10,7 @@ import type { Staged } from './staged.ts';
 
 export class Challenges {
   private readonly byUnit = new Map<string, ChallengeContent>();
-  /** Made on first use, because few threads are asked. */
+  /** Created on first use, because the CA's validation only reaches a few threads. */
   private readonly certificates = new WeakMap<ChallengeContent, ServedCertificate>();
 
   get isEmpty(): boolean {
@@ -25,7 +25,7 @@ export class Challenges {
     this.byUnit.delete(name);
   }
 
-  /** The body for a request of HTTP-01. `gateway` is that of the listener. */
+  /** The response body for an HTTP-01 challenge. `gateway` names the Gateway that owns the listener, if any. */
   answerOf(gateway: string, host: string, target: string): string | null {
     const isAsked = ({ token }: ChallengeContent): boolean => target === acmePrefix + token;
     return this.of('http-01', gateway, host).find(isAsked)?.keyAuthorization ?? null;

@@ -186,7 +186,8 @@ export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | n
   };
   const namespaces = table.certificateNamespaces(host) ?? (stated === undefined ? null : new Set(stated));
   if (namespaces === null) return found;
-  // `owner/KIND/NAMESPACE/…`. A listener with the exact name holds the host, or has the holder's grant.
+  // Owners are named `owner/KIND/NAMESPACE/…`. A Gateway's listener for exactly this host is trusted, because its
+  // namespace holds the host or was granted it.
   const accepts = (gateway: string): boolean =>
     namespaces.has(gateway.split('/')[2] ?? '') || (gateway === owner.name && serverNames?.includes(host) === true);
   return { ...found, accepts };

@@ -26,7 +26,7 @@ export interface ThreadContext {
   readonly outbound: PipelineDeps['outbound'];
   /** Counters that all threads share. */
   readonly shared: PipelineDeps['shared'];
-  /** `` = none. */
+  /** The folder for data that survives a restart; empty if there is none. */
   readonly stateDir: string;
   readonly backends: Backends;
   readonly tunnels: Tunnels;
@@ -45,9 +45,9 @@ export interface Backends {
 }
 
 export interface ThreadPart {
-  /** Builds a unit next to the running one. Returns null for the kinds of others. */
+  /** Builds a unit next to the running one. Returns null if the kind does not belong to this feature. */
   prepare?(unit: AnyUnit): Promise<Staged> | null;
-  /** Takes the name of any unit. */
+  /** Called for every removed unit, even if it does not belong to this feature. */
   remove?(name: string): void;
   /** The service that takes the connections of a listener instead of HTTP, if there is one. */
   listener?(name: string, content: ListenerContent): RawService | undefined;

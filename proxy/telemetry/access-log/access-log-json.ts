@@ -196,7 +196,7 @@ const asJson: AttributeStyle = {
   quote: after.text,
 };
 
-/** The attributes of the first are fields of the line. A request seldom has more. */
+/** The attributes of the first operation become fields of the line. Further operations, which are rare, go into a list. */
 function writeOperations(line: LogLine, operations: NonNullable<RequestRecord['operations']>): void {
   for (const [index, operation] of operations.entries()) {
     line.utf8(index === 0 ? ',' : index === 1 ? ',"easegress.more_operations":[{' : '},{');

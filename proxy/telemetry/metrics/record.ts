@@ -77,7 +77,7 @@ export function answeringCall({ upstreams, status }: RequestRecord): UpstreamNot
   return last !== undefined && last.error === null && last.status === status ? last : null;
 }
 
-/** The error of an operation that the status does not show. */
+/** The error of an operation, such as a call to a model, that the response's status does not show. */
 export function lateError({ operations }: RequestRecord): string | undefined {
   return operations?.find(({ hasFailedLate }) => hasFailedLate)?.error;
 }
