@@ -16,6 +16,9 @@ const longTimeouts = { ...timeouts, testTimeout: 120_000, hookTimeout: 120_000 }
 // startup time.
 process.env['NODE_COMPILE_CACHE'] ??= path.join(import.meta.dirname, 'node_modules', '.cache', 'compile');
 
+// A warm-up costs each gateway a second of CPU. Proxies in the Pods of a cluster do not inherit this.
+process.env['EASEGRESS_WARM_UP'] ??= 'false';
+
 // Node loads the modules itself, as it does for users, and caches the compiled code. This takes half the time of Vite's
 // runner.
 const shared = { experimental: { viteModuleRunner: false, nodeLoader: false }, retry };

@@ -19,7 +19,7 @@ export async function runProxy(settings: ProxySettings, options: Partial<ProxyOp
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
   keepHeapsSmall();
-  await using proxy = await startProxy(settings, { ...options, log });
+  await using proxy = await startProxy(settings, { ...options, log, warmsUp: settings.warmUp });
   trimAfterStart();
   using _reopen = onReopen(() => {
     proxy.runtime.threads.post({ type: 'reopenLog' });

@@ -130,6 +130,11 @@ export const proxySettingsSchema = z.strictObject({
     .describe(
       'folders whose files FileServer may serve, comma-separated; default: all, but none in Kubernetes or with --restrict-upstreams',
     ),
+  warmUp: switchField
+    .prefault('true')
+    .describe(
+      'before becoming ready, send requests over loopback for up to a second, so that the first clients are served quickly',
+    ),
   grace: durationField().prefault('5s').describe('time after SIGTERM in which connections are still accepted'),
   deadline: durationField()
     .prefault('30s')

@@ -44,6 +44,7 @@ import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { proxyTracingOf } from '#proxy/telemetry/tracing/settings.ts';
 import { registerSpanMetrics } from '#proxy/telemetry/tracing/span-metrics.ts';
 import type { MainPart, ProxyFeature } from './feature.ts';
+import { warmUpBeforeReady } from './warm-up/gate.ts';
 
 export interface ProxyOptions {
   /** Default: the operator that the settings name. */
@@ -59,6 +60,8 @@ export interface ProxyOptions {
   readonly tellsRejections?: boolean;
   /** If the admin port is in use, a free one on loopback replaces it, so that a second gateway starts on a laptop. */
   readonly adminFallsBack?: boolean;
+  /** Whether the data threads warm up before the proxy becomes ready. Default: false. */
+  readonly warmsUp?: boolean;
   /** Registers the debug pages and metrics of other components in the process. */
   readonly pages?: (admin: Admin, metrics: Metrics) => void | Promise<void>;
   /** Called when data threads keep crashing. Default: the process exits. */
@@ -73,6 +76,9 @@ export interface Proxy extends AsyncDisposable {
   /** Accepts connections for the grace period, then lets requests finish until the deadline. */
   drain(): Promise<void>;
 }
+
+/** The last reports to the operator end this long after the deadline. The chart's Pods are killed 5 s after it. */
+const maxOverrunMs = 3500;
 
 /** Resolves once the admin pages and the units from disk are served, without waiting for the operator. */
 export async function startProxyWith(settings: ProxySettings, options: ProxyOptions): Promise<Proxy> {
@@ -123,6 +129,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   const added: MainPart[] = [];
   for (const { start } of options.features)
     if (start !== undefined) added.push(await start({ settings, serving, metrics, log, run }));
+  if (options.warmsUp === true) warmUpBeforeReady(runtime, log);
   const addedNotReady = (): string | null => added.flatMap((part) => part.notReady?.() ?? [])[0] ?? null;
   taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? addedNotReady();
   registerMetrics(metrics, serving);
@@ -158,8 +165,10 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
     admin,
     runtime,
     async drain() {
+      const end = performance.now() + settings.grace + settings.deadline + maxOverrunMs;
       await runtime.drain(settings.grace, settings.deadline, settings.readyUntil);
-      await Promise.all([handOverData(serving.sharedData), handOverUsage()]);
+      const leftMs = end - performance.now();
+      await Promise.all([handOverData(serving.sharedData, leftMs), handOverUsage(leftMs)]);
     },
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };

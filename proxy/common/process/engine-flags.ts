@@ -40,6 +40,17 @@ export function keepHeapsSmall(): void {
   }
 }
 
+/** Until disposal, V8's mid-tier compiler takes functions after far fewer calls, so a short warm-up reaches them all. */
+export function compileEagerly(): Disposable {
+  const setCalls = (beforeCompiling: number, afterNewType: number): void => {
+    setFlagsFromString(`--invocation-count-for-maglev=${beforeCompiling}`);
+    setFlagsFromString(`--minimum-invocations-after-ic-update=${afterNewType}`);
+  };
+  setCalls(100, 100);
+  // These are V8's defaults.
+  return { [Symbol.dispose]: () => setCalls(400, 500) };
+}
+
 /**
  * Keeps a process that may never be busy in V8's interpreter. The compilers would otherwise optimise the module loader
  * and the schema constructors, which costs 9 MB of resident memory.

@@ -54,6 +54,17 @@ export function loadSystemCalls(): SystemCalls {
   };
 }
 
+/** Returns the memory that glibc keeps after free() to the system. Does nothing without glibc or `node:ffi`. */
+export function releaseFreedMemory(): void {
+  try {
+    loadFfi()
+      ?.dlopen(null, { malloc_trim: { arguments: ['uint64'], return: 'int32' } })
+      .functions.malloc_trim(0n);
+  } catch {
+    // Other C libraries lack this function.
+  }
+}
+
 /** Builds an error with a `code` such as `EPERM` from a negated errno, as libuv and netlink report it. */
 export function systemError(errno: number, what: string): Error {
   const code = getSystemErrorName(errno);

@@ -9,21 +9,34 @@ let collect: unknown;
 
 /** Blocks for about 20 ms, or half a second for a 150 MB heap. */
 export function trimHeap(): void {
+  collectGarbage('last-resort');
+}
+
+/** A regular collection keeps compiled code and the size of the heap. */
+export function collectGarbage(flavor: 'regular' | 'last-resort'): void {
   // The flag belongs to the process, so another thread may clear it between these steps.
   for (let attempt = 0; collect === undefined && attempt < maxAttempts; attempt++) {
     setFlagsFromString('--expose-gc');
     collect = runInNewContext('globalThis.gc');
     setFlagsFromString('--no-expose-gc');
   }
-  if (typeof collect === 'function') collect({ type: 'major', flavor: 'last-resort' });
+  if (typeof collect === 'function') collect({ type: 'major', flavor });
 }
 
 /** A larger heap is still being filled, and is trimmed after that. */
 const smallHeapBytes = 64 * 1024 * 1024;
 
+let isStartTrimmed = false;
+
 /** Not for data threads: one that is trimmed while it warms up stays slower. */
 export function trimAfterStart(): void {
-  setTimeout(() => getHeapStatistics().used_heap_size < smallHeapBytes && trimHeap(), 1000).unref();
+  setTimeout(trimStartNow, 1000).unref();
+}
+
+/** Does the work of trimAfterStart() ahead of its timer. */
+export function trimStartNow(): void {
+  if (!isStartTrimmed && getHeapStatistics().used_heap_size < smallHeapBytes) trimHeap();
+  isStartTrimmed = true;
 }
 
 /** The number of objects or units in a change that makes the pause worthwhile. */

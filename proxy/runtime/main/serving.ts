@@ -6,8 +6,8 @@ import { runLater } from '#proxy/common/process/clock.ts';
 import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
 import { CacheManager } from '#proxy/toolkit/cache/store/manager.ts';
 import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
-import type { ThreadSettings } from '#proxy/runtime/worker/thread-settings.ts';
-import { startPlane, type ThreadStart } from '#proxy/runtime/worker/thread.ts';
+import type { ThreadSettings, ThreadStart } from '#proxy/runtime/worker/thread-settings.ts';
+import { startPlane } from '#proxy/runtime/worker/thread.ts';
 import { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -73,7 +73,7 @@ interface Additions {
 const keepSeriesMs = 300_000;
 const hourMs = 3_600_000;
 
-/** `fatal` is called when data threads keep crashing. `features` only apply without data threads, which load their own. */
+/** `fatal` is called when data threads keep crashing. `features` is for `--threads 0`; workers import their own. */
 export async function startServing(
   settings: ServingSettings,
   log: Log,

@@ -72,8 +72,8 @@ export function manageSharedData(
 }
 
 /** Called after the last request. Gives the fleet a moment to receive this proxy's last changes. */
-export async function handOverData({ stores }: SharedData): Promise<void> {
-  for (let waited = 0; waited < 1000 && stores.hasUnsharedChanges(); waited += 50) {
+export async function handOverData({ stores }: SharedData, withinMs: number): Promise<void> {
+  for (let waited = 0; waited < Math.min(withinMs, 1000) && stores.hasUnsharedChanges(); waited += 50) {
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }

@@ -78,7 +78,7 @@ const gatherTimeoutMs = 1_500;
 export class ThreadGroup implements AsyncDisposable {
   /** Number of thread restarts since the process started. */
   restarts = 0;
-  /** By subject, for what filters `tell` the main thread. */
+  /** Handlers for the messages that filters send to the main thread with `tell`, by subject. */
   readonly listeners = new Map<string, (value: never) => void>();
   private readonly options: ThreadGroupOptions;
   private readonly threads: Thread[];
@@ -166,8 +166,8 @@ export class ThreadGroup implements AsyncDisposable {
   }
 
   /** What the `answers` of each serving thread return. A thread that is too busy to answer is left out. */
-  async ask<T>(question: string, input: unknown): Promise<T[]> {
-    const answers = await this.gather('answer', (id) => ({ type: 'ask', id, question, input }));
+  async ask<T>(question: string, input: unknown, timeoutMs = gatherTimeoutMs): Promise<T[]> {
+    const answers = await this.gather('answer', (id) => ({ type: 'ask', id, question, input }), timeoutMs);
     // Threads run the same program, so the caller knows the type.
     return answers.flatMap((one) => (one?.type === 'answer' && one.value !== undefined ? [one.value as T] : []));
   }
@@ -189,11 +189,15 @@ export class ThreadGroup implements AsyncDisposable {
     await Promise.all(this.threads.map((thread) => thread.port.terminate()));
   }
 
-  private async gather(type: 'states' | 'answer', question: (id: number) => ToThread): Promise<(FromThread | null)[]> {
+  private async gather(
+    type: 'states' | 'answer',
+    question: (id: number) => ToThread,
+    timeoutMs = gatherTimeoutMs,
+  ): Promise<(FromThread | null)[]> {
     const id = ++this.lastId;
     const serving = this.threads.filter((thread) => thread.serving);
     const waiting = serving.map((thread) => this.wait(thread, `${type} ${id}`, null));
-    const cancel = this.options.timer(gatherTimeoutMs, () => {
+    const cancel = this.options.timer(timeoutMs, () => {
       for (const thread of serving) thread.waiting.get(`${type} ${id}`)?.(null);
     });
     for (const { port } of serving) port.post(question(id));

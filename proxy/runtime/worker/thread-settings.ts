@@ -1,3 +1,7 @@
+import type { CacheMemory } from '#proxy/toolkit/cache/store/memory.ts';
+import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
+import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import type { ProxyTracing } from '#proxy/common/contract/units/tracing.ts';
 import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
@@ -45,4 +49,32 @@ export interface ThreadSettings extends AccessLogStart, Locality {
   readonly limits?: Partial<ConnectionLimits>;
   readonly easegressMetrics?: boolean;
   readonly hooks?: RequestHooks;
+}
+
+/** Start options. Copied to the worker, except for shared memory. */
+export interface ThreadStart extends ThreadSettings {
+  readonly index: number;
+  /** Number of data threads. Default: 1. */
+  readonly count?: number;
+  /** The same in all threads of a proxy, and in no others. */
+  readonly groupId?: string;
+  /** False if threads cannot share a port. */
+  readonly reusePort: boolean;
+  /** Memory budget of the thread for clients and buffered bodies, in bytes. */
+  readonly memoryBudget?: number;
+  /** How long a removed listener keeps answering. */
+  readonly graceMs: number;
+  readonly firstPage: SharedArrayBuffer;
+  readonly arena: SharedArrayBuffer;
+  readonly cache: CacheMemory;
+  /** Connection counters per client, shared by all threads. */
+  readonly addresses: SharedArrayBuffer;
+  readonly clients: SharedArrayBuffer;
+  /** The maximum number of client connections; 0 means unlimited. */
+  readonly maxClients: number;
+  /** Secret for session tickets, which all threads accept. */
+  readonly ticketSecret: TicketSecret;
+  /** Certificate for ports without one, the same in all threads. */
+  readonly selfMade: KeyedCertificate;
+  readonly meshCredentials?: MeshCredentials | null;
 }

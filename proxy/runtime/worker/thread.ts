@@ -3,9 +3,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { runLater } from '#proxy/common/process/clock.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
-import type { CacheMemory } from '#proxy/toolkit/cache/store/memory.ts';
 import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
-import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/common/contract/reports/upstream-events.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { openStats } from '#proxy/telemetry/traffic/open-stats.ts';
@@ -15,8 +13,6 @@ import { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
-import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
-import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import {
@@ -37,6 +33,7 @@ import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/runtime/threads/table-requests.ts';
 import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/runtime/threads/thread-host.ts';
 import type { FromThread } from '#proxy/runtime/threads/thread-messages.ts';
+import { warmUp, type WarmUpRequest } from '#proxy/runtime/warm-up/warm-up.ts';
 import { countSpans } from '#proxy/telemetry/tracing/span-metrics.ts';
 import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
@@ -45,41 +42,32 @@ import { createDataPlane } from './data-plane.ts';
 import { openAccessLog } from './open-access-log.ts';
 import { PortTls } from './port-tls.ts';
 import type { ThreadFeature } from './thread-feature.ts';
-import type { ThreadSettings } from './thread-settings.ts';
+import type { ThreadStart } from './thread-settings.ts';
 
-/** Start options. Copied to the worker, except for shared memory. */
-export interface ThreadStart extends ThreadSettings {
-  readonly index: number;
-  /** Number of data threads. Default: 1. */
-  readonly count?: number;
-  /** The same in all threads of a proxy, and in no others. */
-  readonly groupId?: string;
-  /** False if threads cannot share a port. */
-  readonly reusePort: boolean;
-  /** Memory budget of the thread for clients and buffered bodies, in bytes. */
-  readonly memoryBudget?: number;
-  /** How long a removed listener keeps answering. */
-  readonly graceMs: number;
-  readonly firstPage: SharedArrayBuffer;
-  readonly arena: SharedArrayBuffer;
-  readonly cache: CacheMemory;
-  /** Connection counters per client, shared by all threads. */
-  readonly addresses: SharedArrayBuffer;
-  readonly clients: SharedArrayBuffer;
-  /** The maximum number of client connections; 0 means unlimited. */
-  readonly maxClients: number;
-  /** Secret for session tickets, which all threads accept. */
-  readonly ticketSecret: TicketSecret;
-  /** Certificate for ports without one, the same in all threads. */
-  readonly selfMade: KeyedCertificate;
-  readonly meshCredentials?: MeshCredentials | null;
-}
-
+/** Starts the data plane that serves users. */
 export function startPlane(
   start: ThreadStart,
   answer: (message: FromThread) => void,
   features: readonly ThreadFeature[],
 ): DataPlane {
+  memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
+  memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
+  const plane = assemblePlane(start, answer, features);
+  const clients = new ClientSlots(start.maxClients, start.clients);
+  plane.answers['warmUp'] = (request: WarmUpRequest) =>
+    warmUp(request, {
+      start,
+      startPlane: (isolated, feature) => assemblePlane(isolated, () => {}, [feature]),
+      hasClients: () => clients.open > 0,
+    });
+  return plane;
+}
+
+function assemblePlane(
+  start: ThreadStart,
+  answer: (message: FromThread) => void,
+  features: readonly ThreadFeature[],
+): DataPlane & Pick<DataThread, 'answers'> {
   const log = logTo((level, fields, message) => answer({ type: 'log', level, fields: plain(fields), message }));
   const series = new SeriesPages(start.firstPage);
   const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
@@ -92,8 +80,6 @@ export function startPlane(
   if (start.hooks !== undefined) optional.push(start.hooks.observer);
   const observer = createObserver(series, accessLog.lines, [figures.counter, requests, ...optional]);
   const clock = { now: () => performance.now(), timer: runLater };
-  memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
-  memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
   const connectPolicy = connectPolicyOf(start);
   const tracing = new Tracing(start.tracing, {
     outbound: new Outbound(connectPolicy),

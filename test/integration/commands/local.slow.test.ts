@@ -13,7 +13,7 @@ import { reservePort } from '#test/support/ports.ts';
 const home = realpathSync(mkdtempSync(join(tmpdir(), 'local-')));
 afterAll(() => rmSync(home, { recursive: true }));
 const sockets = join(home, `easegress-${process.getuid?.()}`);
-const env = { PATH: process.env['PATH'], HOME: home, XDG_RUNTIME_DIR: home };
+const env = { PATH: process.env['PATH'], HOME: home, XDG_RUNTIME_DIR: home, EASEGRESS_WARM_UP: 'false' };
 const quiet = ['--threads=0', '--admin=127.0.0.1:0', '--access-log=off', '--grace=0s'];
 
 const command = (argv: string[], { cwd = home, more = {} } = {}) =>

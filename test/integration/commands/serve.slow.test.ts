@@ -18,7 +18,7 @@ import { startPebble } from '#test/support/servers/pebble.ts';
 function start(cwd: string, argv: readonly string[], env = {}): () => string {
   const child = spawn(process.execPath, [cli, ...argv], {
     cwd,
-    env: { XDG_RUNTIME_DIR: cwd, XDG_STATE_HOME: cwd, ...env },
+    env: { XDG_RUNTIME_DIR: cwd, XDG_STATE_HOME: cwd, EASEGRESS_WARM_UP: 'false', ...env },
   });
   const closed = once(child, 'close');
   onTestFinished(async () => void (child.kill(), await closed));

@@ -13,12 +13,12 @@ const staleMetrics = {
   usage: { name: 'easegress_usage_stale', help: '1 while this proxy gets no totals of Consumers from the leader.' },
 };
 
-/** Returns a function for the shutdown, which waits briefly until the leader has counted the last requests. */
+/** Returns a function for the shutdown, which waits at most `withinMs` until the leader has counted the last requests. */
 export function shareAccounts(
   fleet: Fleet,
   tables: ReadonlyMap<LedgerTopic, AccountTable>,
   metrics: Metrics,
-): () => Promise<void> {
+): (withinMs: number) => Promise<void> {
   const checks = Array.from(tables, ([topic, table]) => {
     const exchange = new AccountExchange(table);
     fleet.reports(topic, () => (table.isWanted ? exchange.report() : null));
@@ -33,7 +33,8 @@ export function shareAccounts(
     return (waitedMs: number) =>
       table.isWanted && Math.min(waitedMs, table.silentMs()) < ledgerSilenceMs && exchange.report().batches.length > 0;
   });
-  return async () => {
-    for (let ms = 0; ms < maxHandOverMs && checks.some((isPending) => isPending(ms)); ms += 50) await sleep(50);
+  return async (withinMs) => {
+    const limitMs = Math.min(withinMs, maxHandOverMs);
+    for (let ms = 0; ms < limitMs && checks.some((isPending) => isPending(ms)); ms += 50) await sleep(50);
   };
 }

@@ -1,0 +1,56 @@
+// The main thread's side of the warm-up: keeps a new proxy unready while its data threads warm up. That begins once
+// the first units are served, because they tell which protocols are needed, and loading many of them ends with a
+// garbage collection that discards compiled code.
+
+import { compileEagerly } from '#proxy/common/process/engine-flags.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
+import { trimStartNow } from '#proxy/common/process/trim.ts';
+import type { Runtime } from '#proxy/runtime/main/runtime.ts';
+import { unitKinds } from '#proxy/common/contract/units/units.ts';
+import type { WarmUpRequest, WarmUpResult } from './warm-up.ts';
+
+/** Readiness never waits longer, even for a thread that does not answer. */
+const maxWaitMs = 1000;
+/** Leaves the threads time to collect garbage and close their sockets. */
+const limits = { maxMs: maxWaitMs - 150, maxRequests: 5000 };
+
+export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
+  let state: 'new' | 'running' | 'done' = 'new';
+  runtime.addGate({
+    notReady: () => (state === 'running' ? 'warming up' : null),
+    begin() {
+      if (state !== 'new') return;
+      const protocols = httpProtocols(runtime);
+      if (protocols.length === 0) return;
+      state = 'running';
+      // The timer lets the proxy acknowledge its units first.
+      runtime.setTimer('warm-up', 0, () => {
+        // At its usual time, this collection would compete with the warm-up or with the first clients.
+        trimStartNow();
+        void warmUpThreads(runtime, protocols.includes('https'), log).then(() => (state = 'done'));
+      });
+    },
+  });
+}
+
+async function warmUpThreads(runtime: Runtime, usesTls: boolean, log: Log): Promise<void> {
+  using _eager = compileEagerly();
+  const threads = await runtime.threads.ask<WarmUpResult>(
+    'warmUp',
+    { ...limits, usesTls } satisfies WarmUpRequest,
+    maxWaitMs,
+  );
+  // Starting and compiling leave about 20 MB behind.
+  releaseFreedMemory();
+  log.debug({ threads }, 'warm-up has ended');
+}
+
+function httpProtocols({ units: { accepted } }: Runtime): string[] {
+  return [...accepted.names()].flatMap((name) => {
+    if (!name.startsWith('listener/')) return [];
+    const listener = unitKinds.listener.content.safeParse(accepted.get(name)?.content).data;
+    const isHttp = listener?.mqtt === undefined && listener?.streams !== 'tcp' && listener?.streams !== 'udp';
+    return listener !== undefined && isHttp ? listener.protocol : [];
+  });
+}

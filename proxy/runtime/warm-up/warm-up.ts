@@ -1,0 +1,116 @@
+// Runs the request path of a new data thread until V8 has compiled it, so that the first clients do not wait for that.
+//
+//   client ─▶ data plane with an HTTPServer ─▶ data plane with an Ingress ─▶ server      all on loopback, in this thread
+//
+// These data planes share only code with the one that serves users: they have their own units, counters and limits, and
+// their logs are discarded. There are two, because V8 would otherwise tie the code to the callbacks of a single plane.
+
+import { devNull } from 'node:os';
+import { runLater } from '#proxy/common/process/clock.ts';
+import { firstPageBytes, firstSlot } from '#proxy/common/process/metrics/series.ts';
+import { collectGarbage } from '#proxy/common/process/trim.ts';
+import { createAddressTable } from '#proxy/listeners/address-slots.ts';
+import { createClientCounters } from '#proxy/listeners/client-slots.ts';
+import { wordsFor } from '#proxy/listeners/stats.ts';
+import { createArena } from '#proxy/runtime/threads/shared-arena.ts';
+import { connectionsKey } from '#proxy/runtime/threads/shared-memory.ts';
+import type { DataPlane } from '#proxy/runtime/threads/thread-host.ts';
+import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
+import type { ThreadStart } from '#proxy/runtime/worker/thread-settings.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { WarmUpPeers } from './peers.ts';
+import { type Hop, unitName, warmUpUnits } from './units.ts';
+
+export interface WarmUpRequest {
+  readonly usesTls: boolean;
+  readonly maxMs: number;
+  readonly maxRequests: number;
+}
+
+export interface WarmUpResult {
+  readonly requests: number;
+  readonly error: string | null;
+}
+
+export interface WarmUpDeps {
+  /** The settings of the data plane that serves users. */
+  readonly start: ThreadStart;
+  readonly startPlane: (start: ThreadStart, feature: ThreadFeature) => DataPlane;
+  /** Clients that do not wait for readiness end the warm-up, which would only delay them. */
+  readonly hasClients: () => boolean;
+}
+
+const clients = 4;
+
+/** Never rejects. When it resolves, all its sockets are closed. */
+export async function warmUp({ usesTls, maxMs, maxRequests }: WarmUpRequest, deps: WarmUpDeps): Promise<WarmUpResult> {
+  const peers = new WarmUpPeers();
+  try {
+    await using cleanup = new AsyncDisposableStack();
+    const timeout = new Promise<void>((resolve) => cleanup.defer(runLater(maxMs, resolve)));
+    using _peers = peers;
+    await peers.listen();
+    let { port } = peers.server;
+    for (const kind of ['Ingress', 'HTTPServer'] as const) {
+      port = await openHop({ kind, address: peers.server.host, serverPort: port, usesTls }, deps, cleanup);
+    }
+    const runClient = async (): Promise<void> => {
+      while (peers.server.listening && peers.answered < maxRequests && !deps.hasClients())
+        await peers.sendRequests(port);
+    };
+    await Promise.race([Promise.all(Array.from({ length: clients }, runClient)), timeout]);
+    // The new code has filled the heap nearly to its limit, so the first clients would wait for this collection.
+    if (!deps.hasClients()) collectGarbage('regular');
+    return { requests: peers.answered, error: null };
+  } catch (error) {
+    return { requests: peers.answered, error: messageOf(error) };
+  }
+}
+
+/** Starts a data plane, and returns the port that the system chose for its listener. */
+async function openHop(hop: Hop, deps: WarmUpDeps, cleanup: AsyncDisposableStack): Promise<number> {
+  let port = 0;
+  const plane = deps.startPlane(isolatedSettings(deps.start), () => ({
+    transport: (_content, { address }) => void (port = address.port),
+  }));
+  cleanup.defer(async () => void (await plane.drain(0, 0)));
+  const upserts = warmUpUnits(hop);
+  const listener = unitName('listener', hop);
+  const rejected = await plane.prepare({
+    change: { version: '', upserts, removes: [] },
+    resolved: {},
+    shared: [
+      { key: connectionsKey + listener, buffer: new SharedArrayBuffer(wordsFor(1) * Int32Array.BYTES_PER_ELEMENT) },
+    ],
+    series: Object.fromEntries(upserts.map(({ name }, index) => [name, firstSlot + index])),
+    addresses: { [listener]: { host: hop.address, port: 0 } },
+  });
+  plane.commit(rejected);
+  if (rejected.length > 0) throw new Error(rejected[0]?.diagnostics[0]?.message);
+  return port;
+}
+
+/** Names each setting that is taken over, so that a new exporter or limit cannot see the warm-up by accident. */
+function isolatedSettings(start: ThreadStart): ThreadStart {
+  return {
+    index: 0,
+    reusePort: false,
+    graceMs: 0,
+    firstPage: new SharedArrayBuffer(firstPageBytes),
+    arena: createArena(0),
+    addresses: createAddressTable(1),
+    clients: createClientCounters(1),
+    restrictUpstreams: false,
+    allowUpstreams: [],
+    accessLog: start.accessLog === 'off' ? 'off' : devNull,
+    accessLogFormat: start.accessLogFormat,
+    maxClients: start.maxClients,
+    trustedPeers: start.trustedPeers,
+    requestIds: start.requestIds ?? true,
+    upstreamIdle: start.upstreamIdle ?? 0,
+    ticketSecret: start.ticketSecret,
+    selfMade: start.selfMade,
+    // No unit of the warm-up has a Cache filter.
+    cache: start.cache,
+  };
+}
