@@ -19,10 +19,13 @@ it('keeps the old content after a failed write, and cleans up temporary files, a
   expect((await stat(file)).mode & 0o777).toBe(0o600);
 });
 
-it('lets one of several writers create a file', async () => {
+it.each([
+  ['with', undefined],
+  ['without', () => Promise.reject(Object.assign(new Error('operation not permitted'), { code: 'EPERM' }))],
+])('lets one of several writers create a file, on a volume %s hard links', async (_, link) => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'atomic-file-'));
   const file = join(folder.path, 'state', 'key');
-  const created = await Promise.all(['0', '1', '2'].map((text) => createFile(file, text)));
+  const created = await Promise.all(['0', '1', '2'].map((text) => createFile(file, text, link)));
   expect(created.filter(Boolean)).toHaveLength(1);
   expect(await readFile(file, 'utf8')).toBe(String(created.indexOf(true)));
 });

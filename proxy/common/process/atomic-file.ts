@@ -3,7 +3,7 @@
 // folders are created with access for this user only.
 
 import { randomUUID } from 'node:crypto';
-import { link, mkdir, open, rename, rm } from 'node:fs/promises';
+import { constants, copyFile, link, mkdir, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 
@@ -23,15 +23,18 @@ export function replaceFile(file: string, content: Content, options: WriteOption
 }
 
 /** Creates the file, or returns false if it exists. If several threads or processes race, exactly one succeeds. */
-export async function createFile(file: string, content: Content): Promise<boolean> {
-  try {
-    // Unlike a rename, a link never replaces a file.
-    await write(file, content, { suffix: randomUUID(), publish: link });
-    return true;
-  } catch (error) {
-    if (codeOf(error) === 'EEXIST' && (error as NodeJS.ErrnoException).syscall === 'link') return false;
-    throw error;
-  }
+export async function createFile(file: string, content: Content, makeLink = link): Promise<boolean> {
+  let isCreated = true;
+  // Unlike a rename, a link never replaces a file. SMB and FAT have no hard links, so they get a copy, which is not atomic.
+  const publish: typeof rename = (draft) =>
+    makeLink(draft, file)
+      .catch(() => copyFile(draft, file, constants.COPYFILE_EXCL))
+      .catch((error: unknown) => {
+        if (codeOf(error) !== 'EEXIST') throw error;
+        isCreated = false;
+      });
+  await write(file, content, { suffix: randomUUID(), publish });
+  return isCreated;
 }
 
 async function write(
