@@ -130,6 +130,7 @@ it.each<Fields>([
   { kind: 'RequestBuilder', template: `url: /a?api_key=${canary}\nheaders: {Authorization: [Bearer ${canary}]}` },
   { kind: 'RequestBuilder', template: `url: /a?password=p@!${canary}&token=12:${canary}&sig=${canary}` },
   { kind: 'RequestBuilder', template: `headers: {Authorization: [Bearer 1|${canary}]}` },
+  { kind: 'RequestBuilder', template: `headers: {Authorization: [Basic ${canary}==]}` },
   { kind: 'ForwardAuth', url, headers: { 'X-Gate-Token': canary } },
   {
     kind: 'HeaderLookup',

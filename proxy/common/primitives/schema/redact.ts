@@ -118,9 +118,9 @@ function redactNode(schema: SchemaNode, value: unknown, depth: number): unknown 
   }
 }
 
-/** A bearer token in a template, or a key in the query of a URL. Values that start with `$` or `{{` are variables. */
+/** A credential in a template, or a key in the query of a URL. Values that start with `$` or `{{` are variables. */
 const tokenInText =
-  /(\bBearer (?=[\w.~+/:|-]{8})|[?&][\w-]{0,32}(?:key|token|secret|password|sig|signature)=)[\w.~+/=%!@*-][^\s&"'`,\]{}]*/gi;
+  /(\b(?:Bearer|Basic) (?=[\w.~+/:|-]{8})|[?&][\w-]{0,32}(?:key|token|secret|password|sig|signature)=)[\w.~+/=%!@*-][^\s&"'`,\]{}]*/gi;
 
 /**
  * Redacts an object in which one field names a credential and another holds its value, such as `{name: X-Api-Key,
