@@ -4,6 +4,9 @@ import { cp, readFile } from 'node:fs/promises';
 import { isBuiltin } from 'node:module';
 import type { Plugin } from 'esbuild';
 
+/** Left out of `node:http`, because one `import * as http` in a dependency would read them in every process. */
+const fromFetch = new Set(['WebSocket', 'CloseEvent', 'MessageEvent']);
+
 /**
  * An `import` of a Node built-in reads all its exports, including those that Node loads on demand: `node:http` then
  * loads the whole of `fetch` for its WebSocket class, and `node:tls` copies the root certificates. This plugin reads an
@@ -18,7 +21,9 @@ export const usedBuiltins: Plugin = {
         : undefined,
     );
     bundler.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => {
-      const names = Object.keys(process.getBuiltinModule(path) ?? {}).filter((name) => /^[a-z]\w*$/i.test(name));
+      const names = Object.keys(process.getBuiltinModule(path) ?? {}).filter(
+        (name) => /^[a-z]\w*$/i.test(name) && !fromFetch.has(name),
+      );
       const lines = [
         `const builtin = process.getBuiltinModule('${path}');`,
         'const read = (name) => builtin[name];',

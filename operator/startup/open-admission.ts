@@ -5,7 +5,7 @@ import { systemClock } from '#proxy/common/process/clock.ts';
 import { registerAdmissionMetrics } from '#operator/control/admission/admission-metrics.ts';
 import { keepCaBundle } from '#operator/control/admission/ca-bundle.ts';
 import { validateAdmission } from '#operator/control/admission/validate.ts';
-import { startWebhook, type Webhook, type WebhookOptions } from '#operator/control/admission/server.ts';
+import type { Webhook, WebhookOptions } from '#operator/control/admission/server.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { Authority } from '#operator/fleet/identity/authority.ts';
@@ -26,6 +26,8 @@ export interface AdmissionDeps extends Pick<OperatorDeps, 'client' | 'leadership
 export async function openAdmission(settings: OperatorSettings, deps: AdmissionDeps): Promise<Webhook | null> {
   const { webhookListen: address, release, podNamespace } = settings;
   if (address === null) return null;
+  // An operator without a webhook starts sooner if it does not load fastify.
+  const { startWebhook } = await import('#operator/control/admission/server.ts');
   const { store, compiling: compiler, compiled, authority, client, leadership, log, run } = deps;
   const service = `${release}-webhook`;
   const ofService = podNamespace === '' ? [] : [`${service}.${podNamespace}`, `${service}.${podNamespace}.svc`];
