@@ -2,7 +2,8 @@
 // decoder handles any chunking, rejects an oversized message before its payload arrives, and returns only messages that
 // match the schema for their direction. It does not depend on sockets.
 
-import type { z } from 'zod';
+import { z } from 'zod';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { maxMessageBytes } from './messages.ts';
 
 const lengthBytes = 4;
@@ -88,13 +89,23 @@ export class MessageDecoder<T> {
     } catch (error) {
       throw new FramingError('message is not JSON', { cause: error });
     }
-    const parsed = this.schema.safeParse(value);
+    const schema = text.length < bulkLength ? this.schema : compiled(this.schema);
+    const parsed = schema.safeParse(value);
     if (!parsed.success) {
       const issue = parsed.error.issues[0];
       throw new FramingError(`message violates the protocol: ${issue?.path.join('.') ?? ''} ${issue?.message ?? ''}`);
     }
     return parsed.data;
   }
+}
+
+/** A compiled schema validates several times as fast. Compiling it pays for messages with hundreds of units. */
+const bulkLength = maxMessageBytes / 2;
+const compiledSchemas = new WeakMap<z.ZodType, z.ZodType>();
+
+function compiled<T>(schema: z.ZodType<T>): z.ZodType<T> {
+  // Compiling does not change the type.
+  return getOrInsert(compiledSchemas, schema, () => z.compile(schema)) as z.ZodType<T>;
 }
 
 const empty = Buffer.alloc(0);

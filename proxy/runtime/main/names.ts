@@ -4,6 +4,7 @@
 import { isIP } from 'node:net';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { upstreamContent } from '#proxy/common/contract/units/units.ts';
+import { listOf, memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
 
 export class NamesInUse {
@@ -45,6 +46,8 @@ export class NamesInUse {
 /** Empty for other kinds, and for content that the data threads will reject too. */
 export function namesOfUnit(unit: WireUnit): readonly string[] {
   if (unit.kind !== 'upstream') return [];
+  // Most upstreams have endpoints instead of servers, and validating thousands of them would delay the start.
+  if (listOf(memberOf(unit.content, 'servers')).length === 0) return [];
   const parsed = upstreamContent.safeParse(unit.content);
   const hosts = parsed.success ? parsed.data.servers.map(({ host }) => host) : [];
   return [...new Set(hosts.filter((host) => isIP(host) === 0))];

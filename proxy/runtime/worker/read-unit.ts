@@ -1,6 +1,8 @@
 // Validates received units, or creates a rejection with the reason. A unit with an unknown kind or field is rejected,
 // because ignoring the field could change its meaning.
 
+import { z } from 'zod';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import type { Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
 import { unitKinds, type AnyUnit, type Origin, type UnitKind } from '#proxy/common/contract/units/units.ts';
@@ -14,7 +16,7 @@ export function isUnitKind(kind: string): kind is UnitKind {
 
 export function readUnit(wire: WireUnit): AnyUnit | Rejection {
   if (!isUnitKind(wire.kind)) return reject(wire, 'UnsupportedByProxy', '', `unit kind ${wire.kind} is not supported`);
-  const parsed = unitKinds[wire.kind].content.safeParse(wire.content);
+  const parsed = schemaOf(wire.kind).safeParse(wire.content);
   if (parsed.success) {
     // Type-safe because the content was checked against the schema of this kind.
     return {
@@ -28,6 +30,16 @@ export function readUnit(wire: WireUnit): AnyUnit | Rejection {
   const [issue] = parsed.error.issues;
   const path = pathText(issue?.path ?? []);
   return reject(wire, 'UnsupportedByProxy', path, `${path === '' ? 'content' : path}: ${issue?.message ?? 'invalid'}`);
+}
+
+const schemas = new Map<UnitKind, { schema: z.ZodType; uses: number }>();
+/** A compiled schema validates several times as fast, but compiling it only pays for many units. */
+const usesBeforeCompiling = 200;
+
+function schemaOf(kind: UnitKind): z.ZodType {
+  const entry = getOrInsert(schemas, kind, () => ({ schema: unitKinds[kind].content, uses: 0 }));
+  if (++entry.uses === usesBeforeCompiling) entry.schema = z.compile(entry.schema);
+  return entry.schema;
 }
 
 export function isRejection(result: AnyUnit | Rejection): result is Rejection {

@@ -52,7 +52,10 @@ export class FilterEvents {
 
   /** Records the outcome of a change. */
   settle(accepted: readonly WireUnit[], removes: readonly string[]): void {
-    for (const unit of accepted) this.replace(unit.name, new Set(this.countersOf(unit).map(({ series }) => series)));
+    for (const unit of accepted) {
+      const counters = this.countersOf(unit);
+      this.replace(unit.name, counters.length === 0 ? noSeries : new Set(counters.map(({ series }) => series)));
+    }
     for (const name of removes) this.replace(name, noSeries);
   }
 
