@@ -1,6 +1,7 @@
 // Relations of an object to others: a server claims its port and hosts, and an EndpointSlice belongs to a Service.
 // compile.ts updates the groups of claimants incrementally, so that no step has to search all objects.
 
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { defaultCertificateOf } from './listeners/certificates.ts';
@@ -27,7 +28,28 @@ export interface Claim {
   readonly output: CellKind<Output> | null;
 }
 
-export function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Claim[] {
+/** The claims that are new, changed or withdrawn (value null) between two versions of an object. */
+export function changedClaims(before: Parsed | null, after: Parsed | null, options: CompilerOptions): readonly Claim[] {
+  const claims = after === null ? noClaims : claimsOf(after, options);
+  if (after !== null && claims.length > maxRecomputedClaims) keptClaims.set(after, claims);
+  if (before === null) return claims;
+  const former = new Map((keptClaims.get(before) ?? claimsOf(before, options)).map((claim) => [claimId(claim), claim]));
+  const changed: Claim[] = [];
+  for (const claim of claims) {
+    const id = claimId(claim);
+    const known = former.get(id);
+    if (known === undefined || !sameValue(known.value, claim.value)) changed.push(claim);
+    former.delete(id);
+  }
+  const gone = [...former.values()].map((claim): Claim => ({ ...claim, value: null }));
+  return [...gone, ...changed];
+}
+
+/** Most objects have a few claims. To save memory, those are computed again when the object changes. */
+const maxRecomputedClaims = 16;
+const keptClaims = new WeakMap<Parsed, readonly Claim[]>();
+
+function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Claim[] {
   const { hooks, tenancy = 'trusted' } = options;
   const { object, source } = parsed;
   if (object === null && parsed.diagnostics.length === 0) return noClaims;
@@ -35,7 +57,13 @@ export function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Cla
   const add: AddClaim = (kind, claim) => {
     // Writing through `kind` is safe because `value` has the matching type; the map needs a single type for all claims.
     const erased = kind as unknown as Claim['kind'];
-    claims.push({ output: null, ...claim, kind: erased });
+    claims.push({
+      kind: erased,
+      key: claim.key,
+      member: claim.member,
+      value: claim.value,
+      output: claim.output ?? null,
+    });
   };
   if (object === null) {
     for (const each of hooks) each.claimsOfInvalid?.({ add, source, tenancy, options });
@@ -65,12 +93,13 @@ export function claimsOf(parsed: Parsed, options: CompilerOptions): readonly Cla
   if (object.kind === 'ReferenceGrant') {
     add(referenceGrants, { key: object.namespace, member: object.name, value: object.spec });
   }
-  for (const each of hooks) each.claims?.(object, { add, source, tenancy, options });
+  const context = { add, source, tenancy, options };
+  for (const each of hooks) each.claims?.(object, context);
   return claims.length === 0 ? noClaims : claims;
 }
 
 /** Identifies a claim across updates. */
-export function claimId({ kind, key, member }: Claim): string {
+function claimId({ kind, key, member }: Claim): string {
   return `${kind.name} ${key} ${member}`;
 }
 

@@ -7,20 +7,18 @@
 //                    └─▶ Services, slices ─▶ endpoints.ts (live)              ┘
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { sameValue, sharedValue } from '#proxy/common/primitives/same-value.ts';
-import { isOurs } from '#operator/resources/class-name.ts';
-import type { Kinds } from '#operator/resources/kind.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { parseObject, type ParseResult } from '#operator/resources/validation/parse-object.ts';
-import { type Claim, claimId, claimsOf } from './claims.ts';
-import { digest, type Output, sameOutput, sameUnit, specDigest } from './engine/emit.ts';
+import { changedClaims, type Claim } from './claims.ts';
+import { type Output, sameOutput, sameUnit } from './engine/emit.ts';
+import { knownObject, readObject } from './known-object.ts';
 import { moduleNamespace } from './pipelines/filter-code.ts';
 import { fleetListenerCell } from './listeners/fleet-listeners.ts';
 import { fleetInput } from './listeners/fleet.ts';
 import { type CellChange, type CellKind, Graph, provide, levels } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
-import { namedFiles, objects, type Parsed, watchedNamespaces, defaultSecret, knownKinds } from './engine/inputs.ts';
+import { namedFiles, objects, watchedNamespaces, defaultSecret, knownKinds } from './engine/inputs.ts';
 import type { CompilerOptions } from './options.ts';
 import { targetingCell } from './pipelines/global-filters.ts';
 import { pipelineCell } from './pipelines/pipelines.ts';
@@ -65,8 +63,6 @@ export function createCompiler(options: CompilerOptions): Compiler {
   const { kinds, hooks } = options;
   const provided = [provide(knownKinds, kinds), ...hooks.flatMap(({ provides = [] }) => provides)];
   const graph = new Graph({ ...options, provided });
-  const known = new Map<string, Known>();
-  const groups = new Map<string, Group<unknown>>();
   const outputs = createOutputs();
   const cells = new Map(
     [coreOutputs, ...hooks.map((each) => each.outputs ?? {})].flatMap((all) => Object.entries(all)),
@@ -100,27 +96,20 @@ export function createCompiler(options: CompilerOptions): Compiler {
     if (kind === hostRecordKind) return setShard(Number(key.split('/')[2]), spec as RecordShard | null);
     const setInput = inputs.get(kind);
     if (setInput !== undefined) return setInput(graph, key, spec);
-    const before = known.get(key);
+    const before = knownObject(graph, key);
     fileReaders.forget(key);
-    const content =
-      change.type === 'delete' ? undefined : contentOf(fileReaders.withFiles(change.object), before, options.kinds);
-    if (before?.content === content) return;
-    const after = change.type === 'delete' || content === undefined ? null : read(change.object, content, options);
-    if (after === null) known.delete(key);
-    else known.set(key, after);
-    for (const claim of changedClaims(before, after)) {
-      const id = `${claim.kind.name} ${claim.key}`;
-      const group = groups.get(id) ?? new Group();
+    const after = change.type === 'delete' ? null : readObject(fileReaders.withFiles(change.object), before, options);
+    if (after === before) return;
+    for (const claim of changedClaims(before, after, options)) {
+      const group = graph.input(claim.kind, claim.key) ?? new Group();
       applyClaim(graph, group, claim);
-      if (group.size === 0) groups.delete(id);
-      else groups.set(id, group);
       if (claim.output !== null) graph.want(claim.output, claim.key, group.size > 0);
       if (claim.kind.name === areaClaims.name) graph.want(holderCell, claim.key, group.size > 0);
     }
-    graph.set(objects, key, after === null ? null : after.parsed);
+    graph.set(objects, key, after);
     const cell = cells.get(kind);
     // Objects without outputs or findings, such as most Services, get no cell: there may be ten thousand of them.
-    const wanted = after !== null && (cell !== undefined || after.parsed.diagnostics.length > 0);
+    const wanted = after !== null && (cell !== undefined || after.diagnostics.length > 0);
     graph.want(cell ?? findingsCell, key, wanted);
   };
 
@@ -134,10 +123,10 @@ export function createCompiler(options: CompilerOptions): Compiler {
       return outputs.take(graph.settle());
     },
     lostHosts(object) {
-      const { parsed } = read(object, contentOf(object, undefined, options.kinds), options);
+      const parsed = readObject(object, null, options);
       return graph.ask((reader) => lostHostsOf(reader, parsed)).filter(({ code }) => code !== 'HostPending');
     },
-    preview: (object, maxSteps) => preview(object, { graph, known, groups, cells, options }, maxSteps),
+    preview: (object, maxSteps) => preview(object, { graph, cells, options }, maxSteps),
     isLive: (kind) => kind === hostRecordKind || inputs.has(kind) || kinds.get(kind)?.live === true,
     units: () => outputs.units,
     diagnostics: () => outputs.diagnostics,
@@ -146,8 +135,6 @@ export function createCompiler(options: CompilerOptions): Compiler {
 
 interface CompilerState {
   readonly graph: Graph;
-  readonly known: ReadonlyMap<string, Known>;
-  readonly groups: ReadonlyMap<string, Group<unknown>>;
   /** By kind. */
   readonly cells: ReadonlyMap<string, CellKind<Output>>;
   readonly options: CompilerOptions;
@@ -161,15 +148,15 @@ function preview(object: RawObject, state: CompilerState, maxSteps: number): rea
   };
   const graph = new Graph({ base: state.graph, trace });
   const key = keyOf(object);
-  const after = read(object, contentOf(object, undefined, state.options.kinds), state.options);
+  const after = readObject(object, null, state.options);
   const groups = new Map<string, Group<unknown>>();
-  for (const claim of changedClaims(state.known.get(key), after)) {
+  for (const claim of changedClaims(knownObject(state.graph, key), after, state.options)) {
     const id = `${claim.kind.name} ${claim.key}`;
-    const group = groups.get(id) ?? state.groups.get(id)?.copy() ?? new Group();
+    const group = groups.get(id) ?? state.graph.input(claim.kind, claim.key)?.copy() ?? new Group();
     groups.set(id, group);
     applyClaim(graph, group, claim);
   }
-  graph.set(objects, key, after.parsed);
+  graph.set(objects, key, after);
   try {
     return graph.ask((reader) => reader.get(state.cells.get(object.kind) ?? findingsCell, key).diagnostics);
   } catch (error) {
@@ -183,67 +170,6 @@ function applyClaim(graph: Graph, group: Group<unknown>, { kind, key, member, va
   else group.set(member, value);
   // Type-safe because claims.ts pairs each kind of claim with its type of value.
   graph.set(kind, key, group.size === 0 ? null : (group as Group<never>));
-}
-
-type Content = Pick<RawObject, 'spec' | 'labels' | 'annotations' | 'createdAt' | 'imported' | 'refusedEdit' | 'files'>;
-
-interface Known {
-  readonly content: Content;
-  readonly parsed: Parsed;
-  readonly claims: readonly Claim[];
-}
-
-function read(object: RawObject, content: Content, options: CompilerOptions): Known {
-  const { kind, namespace, name } = object;
-  const { spec, annotations, imported } = content;
-  const raw = { ...object, ...content };
-  let result = isOurs(raw, options) ? parseObject(raw, options) : nobodys;
-  for (const { restrict } of options.hooks) result = restrict?.(result, options) ?? result;
-  const { value, diagnostics } = result;
-  const source = { origin: { kind, namespace, name }, inputs: inputsOf(spec, annotations) };
-  const stated = value?.kind === 'HTTPServer' ? statedBy(spec) : nothingStated;
-  const parsed: Parsed = { object: value, diagnostics: content.refusedEdit ?? diagnostics, source, stated, imported };
-  return { content, parsed, claims: claimsOf(parsed, options) };
-}
-
-/** The result for an object of another class. Its errors are not ours to report. */
-const nobodys: ParseResult = { value: null, diagnostics: [] };
-
-/** Unused for other kinds, where a Set for each of ten thousand Services would waste memory. */
-const nothingStated: ReadonlySet<string> = new Set();
-
-function statedBy(spec: Content['spec']): ReadonlySet<string> {
-  return new Set(Object.keys(spec).filter((field) => spec[field] !== null));
-}
-
-const none: Readonly<Record<string, string>> = {};
-
-/** Unchanged parts keep their identity, so that results cached for them are reused. */
-function contentOf(object: RawObject, before: Known | undefined, kinds: Kinds): Content {
-  const { kind, spec, labels, createdAt, imported, refusedEdit, files } = object;
-  const annotations = kinds.get(kind)?.usedAnnotations?.(object.annotations) ?? none;
-  const content = { spec, labels, annotations, createdAt, imported, ...(files === undefined ? {} : { files }) };
-  return sharedValue(before?.content, refusedEdit === undefined ? content : { ...content, refusedEdit });
-}
-
-function inputsOf(spec: Content['spec'], annotations: Content['annotations']): string {
-  const digested = specDigest(spec);
-  return Object.keys(annotations).length === 0 ? digested : digest([digested, annotations]);
-}
-
-/** Claims that are new, changed, or gone (value null). */
-function changedClaims(before: Known | undefined, after: Known | null): Claim[] {
-  if (before === undefined) return [...(after?.claims ?? [])];
-  const former = new Map(before.claims.map((claim) => [claimId(claim), claim]));
-  const changed: Claim[] = [];
-  for (const claim of after?.claims ?? []) {
-    const id = claimId(claim);
-    const known = former.get(id);
-    if (known === undefined || !sameValue(known.value, claim.value)) changed.push(claim);
-    former.delete(id);
-  }
-  const gone = [...former.values()].map((claim): Claim => ({ ...claim, value: null }));
-  return [...gone, ...changed];
 }
 
 /** Objects of kinds without a cell only have findings. */
@@ -278,7 +204,7 @@ function createOutputs() {
         if (isIdle(before) !== isIdle(after)) idle.set(key, isIdle(after));
         if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
       }
-      for (const name of upserts.keys()) removes.delete(name);
+      for (const name of removes) if (upserts.has(name)) removes.delete(name);
       for (const name of removes) units.delete(name);
       for (const [name, unit] of upserts) {
         const former = units.get(name);

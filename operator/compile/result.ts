@@ -42,6 +42,11 @@ export function hasEndpoints(unit: AnyUnit): boolean {
   return unit.kind === 'endpoints' && unit.content.addresses.some(({ ready, terminating }) => ready || terminating);
 }
 
+/** The listener through which an owner unit is reached. Null for all other kinds. */
+export function listenerOf(unit: AnyUnit | undefined): string | null {
+  return unit?.kind === 'owner' ? unit.content.listener : null;
+}
+
 /** Null if the unit can be sent. Live units must fit into one message. Compile has refused others too large. */
 export function unsendable({ unit, bytes }: CompiledUnit): Diagnostic | null {
   const maxBytes = unitKinds[unit.kind].live ? maxUnitBytes : maxLargeUnitBytes;

@@ -1,5 +1,6 @@
 // The kinds of the core, and the table that joins them with those of the extensions.
 
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { configMapKind } from './builtin/config-map.ts';
@@ -82,5 +83,8 @@ export function kindStated(kinds: Kinds, kind: string, apiVersion: unknown): Res
   const [group] = String(apiVersion).split('/');
   if (kinds.get(kind)?.hasCommonName === true && typeof apiVersion === 'string' && group !== kinds.get(kind)?.group)
     return undefined;
-  return kinds.all.find((each) => each.apiKind === kind && each.group === group) ?? kinds.get(kind);
+  const candidates = getOrInsert(byApiKind, kinds, () => Map.groupBy(kinds.all, ({ apiKind }) => apiKind)).get(kind);
+  return candidates?.find((each) => each.group === group) ?? kinds.get(kind);
 }
+
+const byApiKind = new WeakMap<Kinds, ReadonlyMap<string | undefined, readonly ResourceKind[]>>();

@@ -43,6 +43,8 @@ export interface ResourceKind {
   readonly annotations?: 'unused';
   /** Changes only affect live units, so they are applied without waiting for others. */
   readonly live?: true;
+  /** There may be many thousands, so objects share their equal parts. No cache may take such a part to mean one object. */
+  readonly numerous?: true;
   /** What the operator writes: conditions, conditions per class, or what the kind's own writer decides. Absent = nothing. */
   readonly status?: 'conditions' | 'classes' | 'custom';
   /**

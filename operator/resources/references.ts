@@ -67,13 +67,14 @@ export interface FileReference {
 /** Files and folders that an object refers to, without duplicates. */
 export function fileReferences({ kind, spec }: RawObject, kinds: Kinds): readonly FileReference[] {
   const uses = kinds.get(kind)?.sources?.(spec) ?? [];
-  const codes = new Map(uses.map(({ source, code }) => [source.file, code]));
   const folders = filtersIn(kind, spec).flatMap(({ filter }) => {
     const field = filterSchemas.get(String(filter['kind']))?.folderField;
     return field !== undefined && typeof filter[field] === 'string' && filter[field] !== ''
       ? [`${filter[field]}/`]
       : [];
   });
+  if (uses.length + folders.length === 0) return [];
+  const codes = new Map(uses.map(({ source, code }) => [source.file, code]));
   return [
     ...[...codes].flatMap(([file, code]) => (file === undefined ? [] : [{ file, code }])),
     ...[...new Set(folders)].map((file) => ({ file, code: undefined, isFolder: true as const })),

@@ -1,6 +1,7 @@
 // Creates units. `inputs` is the hash of the specs of a unit's source objects. With it, status can tell an edit that did not
 // change the unit from one that no proxy has received yet.
 
+import { Compactor } from '#proxy/common/primitives/compact.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { measureUnit } from '#proxy/common/contract/units/hash.ts';
 import type { AnyUnit, Origin, UnitContent, UnitKind } from '#proxy/common/contract/units/units.ts';
@@ -26,6 +27,14 @@ export interface Output {
   readonly facts?: object | undefined;
 }
 
+/** Shared by outputs that exist by the thousand. */
+export const noFindings: readonly Diagnostic[] = [];
+
+const compactor = new Compactor();
+/** Larger units are rare and share little with each other. */
+const maxCompactedBytes = 16 * 1024;
+
+/** `content` must not be changed afterwards, because other units may share its parts. */
 export function emit<K extends UnitKind>(
   kind: K,
   name: string,
@@ -34,7 +43,8 @@ export function emit<K extends UnitKind>(
 ): CompiledUnit {
   const origins = sources.map(({ origin }) => origin);
   const { hash, bytes } = measureUnit(kind, name, content, origins);
-  const unit = { kind, name, hash, origins, content };
+  const kept = bytes > maxCompactedBytes ? content : compactor.compact(kind, content);
+  const unit = { kind, name, hash, origins: compactor.compact('origins', origins), content: kept };
   // The signature ensures that K and its content match, which the union type cannot express.
   return { unit: unit as AnyUnit, inputs: inputsOf(sources), bytes };
 }
@@ -56,8 +66,10 @@ function inputsOf(sources: readonly [Source, ...Source[]]): string {
 
 /** Hash of an object's spec. Hashes of rules are cached, because an edit usually changes one of many. */
 export function specDigest(spec: Readonly<Record<string, unknown>>): string {
-  const { rules, ...rest } = spec;
-  return Array.isArray(rules) ? digest([rest, rules.map(ruleDigest)]) : digest(spec);
+  const { rules } = spec;
+  if (!Array.isArray(rules)) return digest(spec);
+  const { rules: _rules, ...rest } = spec;
+  return digest([rest, rules.map(rules.length > 1 ? ruleDigest : digest)]);
 }
 
 const ruleDigests = new WeakMap<object, string>();

@@ -35,6 +35,8 @@ export interface InputKind<T> {
   readonly level: 0;
   /** Value of keys that are not set. */
   readonly absent: T;
+  /** A setting that is made before any cell reads it. Its readers, which may be all cells, need not be recorded. */
+  readonly constant?: true;
 }
 
 /** A place where extensions can plug in. The file that needs it declares it, and extensions call provide(). */
@@ -79,8 +81,6 @@ interface Cell {
   readers: Cell | Cell[] | Set<Cell> | null;
   /** An output: kept even without readers. */
   wanted: boolean;
-  /** Value before the current update, if it has changed. */
-  before: { readonly value: unknown } | null;
 }
 
 interface GraphOptions {
@@ -100,7 +100,8 @@ export class Graph {
   /** By kind, then by key. */
   private readonly cells = new Map<string, Map<string, Cell>>();
   private readonly dirty: Set<Cell>[] = [];
-  private readonly changed = new Set<Cell>();
+  /** The cells that the current update has changed, with their values before it. */
+  private readonly changed = new Map<Cell, unknown>();
   private orphans = new Set<Cell>();
   private readonly options: GraphOptions;
   private readonly provided: Reader['provided'];
@@ -115,11 +116,17 @@ export class Graph {
 
   /** Sets an input, or removes it if the value is `absent`. Set a group again after changing it in place. */
   set<T>(kind: InputKind<T>, key: string, value: T): void {
+    if (kind.constant && this.find(kind, key) !== undefined) throw new Error(`${kind.name} is already in use`);
     const cell = this.cell(kind, key);
     cell.value = value;
     cell.wanted = value !== kind.absent;
     if (!cell.wanted) this.orphans.add(cell);
-    this.soilReaders(cell);
+    this.markReadersDirty(cell);
+  }
+
+  /** The value that was last set for an input. */
+  input<T>(kind: InputKind<T>, key: string): T {
+    return (this.find(kind, key)?.value ?? kind.absent) as T;
   }
 
   /** Adds or removes a cell as an output. */
@@ -128,7 +135,7 @@ export class Graph {
     if (known === undefined && !wanted) return;
     const cell = known ?? this.create(kind, key);
     cell.wanted = wanted;
-    if (known === undefined) this.soil(cell);
+    if (known === undefined) this.markDirty(cell);
     if (!wanted) this.orphans.add(cell);
   }
 
@@ -154,10 +161,8 @@ export class Graph {
     this.advance(Number.POSITIVE_INFINITY);
     this.sweep();
     const changes: CellChange[] = [];
-    for (const cell of this.changed) {
-      const before = cell.before?.value;
+    for (const [cell, before] of this.changed) {
       const after = cell.value;
-      cell.before = null;
       if (before !== undefined || after !== undefined) {
         changes.push({ kind: cell.kind.name, key: cell.key, before, after });
       }
@@ -197,7 +202,8 @@ export class Graph {
     const link = <T>(target: CellKind<T> | InputKind<T>, key: string, rerun: boolean): unknown => {
       if (target.level >= kind.level) throw new Error(`${kind.name} may not read ${target.name}`);
       const read = this.settled(target, key);
-      if ('absent' in target && read.value === target.absent) this.options.onMiss?.(target.name, key);
+      if (target.level === 0 && target.constant) return read.value;
+      if (target.level === 0 && read.value === target.absent) this.options.onMiss?.(target.name, key);
       reads.add(read, rerun);
       addReader(read, cell);
       return read.value;
@@ -212,9 +218,9 @@ export class Graph {
     cell.holds = reads.held();
     for (const read of former) if (!reads.has(read)) this.leave(read, cell);
     if (cell.value !== undefined && kind.same(cell.value, value)) return;
-    this.note(cell);
+    this.recordChange(cell);
     cell.value = value;
-    this.soilReaders(cell);
+    this.markReadersDirty(cell);
   }
 
   /** Returns the up-to-date cell. Creates or runs it if necessary. */
@@ -244,7 +250,6 @@ export class Graph {
       holds: null,
       readers: null,
       wanted: false,
-      before: null,
     };
     const cells = this.cells.get(kind.name);
     if (cells === undefined) this.cells.set(kind.name, new Map([[key, cell]]));
@@ -252,17 +257,16 @@ export class Graph {
     return cell;
   }
 
-  private soil(cell: Cell): void {
+  private markDirty(cell: Cell): void {
     (this.dirty[cell.kind.level] ??= new Set()).add(cell);
   }
 
-  private soilReaders(cell: Cell): void {
-    for (const reader of readersOf(cell)) if (!isHeld(reader, cell)) this.soil(reader);
+  private markReadersDirty(cell: Cell): void {
+    for (const reader of readersOf(cell)) if (!isHeld(reader, cell)) this.markDirty(reader);
   }
 
-  private note(cell: Cell): void {
-    cell.before ??= { value: cell.value };
-    this.changed.add(cell);
+  private recordChange(cell: Cell): void {
+    if (!this.changed.has(cell)) this.changed.set(cell, cell.value);
   }
 
   private leave(cell: Cell, reader: Cell): void {
@@ -277,7 +281,7 @@ export class Graph {
       this.orphans = new Set();
       for (const cell of orphans) {
         if (alive(cell)) continue;
-        if ('compute' in cell.kind) this.note(cell);
+        if ('compute' in cell.kind) this.recordChange(cell);
         cell.value = undefined;
         this.cells.get(cell.kind.name)?.delete(cell.key);
         this.dirty[cell.kind.level]?.delete(cell);
@@ -344,7 +348,8 @@ function addReader(cell: Cell, reader: Cell): void {
   } else if (!Array.isArray(readers)) {
     if (readers !== reader) cell.readers = [readers, reader];
   } else if (!readers.includes(reader)) {
-    if (readers.length < few) cell.readers = [...readers, reader];
+    // Unlike spreading, toSpliced() reserves no spare capacity.
+    if (readers.length < few) cell.readers = readers.toSpliced(readers.length, 0, reader);
     else cell.readers = new Set([...readers, reader]);
   }
 }

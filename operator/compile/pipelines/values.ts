@@ -2,6 +2,7 @@
 // the values next to the spec, so that a change only rebuilds the filters that use it. If a value is missing, the pipeline
 // is refused, because the value may protect it.
 
+import { memoizedWalk } from '#proxy/common/primitives/schema/memoized-walk.ts';
 import { placeholderWarning } from '#operator/resources/validation/placeholder.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
@@ -134,8 +135,10 @@ function withCompiledPolicy(
   return { ...taken, spec: { ...spec, [field]: { valueFrom } }, values: { ...taken.values, [id]: found } };
 }
 
+const sourcesOfSpec = memoizedWalk(sourcesIn);
+
 function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean): TakenValues {
-  const uses = sourcesIn(filter.schema.spec, filter.spec);
+  const uses = sourcesOfSpec(filter.schema.spec, filter.spec);
   if (uses.length === 0) return nothing;
   const values: Record<string, FoundValue> = {};
   const missing: Diagnostic[] = [];

@@ -7,7 +7,12 @@ export const tenancies = ['trusted', 'strict'] as const;
 export type Tenancy = (typeof tenancies)[number];
 
 /** Key: ``. */
-export const tenancyInput: InputKind<Tenancy> = { name: 'tenancy', level: 0, absent: 'trusted' };
+export const tenancyInput: InputKind<Tenancy> = { name: 'tenancy', level: 0, absent: 'trusted', constant: true };
 
 /** The namespace of the operator and its proxies; `` outside a cluster. Key: ``. */
-export const operatorNamespace: InputKind<string> = { name: 'operator-namespace', level: 0, absent: '' };
+export const operatorNamespace: InputKind<string> = {
+  name: 'operator-namespace',
+  level: 0,
+  absent: '',
+  constant: true,
+};

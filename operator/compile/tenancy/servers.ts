@@ -2,6 +2,7 @@
 // grant as `service` does. Any other name is only resolved when a proxy connects, so it is marked `outside`: proxies
 // refuse in-cluster addresses for it.
 
+import { memoizedWalk } from '#proxy/common/primitives/schema/memoized-walk.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -49,7 +50,7 @@ export function insideOf(
   const inside: string[] = [];
   const refused: Diagnostic[] = [];
   const warnings: Diagnostic[] = [];
-  for (const { path, host } of serversIn(schema.spec, spec)) {
+  for (const { path, host } of serversOfSpec(schema.spec, spec)) {
     const at = { ...place, path: `${place.path}.${formatPath(path)}` };
     warnings.push(...shortNameWarning(read, host, from, at));
     const reach = reachOf(read, host, from, at);
@@ -58,6 +59,8 @@ export function insideOf(
   }
   return { content: read.get(tenancyInput, '') === 'strict' ? { inside } : {}, refused, warnings };
 }
+
+const serversOfSpec = memoizedWalk(serversIn);
 
 /** Looks up Services by cluster DNS name, including the name of a single Pod of a Service, or by address. */
 function servicesAt(read: Reader, host: string): readonly Origin[] {

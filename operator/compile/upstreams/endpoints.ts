@@ -4,7 +4,7 @@
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
 import type { EndpointSliceSpec } from '#operator/resources/builtin/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
-import { digest, emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
+import { digest, emit, noFindings, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { type CellKind, type Hook, type Reader, levels } from '../engine/graph.ts';
 import { find, serviceSlices } from '../engine/inputs.ts';
 import { portNamed, spokenOf, portsWith } from '../tenancy/references.ts';
@@ -37,7 +37,7 @@ export const endpointsCell: CellKind<Output> = {
   compute(key, read) {
     const found = serviceEndpoints(read, key);
     const units = found === null ? [] : [emit('endpoints', `endpoints/${key}`, found.content, [found.source])];
-    return { units, diagnostics: [] };
+    return { units, diagnostics: noFindings };
   },
 };
 

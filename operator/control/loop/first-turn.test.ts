@@ -53,7 +53,7 @@ describe('the first turn', () => {
   });
 
   it('yields to other work between slices, and finishes once', () => {
-    const one = world(100);
+    const one = world(300);
     one.turn.take(changes(0, 30));
     one.state.synced = true;
     one.turn.take([]);

@@ -20,8 +20,8 @@ export interface FirstTurnParts {
   readonly done: () => void;
 }
 
-/** Milliseconds for which a slice may block the event loop. */
-const sliceMs = 20;
+/** Milliseconds for which a slice may block the event loop. Each pause between slices wastes about one. */
+const sliceMs = 50;
 /** Objects or steps between two clock checks. */
 const few = 20;
 

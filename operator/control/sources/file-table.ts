@@ -7,23 +7,23 @@
 // definition applies immediately.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { addAll } from '#proxy/common/primitives/collections.ts';
+import { addAll, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { sharedValue } from '#proxy/common/primitives/same-value.ts';
-import type { DocumentFinding, DocumentReading } from '#operator/resources/document-reading.ts';
-import { readDocument } from '#operator/resources/documents.ts';
+import type { DocumentFinding } from '#operator/resources/document-reading.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { copyPosition, locationAt, locationOf, setPosition } from './field-lines.ts';
+import { FileDocuments } from './file-documents.ts';
 import type { FileProblem, FileText } from './manifest-folder.ts';
 import type { ObjectEvent } from './object-event.ts';
-import { readYaml, type YamlPart } from '#operator/resources/yaml/yaml.ts';
+import type { YamlPart } from '#operator/resources/yaml/yaml.ts';
 import { resemblesManifest, resemblesManifestText } from './resemblance.ts';
 
 /** Returns the errors that reject an edit, in which case the previous version stays. An empty list accepts the edit. */
 export type EditValidator = (known: RawObject, edited: RawObject) => readonly Diagnostic[];
 
 interface FileState extends Statement {
-  readonly parts: ReadonlyMap<string, YamlPart>;
+  readonly documents: FileDocuments;
   /** The first definition of each key. */
   readonly objects: Map<string, RawObject>;
   /** Findings that concern this file alone. */
@@ -31,15 +31,15 @@ interface FileState extends Statement {
   /** It has findings, but nothing in it looks like a manifest of ours. */
   readonly isData?: boolean;
   /** The last reported findings, including those that involve other files. */
-  told: readonly Diagnostic[];
+  reported: readonly Diagnostic[];
 }
 
 export class FileTable {
   private readonly files = new Map<string, FileState>();
   /** The files that define each key; the first in order wins. */
-  private readonly claims = new Map<string, Set<string>>();
+  private readonly claims = new ManyMap();
   /** The last reported object of each key. */
-  private readonly told = new Map<string, RawObject>();
+  private readonly reported = new Map<string, RawObject>();
   private readonly kinds: Kinds;
   private readonly validateEdit: EditValidator;
 
@@ -71,12 +71,12 @@ export class FileTable {
     if (after !== null) {
       this.refuse(place, before?.objects ?? nothing, after);
       this.files.set(place, after);
-      return [...this.settle(place, before?.objects ?? nothing, after.objects), ...this.tellFindings(place)];
+      return [...this.settle(place, before?.objects ?? nothing, after.objects), ...this.findingEvents(place)];
     }
     if (before === undefined) return [];
     this.files.delete(place);
     const events = this.settle(place, before.objects, nothing);
-    if (before.told.length > 0) events.push({ type: 'diagnostics', place, diagnostics: [] });
+    if (before.reported.length > 0) events.push({ type: 'diagnostics', place, diagnostics: [] });
     return events;
   }
 
@@ -97,20 +97,26 @@ export class FileTable {
 
   /** The served version of an object that no other file defines any more. */
   private movedFrom(place: string, key: string): RawObject | undefined {
-    for (const other of this.claims.get(key) ?? noPlaces) {
+    for (const other of this.claims.of(key)) {
       if (other !== place && this.files.get(other)?.missing.has(key) !== true) return undefined;
     }
-    return this.told.get(key);
+    return this.reported.get(key);
   }
 
   private wait(place: string, before: FileState, after: FileState | null): ObjectEvent[] {
     const missing = after?.missing ?? new Set(before.objects.keys());
     // Drop the missing objects for which another file's definition wins.
     const objects = new Map(
-      [...before.objects].filter(([key]) => !missing.has(key) || firstOf(this.claims.get(key) ?? noPlaces) === place),
+      [...before.objects].filter(([key]) => !missing.has(key) || firstOf(this.claims.of(key)) === place),
     );
-    this.files.set(place, { ...before, parts: after?.parts ?? before.parts, objects, missing, waits: true });
-    return [...this.settle(place, before.objects, objects), ...this.tellFindings(place)];
+    this.files.set(place, {
+      ...before,
+      documents: after?.documents ?? before.documents,
+      objects,
+      missing,
+      waits: true,
+    });
+    return [...this.settle(place, before.objects, objects), ...this.findingEvents(place)];
   }
 
   private settle(
@@ -121,59 +127,57 @@ export class FileTable {
     const events: ObjectEvent[] = [];
     const shared = new Set<string>();
     for (const key of new Set([...before.keys(), ...after.keys()])) {
-      const claim = this.claims.get(key) ?? new Set<string>();
-      for (const other of claim) if (other !== place) shared.add(other);
-      if (!after.has(key)) claim.delete(place);
-      else if (!claim.has(place)) this.claim(key, claim, place);
-      if (claim.size === 0) this.claims.delete(key);
-      else this.claims.set(key, claim);
-      const event = this.tellObject(key, claim);
+      const places = this.claims.of(key);
+      for (const other of places) if (other !== place) shared.add(other);
+      if (!after.has(key)) this.claims.remove(key, place);
+      else if (!places.includes(place)) this.claim(key, place);
+      const event = this.objectEvent(key);
       if (event !== null) events.push(event);
     }
-    for (const other of shared) addAll(events, this.tellFindings(other));
+    for (const other of shared) addAll(events, this.findingEvents(other));
     return events;
   }
 
   /** A file that now defines an object takes it over from files that only defined it earlier. */
-  private claim(key: string, claim: Set<string>, place: string): void {
-    for (const other of claim) {
+  private claim(key: string, place: string): void {
+    for (const other of this.claims.of(key)) {
       const state = this.files.get(other);
       if (state?.missing.has(key) !== true) continue;
       state.objects.delete(key);
-      claim.delete(other);
+      this.claims.remove(key, other);
     }
-    claim.add(place);
+    this.claims.add(key, place);
   }
 
-  private tellObject(key: string, claim: ReadonlySet<string>): ObjectEvent | null {
-    const told = this.told.get(key);
-    const winner = firstOf(claim);
+  private objectEvent(key: string): ObjectEvent | null {
+    const reported = this.reported.get(key);
+    const winner = firstOf(this.claims.of(key));
     const object = winner === null ? undefined : this.files.get(winner)?.objects.get(key);
-    if (object === told) return null;
+    if (object === reported) return null;
     if (object === undefined) {
-      this.told.delete(key);
-      return told === undefined
+      this.reported.delete(key);
+      return reported === undefined
         ? null
-        : { type: 'delete', key: { kind: told.kind, namespace: told.namespace, name: told.name } };
+        : { type: 'delete', key: { kind: reported.kind, namespace: reported.namespace, name: reported.name } };
     }
-    this.told.set(key, object);
+    this.reported.set(key, object);
     return { type: 'upsert', object };
   }
 
-  private tellFindings(place: string): ObjectEvent[] {
+  private findingEvents(place: string): ObjectEvent[] {
     const state = this.files.get(place);
     if (state === undefined) return [];
     const diagnostics = [...state.findings, ...this.duplicates(place, state)];
-    if (JSON.stringify(diagnostics) === JSON.stringify(state.told)) return [];
-    state.told = diagnostics;
+    if (JSON.stringify(diagnostics) === JSON.stringify(state.reported)) return [];
+    state.reported = diagnostics;
     return [{ type: 'diagnostics', place, diagnostics, ...(state.isData === true ? { isData: true } : {}) }];
   }
 
   private duplicates(place: string, state: FileState): Diagnostic[] {
     const found: Diagnostic[] = [];
     for (const [key, object] of state.objects) {
-      const claim = this.claims.get(key);
-      if (claim === undefined || claim.size < 2) continue;
+      const claim = this.claims.of(key);
+      if (claim.length < 2) continue;
       const winner = firstOf(claim);
       const first = winner === null || winner === place ? undefined : this.files.get(winner)?.objects.get(key);
       if (first !== undefined) found.push(duplicate(object, locationOf(object, ''), first));
@@ -182,14 +186,15 @@ export class FileTable {
   }
 }
 
-function firstOf(claim: ReadonlySet<string>): string | null {
+function firstOf(claim: readonly string[]): string | null {
   let first: string | null = null;
   for (const place of claim) if (first === null || place < first) first = place;
   return first;
 }
 
 const nothing: ReadonlyMap<string, RawObject> = new Map();
-const noPlaces: ReadonlySet<string> = new Set();
+/** The path of an object that is not an item of a list. */
+const wholeDocument: readonly never[] = [];
 
 function stateOf(
   place: string,
@@ -202,21 +207,23 @@ function stateOf(
   if (npmFile.test(place)) return { ...state, findings: [] };
   const isOurs = ([text, { values }]: [string, YamlPart]): boolean =>
     values?.some((value) => resemblesManifest(value, kinds)) ?? resemblesManifestText(text, kinds);
-  return { ...state, isData: state.findings.length > 0 && ![...state.parts].some(isOurs) };
+  return { ...state, isData: state.findings.length > 0 && ![...state.documents.parts()].some(isOurs) };
 }
 
 /** Folders with custom filters contain these, and they are not meant as manifests. */
 const npmFile = /(?:^|[\\/])(?:node_modules[\\/]|(?:package|package-lock|[jt]sconfig)\.json$|pnpm-lock\.yaml$)/;
 
 function readState(place: string, contents: FileText, before: FileState | undefined, kinds: Kinds): FileState {
-  const { text, yaml = readYaml(text, before?.parts) } = contents;
+  const { text, yaml = (before ?? unread).documents.parseNext(text) } = contents;
+  const documents = new FileDocuments(yaml.parts);
   const findings = [...yaml.problems, ...yaml.doubts].map((problem) => aboutFile(place, problem));
   const objects = new Map<string, RawObject>();
   let last: string | null = null;
-  for (const { line, value, source } of yaml.documents) {
+  for (const document of yaml.documents) {
+    const { line, source } = document;
     const location = `${place}:${line}`;
-    const read = readOnce(value, location, kinds);
-    const whole = { file: place, source, item: [] };
+    const read = documents.read(document, location, kinds);
+    const whole = { file: place, source, item: wholeDocument };
     for (const finding of read.findings) {
       findings.push(
         aboutDocument(place, finding.path.length === 0 ? location : locationAt(whole, finding.path), finding),
@@ -226,7 +233,7 @@ function readState(place: string, contents: FileText, before: FileState | undefi
       const key = keyOf(object);
       const first = objects.get(key);
       last = key;
-      const position = { ...whole, item: read.items?.[index] ?? [] };
+      const position = { ...whole, item: read.items?.[index] ?? wholeDocument };
       if (first !== undefined) {
         findings.push(duplicate(object, locationAt(position, []), first));
         continue;
@@ -241,7 +248,7 @@ function readState(place: string, contents: FileText, before: FileState | undefi
   if (incomplete) addAll(findings, keptFindings(place, before?.objects ?? nothing, missing));
   if (incomplete) keepAll(before?.objects ?? nothing, objects);
   const ended = text.endsWith('\n');
-  return { parts: yaml.parts, objects, missing, last, ended, waits: false, findings, told: before?.told ?? [] };
+  return { documents, objects, missing, last, ended, waits: false, findings, reported: before?.reported ?? [] };
 }
 
 /** Longer lists of names do not help the reader. */
@@ -266,18 +273,6 @@ function keepAll(before: ReadonlyMap<string, RawObject>, objects: Map<string, Ra
   for (const [key, object] of before) if (!objects.has(key)) objects.set(key, object);
 }
 
-const readings = new WeakMap<object, { readonly location: string; readonly reading: DocumentReading }>();
-
-/** Unchanged documents keep their parsed values, so the cost of a large file depends only on what changed. */
-function readOnce(value: unknown, location: string, kinds: Kinds): DocumentReading {
-  if (typeof value !== 'object' || value === null) return readDocument(value, location, kinds);
-  const known = readings.get(value);
-  if (known?.location === location) return known.reading;
-  const reading = readDocument(value, location, kinds);
-  readings.set(value, { location, reading });
-  return reading;
-}
-
 /** Returns the known object if nothing changed, which suppresses the event. Otherwise reuses its unchanged parts. */
 function sameAs(known: RawObject | undefined, object: RawObject): RawObject {
   return known === undefined ? object : sharedValue(known, object);
@@ -290,14 +285,14 @@ function brokenState(place: string, problem: FileProblem, before: FileState | un
 }
 
 const unread: FileState = {
-  parts: new Map(),
+  documents: new FileDocuments(),
   objects: new Map(),
   missing: new Set(),
   last: null,
   ended: false,
   waits: false,
   findings: [],
-  told: [],
+  reported: [],
 };
 
 /** The message begins with the file or, where it is known, the line. */

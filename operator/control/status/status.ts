@@ -2,8 +2,10 @@
 // objects are recomputed, so one change among ten thousand objects costs one object. conditions.ts computes the
 // conditions; this file only does the bookkeeping.
 
+import { Compactor } from '#proxy/common/primitives/compact.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/common/primitives/same-value.ts';
+import { noFindings } from '#operator/compile/engine/emit.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
@@ -93,10 +95,11 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
   const idle = new Set<string>();
   const units = new UnitIndex();
   const statuses = new Map<string, ObjectStatus>();
+  const compactor = new Compactor();
   let acks: AckState = noAcks;
 
   const entryOf = (key: string, object: ObjectKey): Entry => {
-    const entry = entries.get(key) ?? { key: object, generation: 0, diagnostics: [] };
+    const entry = entries.get(key) ?? { key: object, generation: 0, diagnostics: noFindings };
     entries.set(key, entry);
     return entry;
   };
@@ -185,7 +188,9 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
         const written = stored(key);
         const previous = [...(before?.conditions ?? []), ...written];
         const input = { generation, diagnostics, units: units.unitsOf(key), idle: idle.has(key), acks, previous };
-        const described = special?.describe(key, input, written) ?? { conditions: conditionsOf(input) };
+        const described = special?.describe(key, input, written) ?? {
+          conditions: compactor.compact(object.kind, conditionsOf(input)),
+        };
         const status: ObjectStatus = { object, diagnostics, ...described };
         if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);

@@ -121,7 +121,7 @@ export class FleetReport {
       this.owed.delete(name);
       const known = this.sessions.views.find(name);
       if (known === undefined) removes.push(name);
-      else inputs[name] = known.live ? '' : known.inputs;
+      else inputs[name] = unitKinds[known.unit.kind].live ? '' : known.inputs;
       size += name.length + 40;
     }
     return { type: 'units', inputs, removes };

@@ -1,6 +1,7 @@
 // Reduces an object from the API server to the fields that some stage reads. Objects dominate memory use, and most of
 // an object is managedFields, the last-applied copy and status.
 
+import { Compactor } from '#proxy/common/primitives/compact.ts';
 import { isMapping, type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
@@ -25,9 +26,11 @@ export interface Observed {
   readonly managers: readonly string[];
 }
 
+const compactor = new Compactor();
+
 export function readKept(kind: ResourceKind, object: ApiObject): KeptObject {
   const { metadata } = object;
-  return {
+  const kept: KeptObject = {
     raw: {
       kind: kind.kind,
       namespace: metadata.namespace ?? '',
@@ -51,6 +54,7 @@ export function readKept(kind: ResourceKind, object: ApiObject): KeptObject {
           }
         : null,
   };
+  return kind.numerous ? compactor.compact(kind.kind, kept) : kept;
 }
 
 function servedVersionOf({ group, otherVersions }: ResourceKind, object: ApiObject): Pick<Observed, 'servedVersion'> {

@@ -48,6 +48,7 @@ export const endpointSliceKind = {
   // Annotations only have the time of the last change, so they are ignored.
   annotations: 'unused',
   live: true,
+  numerous: true,
   description: 'Endpoints of a Service.',
   schema: endpointSliceSchema,
   columns: [],

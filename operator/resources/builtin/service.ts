@@ -36,6 +36,7 @@ export const serviceKind = {
   singular: 'service',
   shortNames: [],
   body: 'spec',
+  numerous: true,
   description: 'Ports of Services that pools refer to.',
   schema: serviceSchema,
   columns: [],

@@ -63,7 +63,7 @@ function inspectNode(walk: Walk, schema: z.ZodType, value: unknown, place: Place
     case 'list':
       if (!Array.isArray(value)) return value;
       return value.map((item: unknown, index) =>
-        inspectNode(walk, shape.item, item, { ...place, path: [...place.path, index], pattern: `${place.pattern}[]` }),
+        inspectNode(walk, shape.item, item, { ...place, path: below(place, index), pattern: `${place.pattern}[]` }),
       );
     case 'map':
       if (!isMapping(value)) return value;
@@ -85,6 +85,11 @@ function inspectNode(walk: Walk, schema: z.ZodType, value: unknown, place: Place
   }
 }
 
+/** Runs for every field of every object, where spreading would allocate three times as much. */
+function below({ path }: Place, step: string | number): FieldPath {
+  return path.toSpliced(path.length, 0, step);
+}
+
 function inspectCredential(walk: Walk, schema: z.ZodType, text: string, { path, pattern }: Place): void {
   const name = String(path.findLast((step) => typeof step === 'string'));
   // Header values may have the gateway's own variables, which are in lower case.
@@ -102,9 +107,10 @@ function inspectMembers(
   place: Place,
 ): unknown {
   const kept: [string, unknown][] = [];
-  for (const [name, member] of Object.entries(value)) {
+  for (const name of Object.keys(value)) {
+    const member = value[name];
     if (member === undefined) continue;
-    const path = [...place.path, name];
+    const path = below(place, name);
     const field = Object.hasOwn(shape.fields, name) ? shape.fields[name] : undefined;
     if (field === undefined) {
       if (shape.unknown === 'keep') kept.push([name, member]);
@@ -174,7 +180,7 @@ function isOff(schema: z.ZodType, value: unknown): boolean {
 }
 
 function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place): Finding {
-  const path = [...place.path, name];
+  const path = below(place, name);
   const shown = formatPath([name]);
   if (++walk.unknown > maxSuggestionSearches) {
     const message = `there is no field \`${shown}\` here, and there are ${maxSuggestionSearches} more unknown fields; remove them all, because one of them could be meant to restrict access`;

@@ -1,6 +1,7 @@
 // Converts an object of any source to a typed object and findings. It neither throws nor logs, and the result only depends
 // on the object, so compile can call it.
 
+import { Compactor } from '#proxy/common/primitives/compact.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { isError, toDiagnostics, type Finding, type Reading } from './finding.ts';
 import type { ResourceKind, ReadOptions } from '../kind.ts';
@@ -30,8 +31,11 @@ export function parseObject(raw: RawObject, options: ReadOptions): ParseResult {
   };
 }
 
-function readPlain({ schema, body }: ResourceKind, spec: unknown): Reading<unknown> {
+const compactor = new Compactor();
+
+function readPlain({ kind, schema, body, numerous }: ResourceKind, spec: unknown): Reading<unknown> {
   const { value, findings } = readFields(schema, spec, { at: body === 'spec' ? ['spec'] : [] });
   const failed: readonly Finding[] = findings.filter(isError);
-  return { value: failed.length > 0 ? null : value, findings };
+  if (failed.length > 0) return { value: null, findings };
+  return { value: numerous ? compactor.compact(kind, value) : value, findings };
 }

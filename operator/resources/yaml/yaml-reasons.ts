@@ -217,7 +217,7 @@ function plainValue(line: string): string {
 
 /** YAML would read a comment in JSON as part of a key or value, and the field after it would be lost. */
 export function jsonComment(source: string): YamlMistake | null {
-  if (!/^(?:---)?\s*(?:[{[]|\/[/*])/.test(source)) return null;
+  if (!/^(?:---)?\s*(?:[{[]|\/[/*])/.test(source) || !/\/[/*]/.test(source)) return null;
   let first = -1;
   const token = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"?|\/\/.*|\/\*[^]*?(?:\*\/|$)/g;
   const rest = source.replace(token, (text, at: number) => {

@@ -60,7 +60,7 @@ export interface YamlText {
   readonly parts: ReadonlyMap<string, YamlPart>;
 }
 
-export function readYaml(text: string, known: ReadonlyMap<string, YamlPart> = new Map()): YamlText {
+export function readYaml(text: string, known: Pick<YamlText['parts'], 'get'> = new Map()): YamlText {
   const documents: YamlDocument[] = [];
   const problems: YamlProblem[] = [];
   const doubts: YamlProblem[] = [];
@@ -134,21 +134,24 @@ function newlines(text: string): number {
 }
 
 /** The number of leading lines that are empty, comments or bare markers. */
-function contentOffset(source: string): number {
-  let offset = 0;
-  for (const line of source.split('\n', 1000)) {
-    if (!/^(?:---)?\s*(?:#.*)?$/.test(line)) return offset;
-    offset++;
+export function contentOffset(source: string): number {
+  for (let offset = 0, start = 0; offset < 1000; offset++) {
+    const end = source.indexOf('\n', start);
+    if (!/^(?:---)?\s*(?:#.*)?$/.test(source.slice(start, end === -1 ? undefined : end))) return offset;
+    if (end === -1) break;
+    start = end + 1;
   }
   return 0;
 }
+
+const schema = CORE_SCHEMA.withTags(mergeTag);
 
 function parsePart(source: string): YamlPart {
   const comment = jsonComment(source);
   if (comment !== null) return { values: null, problem: { code: 'InvalidYaml', ...comment } };
   let values: unknown[];
   try {
-    values = loadAll(source, { schema: CORE_SCHEMA.withTags(mergeTag), maxDepth: 100, maxAliases: 10_000 });
+    values = loadAll(source, { schema, maxDepth: 100, maxAliases: 10_000 });
   } catch (error) {
     return { values: null, problem: { code: 'InvalidYaml', ...whatIsWrong(error, source) } };
   }

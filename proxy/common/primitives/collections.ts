@@ -5,6 +5,13 @@ export function addAll<T>(list: T[], more: Iterable<T>): void {
   for (const one of more) list.push(one);
 }
 
+const emptyList: readonly never[] = Object.freeze([]);
+
+/** A copy without spare capacity, for lists that are kept by the thousand. All empty ones are the same list. */
+export function fitted<T>(list: readonly T[]): readonly T[] {
+  return list.length === 0 ? emptyList : list.slice();
+}
+
 /** Like `Map.prototype.getOrInsertComputed`, which Node 24 lacks. Values must not be undefined. */
 export function getOrInsert<K, V>(
   map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
@@ -37,8 +44,8 @@ export class ManyMap {
       return;
     }
     known.delete(value);
-    const [left] = known;
     if (known.size <= 1) {
+      const [left] = known;
       if (left === undefined) this.sets.delete(key);
       else this.sets.set(key, left);
     }

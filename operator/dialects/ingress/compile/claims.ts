@@ -1,6 +1,7 @@
 // Claims of an Ingress: its hosts, its ACME challenges for each host, the hosts of its TLS entries, and their Secrets. Older
 // Ingresses have precedence, so groups are sorted by age. class.ts decides whether an Ingress is served at all.
 
+import { Compactor } from '#proxy/common/primitives/compact.ts';
 import type { HostMatch } from '#proxy/common/contract/units/units.ts';
 import { defaultClassAnnotation } from '../resources/class.ts';
 import type { IngressPath, IngressRule, IngressSpec } from '../resources/ingress.ts';
@@ -8,7 +9,7 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '#operator/compile/engine/graph.ts';
 import type { Group } from '#operator/compile/engine/group.ts';
 import { type NginxClaim, nginxClaim } from '../nginx/compile/claims.ts';
-import { certifiedHosts, coveredByTls, unlistedHosts } from './tls-hosts.ts';
+import { certifiedHosts, coveredByTls, isWorthCaching, unlistedHosts } from './tls-hosts.ts';
 
 /** The key for rules without a host. */
 export const anyHost = '*';
@@ -167,7 +168,7 @@ export function hostsOfIngress(spec: IngressSpec): ReadonlyMap<string, HostPaths
   // cover it.
   const isConfined = spec.nginx?.isNginxClass === true && spec.rules.length > 0;
   if (spec.defaultBackend !== null && !isConfined) at(anyHost).claimed = true;
-  hostsBySpec.set(spec, hosts);
+  if (isWorthCaching(spec)) hostsBySpec.set(spec, hosts);
   return hosts;
 }
 
@@ -185,7 +186,7 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
   const unlisted = unlistedHosts(spec);
   const candidates = unlisted.secrets.map((secret) => `${namespace}/${secret}`);
   const needsHttps = spec.tls.length > 0 || (nginx?.route.passthrough ?? 'never') !== 'never';
-  add({ kind: ingresses, key: '', member: id, value: { tls: needsHttps } });
+  add({ kind: ingresses, key: '', member: id, value: compactor.compact('served', { tls: needsHttps }) });
   const hosts = hostsOfIngress(spec);
   const [first = null] = [...hosts].flatMap(([host, { claimed }]) => (claimed ? [host] : []));
   // Prefers a host that the certificate is for, so that unrelated owners do not list it.
@@ -270,6 +271,11 @@ export function placeKey({ type, path }: Pick<IngressPath, 'type' | 'path'>): st
   return `${type} ${path}`;
 }
 
+const compactor = new Compactor();
+
 function placesOf(paths: readonly HostPath[]): IngressPlace[] {
-  return paths.map(({ at, key }) => ({ at, key }));
+  return compactor.compact(
+    'places',
+    paths.map(({ at, key }) => ({ at, key })),
+  );
 }

@@ -2,6 +2,7 @@
 // the older one has precedence, then the first by namespace/name, then the earlier rule. Each listener has one owner unit for
 // the host, which refers to a rule unit of each member.
 
+import { fitted } from '#proxy/common/primitives/collections.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { HostMatch, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -42,6 +43,8 @@ export interface HostMember {
 export const maxMembers = 500;
 const maxCertificates = 1000;
 
+const nothingLost: HostMember['lost'] = {};
+
 interface HostTable {
   /** Sorted by age. */
   readonly members: readonly HostMember[];
@@ -77,7 +80,15 @@ export const hostTableCell: CellKind<HostTable> = {
       const redirect =
         claim.redirect && (redirected || claim.forcesRedirect === true || secured.has(namespaceOf(claim)));
       const closed = claim.closed ? closedShare(claim, lost, claim.fallback && fallbackLost === null) : null;
-      const member = { id, redirect, secrets, lost, fallbackLost, closed, nginx: shares[index] };
+      const member = {
+        id,
+        redirect,
+        secrets,
+        lost: Object.keys(lost).length === 0 ? nothingLost : lost,
+        fallbackLost,
+        closed,
+        nginx: shares[index],
+      };
       if (guards.length === 0 || memberOrigin(id).kind === 'Ingress') return member;
       // A newer Ingress in another namespace must not be able to close the route.
       const guard = guards.find((one) => namespaceOf(one) === namespaceOf(claim) || served.indexOf(one) < index);
@@ -182,7 +193,7 @@ export const ingressOwnerCell: CellKind<Output> = {
       return [members[0]?.nginx?.partlyProtected === false ? withPlainOwner(owner) : owner];
     });
     const closed = members.flatMap((member) => closedRule(member, host));
-    return { units: [...units, ...closed], diagnostics };
+    return { units: units.concat(closed), diagnostics: fitted(diagnostics) };
   },
 };
 

@@ -2,6 +2,7 @@
 // the same hosts only matter through its share of them (hosts.ts). Their changes do not affect this Ingress unless its share
 // changes.
 
+import { fitted } from '#proxy/common/primitives/collections.ts';
 import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { lostByAge } from '#operator/compile/routes/age-warnings.ts';
 import { inGroups } from '#operator/resources/http-server/closed-rules.ts';
@@ -127,8 +128,8 @@ function compileIngress(
   const ordered = autoCertUnits(read, parsed);
   diagnostics.push(...ordered.diagnostics);
   return {
-    units: [...rules, ...closedOwners(read, parsed), ...backends.units, ...ordered.units],
-    diagnostics: withoutFailedKeys(spec.nginx, diagnostics),
+    units: rules.concat(closedOwners(read, parsed), backends.units, ordered.units),
+    diagnostics: fitted(withoutFailedKeys(spec.nginx, diagnostics)),
     idle,
   };
 }

@@ -50,4 +50,9 @@ export const ingressOfFiles: IngressOptions = {
 };
 
 /** Key: ``. */
-export const ingressOptions: InputKind<IngressOptions> = { name: 'ingress-options', level: 0, absent: ingressOfFiles };
+export const ingressOptions: InputKind<IngressOptions> = {
+  name: 'ingress-options',
+  level: 0,
+  absent: ingressOfFiles,
+  constant: true,
+};

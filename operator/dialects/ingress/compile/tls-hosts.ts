@@ -1,4 +1,4 @@
-// The hosts of the TLS entries of an Ingress. Computed once per spec and in linear time, because an Ingress can have
+// The hosts of the TLS entries of an Ingress. Computed in linear time and cached, because an Ingress can have
 // thousands of rules and entries, and must not delay others. tls.ts decides between several Ingresses with the same host.
 
 import type { IngressSpec, IngressTls } from '../resources/ingress.ts';
@@ -52,9 +52,25 @@ export function unlistedHosts(spec: IngressSpec): {
 const noneUnlisted = { hosts: new Set<string>(), secrets: [] };
 
 function read(spec: IngressSpec): TlsHosts {
-  const found = known.get(spec) ?? tlsHosts(spec);
-  known.set(spec, found);
-  return found;
+  if (spec.tls.length === 0) return withoutTls;
+  const found = known.get(spec);
+  if (found !== undefined) return found;
+  const computed = tlsHosts(spec);
+  if (isWorthCaching(spec)) known.set(spec, computed);
+  return computed;
+}
+
+/** `ruled` is only read for a TLS entry, so it can be empty here. */
+const withoutTls: TlsHosts = { ruled: [], stated: new Set(), bySecret: new Map() };
+
+/** The tables of a small Ingress are rebuilt in microseconds, and would take more memory than the Ingress itself. */
+export function isWorthCaching({ rules, tls }: IngressSpec): boolean {
+  const few = 4;
+  return (
+    rules.length + tls.length > few ||
+    rules.some(({ paths }) => paths.length > few) ||
+    tls.some(({ hosts }) => hosts.length > few)
+  );
 }
 
 function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {

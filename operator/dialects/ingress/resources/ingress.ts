@@ -125,6 +125,7 @@ export const ingressKind = {
   group: 'networking.k8s.io',
   version: 'v1',
   plural: 'ingresses',
+  numerous: true,
   singular: 'ingress',
   shortNames: ['ing'],
   body: 'spec',

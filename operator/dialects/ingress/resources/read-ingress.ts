@@ -1,6 +1,7 @@
 // Reads an Ingress path by path. Manifest files were not checked by an API server, and existing objects may not meet newer
 // rules. An invalid path stays in the routing table and answers 503. An invalid host is ignored.
 
+import { Compactor } from '#proxy/common/primitives/compact.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
@@ -42,6 +43,8 @@ type Fields = Readonly<Record<string, unknown>>;
 
 export const challengePrefix = '/.well-known/acme-challenge/';
 
+const compactor = new Compactor();
+
 export function readIngress(
   spec: unknown,
   annotations: Readonly<Record<string, string>>,
@@ -62,7 +65,8 @@ export function readIngress(
   if (nginx !== null) addAll(findings, nginxFindings(nginx));
   const filters = readFilters(annotations, ignoredAnnotations(annotations), findings);
   const stated = fields['defaultBackend'];
-  const value: IngressSpec = {
+  // The translation is added afterwards, because caches depend on the identity of its parts.
+  const plain = compactor.compact<IngressSpec>('Ingress', {
     className,
     legacyClass,
     defaultBackend:
@@ -75,10 +79,11 @@ export function readIngress(
     closedHosts: crowded?.hosts ?? [],
     settings: read.settings,
     filters,
-    nginx,
+    nginx: null,
     canaryRules: null,
     closed: read.closed || filters === null || nginx?.closed === true || crowded !== null,
-  };
+  });
+  const value = nginx === null ? plain : { ...plain, nginx };
   if (value.rules.length === 0 && stated === undefined && !findings.some(isError)) {
     findings.push(invalidField(['spec'], 'the Ingress has neither `rules` nor `defaultBackend`; set one of them'));
   }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { knownUnit, reducedUnit } from '#operator/fleet/publish/views/known-unit.ts';
+import { reducedUnit } from '#operator/fleet/publish/views/known-unit.ts';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { knativeIngress, privateRule, split } from '#test/support/fixtures/knative-manifests.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
@@ -19,7 +19,7 @@ function specFor(minor: number, ...documents: readonly object[]): unknown {
     compiler.update([{ type: 'upsert', object }]);
   }
   const compiled = compiler.units().get('pipeline/FunctionSpec/default/f');
-  const unit = compiled === undefined ? undefined : reducedUnit(knownUnit(compiled), minor).unit;
+  const unit = compiled === undefined ? undefined : reducedUnit(compiled, minor).unit;
   return unit?.kind === 'pipeline' ? unit.content.filters[0]?.spec : undefined;
 }
 

@@ -1,35 +1,25 @@
-// A unit as publish keeps it, and the tables of all units that the views share.
+// The tables of all units that the views share, and the forms of a unit that only some views have.
 
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { allFunctions, isRunner, runnerAudience } from '#proxy/common/contract/units/function-unit.ts';
 import { measureUnit } from '#proxy/common/contract/units/hash.ts';
 import { contentFor, withoutNewer } from '#proxy/common/contract/units/older-units.ts';
-import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { unitKinds, type AnyUnit, type UnitKind } from '#proxy/common/contract/units/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-
-/** A unit with the precomputed data that views need. */
-export interface KnownUnit extends CompiledUnit {
-  readonly live: boolean;
-  /** The names that the unit refers to. An owner's listener is in `hangsOn`, because that edge points the other way. */
-  readonly references: readonly string[];
-  /** The listener through which an owner is reached, null for all other kinds. */
-  readonly hangsOn: string | null;
-}
 
 /** A change to one unit: its previous and its current state. */
 export interface UnitStep {
   readonly name: string;
-  readonly before: KnownUnit | undefined;
-  readonly after: KnownUnit | undefined;
+  readonly before: CompiledUnit | undefined;
+  readonly after: CompiledUnit | undefined;
 }
 
 /** The tables that a view may read. */
 export interface UnitTables {
-  readonly units: ReadonlyMap<string, KnownUnit>;
+  readonly units: ReadonlyMap<string, CompiledUnit>;
   readonly ownersOf: ReadonlyMap<string, ReadonlySet<string>>;
   /** Listeners, brokers, functions and challenges: the units that an audience selects. */
-  roots(): Iterable<KnownUnit>;
+  roots(): Iterable<CompiledUnit>;
 }
 
 /** A runner gets functions and never a listener, whatever the listener's audience is called. */
@@ -46,14 +36,14 @@ export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean 
 const withoutSubstitutes = 12;
 
 /** The unit as sent to a proxy with an older protocol. Returns the same object if the unit uses no newer fields. */
-export function reducedUnit(known: KnownUnit, minor: number): KnownUnit {
+export function reducedUnit(known: CompiledUnit, minor: number): CompiledUnit {
   const { kind, name, origins, content } = known.unit;
   const usable = minor < withoutSubstitutes ? (known.substitute ?? content) : content;
   const kept = contentFor(kind, withOlderFilters(usable, minor), minor);
   if (kept === content) return known;
   const { hash, bytes } = measureUnit(kind, name, kept, origins);
   // Only the content differs, and it is still valid for the kind.
-  return knownUnit({ unit: { ...known.unit, hash, content: kept } as AnyUnit, inputs: known.inputs, bytes });
+  return { unit: { ...known.unit, hash, content: kept } as AnyUnit, inputs: known.inputs, bytes };
 }
 
 /** The schema of a pipeline unit does not describe the specs of its filters. */
@@ -69,18 +59,6 @@ function withOlderFilters(content: AnyUnit['content'], minor: number): AnyUnit['
   return filters.every((filter, index) => filter === content.filters[index]) ? content : { ...content, filters };
 }
 
-export function knownUnit({ unit, inputs, bytes, substitute }: CompiledUnit): KnownUnit {
-  return {
-    unit,
-    inputs,
-    bytes,
-    live: unitKinds[unit.kind].live,
-    references: unitReferences(unit),
-    hangsOn: unit.kind === 'owner' ? unit.content.listener : null,
-    ...(substitute === undefined ? {} : { substitute }),
-  };
-}
-
 /** Decides by the kind in the name, because a proxy's table may list units that no longer exist. */
 export function namesLiveUnit(name: string): boolean {
   const kind = name.slice(0, Math.max(0, name.indexOf('/')));
@@ -88,8 +66,8 @@ export function namesLiveUnit(name: string): boolean {
 }
 
 /** Tells a sidecar that an address for which it has asked is not in the mesh. */
-export function outsideUnit(name: string): KnownUnit {
+export function outsideUnit(name: string): CompiledUnit {
   const content = { type: 'outside' } as const;
   const { hash, bytes } = measureUnit('mesh', name, content, []);
-  return knownUnit({ unit: { kind: 'mesh', name, hash, origins: [], content }, inputs: '', bytes });
+  return { unit: { kind: 'mesh', name, hash, origins: [], content }, inputs: '', bytes };
 }

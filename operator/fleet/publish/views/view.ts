@@ -11,25 +11,17 @@
 //
 // Proxies with an older protocol have their own views, whose units omit the fields that those proxies do not know.
 
-import { hasEndpoints } from '#operator/compile/result.ts';
+import { type CompiledUnit, hasEndpoints, listenerOf } from '#operator/compile/result.ts';
 import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { type AnyUnit, unitKinds } from '#proxy/common/contract/units/units.ts';
 import { History, type Changed } from './history.ts';
-import {
-  isRootFor,
-  namesLiveUnit,
-  outsideUnit,
-  reducedUnit,
-  type KnownUnit,
-  type UnitStep,
-  type UnitTables,
-} from './known-unit.ts';
+import { isRootFor, namesLiveUnit, outsideUnit, reducedUnit, type UnitStep, type UnitTables } from './known-unit.ts';
 import { destinationUnit } from '#proxy/common/contract/units/mesh-unit.ts';
 
 interface Member {
-  /** The references that this view counted for the unit, so that removal releases exactly those. */
-  readonly references: readonly string[];
-  readonly hash: string;
-  readonly live: boolean;
+  /** The version whose references this view has counted, so that removal releases exactly those. */
+  unit: AnyUnit;
   /** True for endpoints that have had a usable address since they were added. */
   readonly filled: boolean;
   /** See since(). */
@@ -46,14 +38,15 @@ export class View {
   /** The protocol version whose fields the view's proxies know; null = all fields. */
   private readonly fields: number | null;
   /** Members that this view's proxies get in a reduced form, or that only exist in this view. */
-  private readonly reduced = new Map<string, KnownUnit>();
+  private readonly reduced = new Map<string, CompiledUnit>();
+  /** Reference counts. To save memory, a member with exactly one reference has no entry. */
   private readonly counts = new Map<string, number>();
   private readonly members = new Map<string, Member>();
   private readonly roots = new Set<string>();
   /** The destinations that a sidecar has asked for, and whether it must learn that one does not exist. */
   private requested = new Map<string, boolean>();
   /** Owner → the listener that counted it. */
-  private readonly hanging = new Map<string, string>();
+  private readonly attached = new Map<string, string>();
   /** The state before the current update, for each name that the update touched. */
   private readonly touched = new Map<string, Member | undefined>();
   /** Separate sums for live and versioned units, so that each unit is hashed once. */
@@ -82,7 +75,7 @@ export class View {
     return this.members.size;
   }
 
-  unit(name: string): KnownUnit | undefined {
+  unit(name: string): CompiledUnit | undefined {
     return this.members.has(name) ? (this.reduced.get(name) ?? this.tables.units.get(name)) : undefined;
   }
 
@@ -121,7 +114,7 @@ export class View {
     const versioned = new Set<string>();
     const live = new Set<string>();
     for (const [name, member] of this.members) {
-      if (table.get(name) !== member.hash) (member.live ? live : versioned).add(name);
+      if (table.get(name) !== member.unit.hash) (unitKinds[member.unit.kind].live ? live : versioned).add(name);
     }
     for (const name of table.keys()) {
       if (!this.members.has(name)) (namesLiveUnit(name) ? live : versioned).add(name);
@@ -133,8 +126,8 @@ export class View {
   update(steps: readonly UnitStep[]): boolean {
     for (const { name, before, after } of steps) {
       this.root(name, after);
-      if (before?.hangsOn != null || after?.hangsOn != null) this.hang(name);
-      this.refresh(name, after);
+      if (before?.unit.kind === 'owner' || after?.unit.kind === 'owner') this.attach(name);
+      this.refresh(name, this.countOf(name));
     }
     return this.commit();
   }
@@ -151,7 +144,7 @@ export class View {
     return this.commit();
   }
 
-  private root(name: string, known: KnownUnit | undefined): void {
+  private root(name: string, known: CompiledUnit | undefined): void {
     const selected = known !== undefined && isRootFor(known.unit, this.audiences);
     if (selected === this.roots.has(name)) return;
     if (selected) {
@@ -164,58 +157,68 @@ export class View {
   }
 
   /** An owner is referenced by its listener while the listener is a member. */
-  private hang(owner: string): void {
-    const listener = this.tables.units.get(owner)?.hangsOn ?? null;
+  private attach(owner: string): void {
+    const listener = listenerOf(this.tables.units.get(owner)?.unit);
     const wanted = listener !== null && this.members.has(listener) ? listener : undefined;
-    const counted = this.hanging.get(owner);
+    const counted = this.attached.get(owner);
     if (wanted === counted) return;
-    if (wanted === undefined) this.hanging.delete(owner);
-    else this.hanging.set(owner, wanted);
+    if (wanted === undefined) this.attached.delete(owner);
+    else this.attached.set(owner, wanted);
     if (wanted !== undefined) this.count(owner);
     if (counted !== undefined) this.uncount(owner);
   }
 
+  private countOf(name: string): number {
+    return this.counts.get(name) ?? Number(this.members.has(name));
+  }
+
   private count(name: string): void {
-    const counted = this.counts.get(name) ?? 0;
-    this.counts.set(name, counted + 1);
-    if (counted === 0) this.refresh(name, this.tables.units.get(name));
+    const count = this.countOf(name) + 1;
+    if (count === 1) this.refresh(name, count);
+    else this.counts.set(name, count);
   }
 
   private uncount(name: string): void {
-    const left = (this.counts.get(name) ?? 0) - 1;
-    if (left > 0) {
-      this.counts.set(name, left);
-      return;
-    }
-    this.counts.delete(name);
-    this.refresh(name, this.tables.units.get(name));
+    const count = this.countOf(name) - 1;
+    if (count <= 0) this.refresh(name, 0);
+    else this.setCount(name, count, this.members.has(name));
   }
 
-  /** Updates the membership of one name from its existence and its reference count. */
-  private refresh(name: string, stated: KnownUnit | undefined): void {
+  private setCount(name: string, count: number, isMember: boolean): void {
+    if (count === Number(isMember)) this.counts.delete(name);
+    else this.counts.set(name, count);
+  }
+
+  /** Updates the membership of one name from its existence and its new reference count. */
+  private refresh(name: string, count: number): void {
     const before = this.members.get(name);
-    const unit = this.counts.has(name) ? this.formOf(name, stated) : undefined;
+    const unit = count > 0 ? this.formOf(name, this.tables.units.get(name)) : undefined;
     const wanted = unit !== undefined;
+    this.setCount(name, count, wanted);
     if (!wanted) this.reduced.delete(name);
     if (!wanted && before === undefined) return;
-    if (wanted && before?.hash === unit.unit.hash) return;
+    if (wanted && before?.unit.hash === unit.unit.hash) {
+      // Lets go of the equal, older copy.
+      before.unit = unit.unit;
+      return;
+    }
     if (!this.touched.has(name)) this.touched.set(name, before);
     if (wanted) {
-      const { references, live } = unit;
       const filled = before?.filled === true || hasEndpoints(unit.unit);
-      this.members.set(name, { references, live, filled, hash: unit.unit.hash, since: 0 });
+      // The unit's own name is the key, so that the table keeps no second copy of the string.
+      this.members.set(unit.unit.name, { unit: unit.unit, filled, since: 0 });
       // Count the new references before releasing the old ones, so that shared units never leave the view.
-      for (const reference of references) this.count(reference);
+      for (const reference of unitReferences(unit.unit)) this.count(reference);
     } else {
       this.members.delete(name);
     }
-    for (const reference of before?.references ?? []) this.uncount(reference);
+    if (before !== undefined) for (const reference of unitReferences(before.unit)) this.uncount(reference);
     // `steps` covers the owners that changed themselves. This handles the rest.
-    if (wanted !== (before !== undefined)) for (const owner of this.tables.ownersOf.get(name) ?? []) this.hang(owner);
+    if (wanted !== (before !== undefined)) for (const owner of this.tables.ownersOf.get(name) ?? []) this.attach(owner);
   }
 
   /** The unit in the form that this view's proxies get. */
-  private formOf(name: string, stated: KnownUnit | undefined): KnownUnit | undefined {
+  private formOf(name: string, stated: CompiledUnit | undefined): CompiledUnit | undefined {
     const whole = stated ?? (this.requested.get(name) === true ? outsideUnit(name) : undefined);
     if (whole === undefined) return undefined;
     const unit = this.fields === null ? whole : reducedUnit(whole, this.fields);
@@ -229,15 +232,16 @@ export class View {
     const live: string[] = [];
     for (const [name, before] of this.touched) {
       const now = this.members.get(name);
-      if (now?.hash === before?.hash) {
+      if (now?.unit.hash === before?.unit.hash) {
         if (now !== undefined && before !== undefined) now.since = before.since;
         continue;
       }
-      const isLive = (now ?? before)?.live === true;
+      const kind = (now ?? before)?.unit.kind;
+      const isLive = kind !== undefined && unitKinds[kind].live;
       (isLive ? live : versioned).push(name);
       const sum = isLive ? this.sums.live : this.sums.versioned;
-      if (before !== undefined) sum.remove(name, before.hash);
-      if (now !== undefined) sum.add(name, now.hash);
+      if (before !== undefined) sum.remove(name, before.unit.hash);
+      if (now !== undefined) sum.add(name, now.unit.hash);
       if (now !== undefined) now.since = before?.filled === true ? before.since : this.history.last + 1;
       if (now?.filled === true && before?.filled !== true) this.filledSeq = this.history.last + 1;
     }

@@ -4,17 +4,17 @@
 //
 // Views are defined in view.ts. This file only keeps the tables that they share.
 
-import type { CompileDelta } from '#operator/compile/result.ts';
+import { type CompiledUnit, type CompileDelta, listenerOf } from '#operator/compile/result.ts';
 import { protocolVersion } from '#proxy/common/contract/messages.ts';
 import { fieldsKnownTo } from '#proxy/common/contract/units/older-units.ts';
-import { knownUnit, type KnownUnit, type UnitStep, type UnitTables } from './known-unit.ts';
+import type { UnitStep, UnitTables } from './known-unit.ts';
 import { View } from './view.ts';
 
 const idleViews = 8;
 const rootKinds: ReadonlySet<string> = new Set(['listener', 'broker', 'function', 'challenge']);
 
 export class Views {
-  private readonly units = new Map<string, KnownUnit>();
+  private readonly units = new Map<string, CompiledUnit>();
   /** Listener → the owners attached to it. */
   private readonly ownersOf = new Map<string, Set<string>>();
   private readonly rootNames = new Set<string>();
@@ -44,16 +44,22 @@ export class Views {
 
   /** Returns the views that changed. */
   update(delta: CompileDelta): View[] {
+    // There is no view at the initial compile, where a step for every unit would only raise the peak of memory.
+    if (this.views.size === 0) {
+      for (const name of delta.removes) this.index(this.units.get(name), undefined);
+      for (const compiled of delta.upserts) this.index(this.units.get(compiled.unit.name), compiled);
+      return [];
+    }
     const steps = this.take(delta);
     return [...this.views.values()].filter((view) => view.update(steps));
   }
 
   /** Every unit, for debug pages. */
-  all(): IterableIterator<KnownUnit> {
+  all(): IterableIterator<CompiledUnit> {
     return this.units.values();
   }
 
-  find(name: string): KnownUnit | undefined {
+  find(name: string): CompiledUnit | undefined {
     return this.units.get(name);
   }
 
@@ -64,38 +70,39 @@ export class Views {
   /** Removals go first, so a name that is both removed and upserted in one delta exists afterwards. */
   private take(delta: CompileDelta): UnitStep[] {
     const steps = new Map<string, UnitStep>();
-    const step = (name: string, after: KnownUnit | undefined): void => {
+    const step = (name: string, after: CompiledUnit | undefined): void => {
       const before = this.units.get(name);
       const first = steps.get(name);
       steps.set(name, { name, before: first === undefined ? before : first.before, after });
       this.index(before, after);
     };
     for (const name of delta.removes) if (this.units.has(name)) step(name, undefined);
-    for (const compiled of delta.upserts) step(compiled.unit.name, knownUnit(compiled));
+    for (const compiled of delta.upserts) step(compiled.unit.name, compiled);
     return [...steps.values()];
   }
 
-  private index(before: KnownUnit | undefined, after: KnownUnit | undefined): void {
+  private index(before: CompiledUnit | undefined, after: CompiledUnit | undefined): void {
+    const left = listenerOf(before?.unit);
+    const joined = listenerOf(after?.unit);
     if (before !== undefined) {
       this.units.delete(before.unit.name);
       this.rootNames.delete(before.unit.name);
-      if (before.hangsOn !== null) this.ownersOf.get(before.hangsOn)?.delete(before.unit.name);
+      if (left !== null) this.ownersOf.get(left)?.delete(before.unit.name);
     }
     if (after !== undefined) {
       this.units.set(after.unit.name, after);
       const { kind, content } = after.unit;
       if (rootKinds.has(kind) || (kind === 'mesh' && content.type === 'pod')) this.rootNames.add(after.unit.name);
-      if (after.hangsOn !== null) {
-        const owners = this.ownersOf.get(after.hangsOn);
-        if (owners === undefined) this.ownersOf.set(after.hangsOn, new Set([after.unit.name]));
+      if (joined !== null) {
+        const owners = this.ownersOf.get(joined);
+        if (owners === undefined) this.ownersOf.set(joined, new Set([after.unit.name]));
         else owners.add(after.unit.name);
       }
     }
-    const left = before?.hangsOn ?? null;
     if (left !== null && this.ownersOf.get(left)?.size === 0) this.ownersOf.delete(left);
   }
 
-  private *rootUnits(): Iterable<KnownUnit> {
+  private *rootUnits(): Iterable<CompiledUnit> {
     for (const name of this.rootNames) {
       const root = this.units.get(name);
       if (root !== undefined) yield root;

@@ -1,0 +1,73 @@
+// Parses an object into the form in which the graph keeps it, unless nothing that compile reads of it has changed.
+
+import { fitted } from '#proxy/common/primitives/collections.ts';
+import { sharedValue } from '#proxy/common/primitives/same-value.ts';
+import { isOurs } from '#operator/resources/class-name.ts';
+import type { RawObject } from '#operator/resources/object.ts';
+import { parseObject, type ParseResult } from '#operator/resources/validation/parse-object.ts';
+import { digest, specDigest } from './engine/emit.ts';
+import type { Graph } from './engine/graph.ts';
+import { objects, type Parsed } from './engine/inputs.ts';
+import type { CompilerOptions } from './options.ts';
+
+export interface KnownObject extends Parsed {
+  /** The object that was parsed, with only the annotations that its kind uses. */
+  readonly raw: RawObject;
+}
+
+export function knownObject(graph: Graph, key: string): KnownObject | null {
+  // Type-safe because compile.ts sets this input only to results of readObject().
+  return graph.input(objects, key) as KnownObject | null;
+}
+
+/** Returns `before` if the object has the same content. */
+export function readObject(object: RawObject, before: KnownObject | null, options: CompilerOptions): KnownObject {
+  if (object === before?.raw) return before;
+  const annotations = options.kinds.get(object.kind)?.usedAnnotations?.(object.annotations) ?? noAnnotations;
+  const raw = sharedValue(object.annotations, annotations) === object.annotations ? object : { ...object, annotations };
+  if (before === null) return parse(raw, options);
+  const former = contentOf(before.raw);
+  // Unchanged parts keep their identity, so that results cached for them are reused.
+  const content = sharedValue(former, contentOf(raw));
+  return content === former ? before : parse({ ...raw, ...content }, options);
+}
+
+const noAnnotations: RawObject['annotations'] = {};
+
+/** The fields that can change the result of compile. */
+function contentOf({ spec, labels, annotations, createdAt, imported, files, refusedEdit }: RawObject) {
+  return {
+    spec,
+    labels,
+    annotations,
+    createdAt,
+    imported,
+    ...(files && { files }),
+    ...(refusedEdit && { refusedEdit }),
+  };
+}
+
+function parse(raw: RawObject, options: CompilerOptions): KnownObject {
+  const { kind, namespace, name, imported } = raw;
+  let result = isOurs(raw, options) ? parseObject(raw, options) : ofOtherClass;
+  for (const { restrict } of options.hooks) result = restrict?.(result, options) ?? result;
+  const { value, diagnostics } = result;
+  const source = { origin: { kind, namespace, name }, inputs: inputsOf(raw) };
+  const stated = value?.kind === 'HTTPServer' ? statedFields(raw) : nothingStated;
+  return { object: value, diagnostics: raw.refusedEdit ?? fitted(diagnostics), source, stated, imported, raw };
+}
+
+/** The errors of an object of another class are not ours to report. */
+const ofOtherClass: ParseResult = { value: null, diagnostics: [] };
+
+/** Only HTTPServers need `stated`, and a Set for each of ten thousand Services would waste memory. */
+const nothingStated: ReadonlySet<string> = new Set();
+
+function statedFields({ spec }: RawObject): ReadonlySet<string> {
+  return new Set(Object.keys(spec).filter((field) => spec[field] !== null));
+}
+
+function inputsOf({ spec, annotations }: RawObject): string {
+  const digested = specDigest(spec);
+  return Object.keys(annotations).length === 0 ? digested : digest([digested, annotations]);
+}
