@@ -7,7 +7,7 @@ import { startAdmin } from '#proxy/common/process/admin.ts';
 import { build } from '#proxy/common/process/build.ts';
 import { watchClockJumps } from '#proxy/common/process/clock-jumps.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
-import { scavengeAlone } from '#proxy/common/process/engine-flags.ts';
+import { limitOperatorHeap, scavengeAlone } from '#proxy/common/process/engine-flags.ts';
 import { logFaults } from '#proxy/common/process/faults.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger, linePrinter } from '#proxy/common/process/logger.ts';
@@ -186,6 +186,9 @@ async function openOperatorConsole(
   return opened.link;
 }
 
+/** The time after the start within which the proxies usually have their units. */
+const firstPushMs = 10_000;
+
 /** `easegress operator`: runs until a signal asks it to shut down. */
 export async function runOperator(settings: OperatorSettings, loadRouter: LoadRouter): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
@@ -194,9 +197,11 @@ export async function runOperator(settings: OperatorSettings, loadRouter: LoadRo
   // The signals that make a proxy reopen its access log must not end an operator, which has none.
   using _reopen = onReopen(() => log.info({}, 'the operator has no log file to reopen'));
   scavengeAlone();
+  const liftLimit = limitOperatorHeap();
   const { signal } = shutdown;
   try {
     await using operator = await startOperator(settings, { loadRouter, log, signal });
+    setTimeout(liftLimit, firstPushMs).unref();
     if (operator.consoleLink !== null) announceConsole(operator.consoleLink, settings.logFormat, log);
     if (!signal.aborted)
       await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));

@@ -4,7 +4,8 @@
 import { build } from '#proxy/common/process/build.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { trimAfter } from '#proxy/common/process/trim.ts';
+import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
+import { trimAfter, trimHeap } from '#proxy/common/process/trim.ts';
 import { createCompiler, type Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
@@ -128,7 +129,8 @@ export async function startControl(options: ControlOptions): Promise<Control> {
         sessions.publish(delta);
         for (const part of added) part.published?.(delta);
         recent.published(delta);
-        trimAfter(delta.upserts.length);
+        // A proxy's first ack changes the status of every object, which leaves new garbage.
+        trimAfter(delta.upserts.length, trimMemory, () => sessions.opened().some(({ ackedSeq }) => ackedSeq === -1));
       },
       status: (change) => reporter.update(change),
       clock: systemClock,
@@ -155,6 +157,11 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     writer,
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };
+}
+
+function trimMemory(): void {
+  trimHeap();
+  releaseFreedMemory();
 }
 
 function unlessAborted(work: Promise<void>, signal?: AbortSignal): Promise<void> {

@@ -73,10 +73,10 @@ interface Cell {
   readonly kind: CellKind<unknown> | InputKind<unknown>;
   readonly key: string;
   value: unknown;
-  /** Cells that this one reads or holds. */
-  reads: readonly Cell[];
+  /** Cells that this one reads or holds. Inputs, which are most cells, have neither this field nor the next. */
+  reads?: readonly Cell[];
   /** The subset of `reads` that it only holds. */
-  holds: Cell | ReadonlySet<Cell> | null;
+  holds?: Cell | ReadonlySet<Cell> | null;
   /** Cells that read or hold this one. Most have one or two, and a million Sets would dominate memory use. */
   readers: Cell | Cell[] | Set<Cell> | null;
   /** An output: kept even without readers. */
@@ -197,7 +197,7 @@ export class Graph {
     const { kind } = cell;
     if (!('compute' in kind)) return;
     this.options.trace?.(`${kind.name} ${cell.key}`);
-    const former = cell.reads;
+    const former = cell.reads ?? nothing;
     const reads = new Reads();
     const link = <T>(target: CellKind<T> | InputKind<T>, key: string, rerun: boolean): unknown => {
       if (target.level >= kind.level) throw new Error(`${kind.name} may not read ${target.name}`);
@@ -242,15 +242,10 @@ export class Graph {
 
   /** The caller must add a reader or make the cell an output. */
   private create<T>(kind: CellKind<T> | InputKind<T>, key: string): Cell {
-    const cell: Cell = {
-      kind: kind as CellKind<unknown> | InputKind<unknown>,
-      key,
-      value: 'absent' in kind ? (this.options.base?.find(kind, key)?.value ?? kind.absent) : undefined,
-      reads: nothing,
-      holds: null,
-      readers: null,
-      wanted: false,
-    };
+    const cell: Cell =
+      kind.level === 0
+        ? { kind, key, value: this.options.base?.input(kind, key) ?? kind.absent, readers: null, wanted: false }
+        : { kind, key, value: undefined, readers: null, wanted: false, reads: nothing, holds: null };
     const cells = this.cells.get(kind.name);
     if (cells === undefined) this.cells.set(kind.name, new Map([[key, cell]]));
     else cells.set(key, cell);
@@ -285,7 +280,7 @@ export class Graph {
         cell.value = undefined;
         this.cells.get(cell.kind.name)?.delete(cell.key);
         this.dirty[cell.kind.level]?.delete(cell);
-        for (const read of cell.reads) this.leave(read, cell);
+        for (const read of cell.reads ?? nothing) this.leave(read, cell);
       }
     }
   }
@@ -324,7 +319,7 @@ class Reads {
     return this.list.length === 0 ? nothing : this.list.slice();
   }
 
-  held(): Cell['holds'] {
+  held(): Cell | ReadonlySet<Cell> | null {
     const [only = null] = this.weak;
     return this.weak.length < 2 ? only : new Set(this.weak);
   }

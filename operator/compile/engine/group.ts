@@ -1,60 +1,62 @@
 // A sorted map for objects that claim the same port, host or Service. The first member does not depend on the order of
-// insertion. Most groups have a single member, so two arrays need less memory than a Map.
+// insertion.
+
+interface Member<T> {
+  readonly key: string;
+  readonly value: T;
+}
 
 export class Group<T> {
-  private keys: string[] = [];
-  private values: T[] = [];
+  /** Most groups have a single member, which is stored without a list to save memory. */
+  private stored: Member<T> | Member<T>[] = [];
 
   get size(): number {
-    return this.keys.length;
+    return this.members.length;
   }
 
   set(key: string, value: T): void {
-    const at = this.position(key);
-    if (this.keys[at] === key) {
-      this.values[at] = value;
-    } else if (this.keys.length === 0) {
-      // A growing empty array would reserve room for about twenty entries.
-      this.keys = [key];
-      this.values = [value];
-    } else {
-      this.keys.splice(at, 0, key);
-      this.values.splice(at, 0, value);
-    }
+    const { members } = this;
+    const at = position(members, key);
+    const member = { key, value };
+    members.splice(at, members[at]?.key === key ? 1 : 0, member);
+    this.stored = members.length === 1 ? member : members;
   }
 
   delete(key: string): void {
-    const at = this.position(key);
-    if (this.keys[at] !== key) return;
-    this.keys.splice(at, 1);
-    this.values.splice(at, 1);
+    const { members } = this;
+    const at = position(members, key);
+    if (members[at]?.key !== key) return;
+    members.splice(at, 1);
+    this.stored = members;
   }
 
   copy(): Group<T> {
     const copy = new Group<T>();
-    copy.keys = [...this.keys];
-    copy.values = [...this.values];
+    copy.stored = [...this.members];
     return copy;
   }
 
-  first(): { readonly key: string; readonly value: T } | undefined {
-    const key = this.keys[0];
-    return key === undefined ? undefined : { key, value: this.values[0] as T };
+  first(): Member<T> | undefined {
+    return this.members[0];
   }
 
   *entries(): Generator<[key: string, value: T]> {
-    for (const [at, key] of this.keys.entries()) yield [key, this.values[at] as T];
+    for (const { key, value } of this.members) yield [key, value];
   }
 
-  /** Binary search for the first key that is not smaller. */
-  private position(key: string): number {
-    let low = 0;
-    let high = this.keys.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.keys[middle] as string) < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  private get members(): Member<T>[] {
+    return Array.isArray(this.stored) ? this.stored : [this.stored];
   }
+}
+
+/** Binary search for the first member whose key is not smaller. */
+function position(members: readonly Member<unknown>[], key: string): number {
+  let low = 0;
+  let high = members.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((members[middle] as Member<unknown>).key < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

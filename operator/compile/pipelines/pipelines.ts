@@ -199,12 +199,10 @@ export function servicePipeline(
   const entry: FilterEntry = { name: poolFilter.name, kind: poolFilter.kind, filterRef: null, spec };
   const { key, title, source, path } = from;
   // As in Easegress, certificates of Services are not verified, because an Ingress has no field for a CA.
-  const whole = {
-    spec: pipelineOf(entry),
-    imported: true,
-    services: { [poolFilter.name]: service },
-  };
-  return { ...compilePipeline(read, { ...whole, key, title, source, path }), name: `pipeline/${key}` };
+  const { units, diagnostics, sound } = compilePipeline(read, {
+    spec: pipelineOf(entry), imported: true, services: { [poolFilter.name]: service }, key, title, source, path });
+  // Reuses the unit's own string, so that the rule keeps no second copy of it.
+  return { units, diagnostics, sound, name: units[0]?.unit.name ?? `pipeline/${key}` };
 }
 
 /** A placeholder, so that thousands of Services can share a spec. The real Service is passed separately. */

@@ -48,13 +48,12 @@ const restingShare = 0.2;
 const maxChecks = 30;
 let watch: NodeJS.Timeout | null = null;
 
-export function isLarge(size: number): boolean {
-  return size >= large;
-}
-
-/** Call with the size of every change. The heap is trimmed once the process is idle after the last large one. */
-export function trimAfter(size: number, trim: () => void = trimHeap): void {
-  if (!isLarge(size)) return;
+/**
+ * Call with the size of every change. The heap is trimmed once the process is idle after the last large one, unless
+ * `expectsWork` says that it is only waiting for more.
+ */
+export function trimAfter(size: number, trim: () => void = trimHeap, expectsWork = () => false): void {
+  if (size < large) return;
   if (watch !== null) clearInterval(watch);
   let before = process.cpuUsage();
   let looks = 0;
@@ -62,7 +61,7 @@ export function trimAfter(size: number, trim: () => void = trimHeap): void {
     const { user, system } = process.cpuUsage(before);
     before = process.cpuUsage();
     looks++;
-    if (user + system > restingShare * lookMs * 1000 && looks < maxChecks) return;
+    if ((user + system > restingShare * lookMs * 1000 || expectsWork()) && looks < maxChecks) return;
     clearInterval(looking);
     trim();
   }, lookMs).unref();

@@ -23,7 +23,7 @@ import {
   threadCell,
   tunnelCells,
 } from '#proxy/common/process/metrics/series.ts';
-import { isLarge, trimHeap } from '#proxy/common/process/trim.ts';
+import { trimHeap } from '#proxy/common/process/trim.ts';
 import { easegressCounter } from '#proxy/telemetry/metrics/easegress-counts.ts';
 import { createObserver } from '#proxy/telemetry/observer.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
@@ -223,28 +223,10 @@ export function runThread(features: readonly ThreadFeature[]): void {
   const port = parentPort;
   if (port === null) throw new Error('only the main thread can start a data thread');
   const answer = (message: FromThread): void => port.postMessage(message);
-  const plane = trimmedAtFirst(startPlane(workerData as ThreadStart, answer, features));
+  const plane = startPlane(workerData as ThreadStart, answer, features);
   const receive = hostDataPlane(plane, answer);
   port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));
   answer({ type: 'ready' });
-}
-
-/** Collects garbage after the initial load, while the thread has no clients that the pause could delay. */
-function trimmedAtFirst(plane: DataPlane): DataPlane {
-  let filling = 0;
-  let filled = false;
-  return {
-    ...plane,
-    prepare(step) {
-      filling = step.change.upserts.length;
-      return plane.prepare(step);
-    },
-    commit(rejected) {
-      plane.commit(rejected);
-      if (!filled && isLarge(filling)) setImmediate(trimHeap);
-      filled ||= filling > 0;
-    },
-  };
 }
 
 /** Does not keep the process alive. */
