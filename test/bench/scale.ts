@@ -1,5 +1,6 @@
-// How operator and proxy grow: with 100,000 Ingresses, and with 1,000 proxies. The objects come from a folder, each Ingress
-// with a Service and an EndpointSlice. The simulated proxies hold real sessions and acknowledge changes, but serve nothing.
+// How operator and proxy grow: with 10,000 Ingresses beside the last release, with 30,000, and with 1,000 proxies. The
+// objects come from a folder, each Ingress with a Service and an EndpointSlice. The simulated proxies hold real sessions and
+// acknowledge changes, but serve nothing.
 
 import { mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -8,12 +9,14 @@ import { protocolVersion } from '#proxy/common/contract/messages.ts';
 import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { PushClient } from '#test/support/clients/push-client.ts';
+import { cli } from '#test/support/command.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
-import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { Fleet, type Member, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { type EchoUpstream, startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
-import { atMost, type Figure, median, noted, type Settings, shown } from './figures.ts';
+import { atMost, type Figure, median, noted, ratioOf, type Settings, shown } from './figures.ts';
 import { cpuNanos, peakMb, residentMb } from './processes.ts';
+import { lastRelease } from './release.ts';
 
 const perFile = 500;
 
@@ -21,40 +24,93 @@ export async function measureScale({ dir, short }: Settings): Promise<Figure[]> 
   await using red = await startEchoUpstream('red');
   await using blue = await startEchoUpstream('blue');
   const size = short ? 1000 : 10_000;
-  const small = await measureRoutes(new World(dir, size, [red, blue]));
-  const large = await measureRoutes(new World(dir, 10 * size, [red, blue]));
-  const grown = Object.entries(large).map(([what, [value, unit]]) => {
-    const [before] = small[what] ?? [Number.NaN];
-    // A change must not depend on the size at all, and the rest no more than linearly.
-    const figure = atMost(
-      `${shown(10 * size)} Ingresses ÷ ${shown(size)}: ${what}`,
-      unit === ' ms' ? 2 : 10,
-      value / before,
-    );
-    return { ...figure, detail: `${shown(value, unit)} ÷ ${shown(before, unit)}` };
-  });
-  return [...grown, ...(await measureProxies(new World(dir, size, [red, blue]), size / 10))];
+  const world = (ingresses: number, command = cli) =>
+    new World({ parent: dir, size: ingresses, origins: [red, blue], command });
+  // Operators without the Ingresses, whose memory is subtracted. They come to rest while the others are measured.
+  await using ownEmpty = world(0);
+  await using releaseEmpty = world(0, lastRelease.command);
+  const [ownBase, releaseBase] = await Promise.all([start(ownEmpty), start(releaseEmpty)]);
+  const own = await measureRoutes(world(size));
+  const release = await measureRoutes(world(size, lastRelease.command));
+  const starts = { own: [own.seconds], release: [release.seconds] };
+  while (starts.own.length < (short ? 1 : 3)) {
+    starts.own.push(await measureStart(world(size)));
+    starts.release.push(await measureStart(world(size, lastRelease.command)));
+  }
+  const compared = (what: string, target: number, [ours, theirs]: [number[], number[]], unit: string): Figure => {
+    const title = `${shown(size)} Ingresses: ${what} ÷ ${lastRelease.name}`;
+    const ratio = median(ours) / median(theirs);
+    // With few Ingresses, fixed costs decide.
+    const figure = short
+      ? noted(title, ratio)
+      : ours.length > 1
+        ? ratioOf(title, target, ours, theirs)
+        : atMost(title, target, ratio);
+    return { ...figure, detail: `${shown(median(ours), unit)} ÷ ${shown(median(theirs), unit)}` };
+  };
+  const added = (when: keyof Memory): [number[], number[]] => [
+    [own.operator[when] - memoryOf(ownBase.operator)[when]],
+    [release.operator[when] - memoryOf(releaseBase.operator)[when]],
+  ];
+  const large = await measureRoutes(world(3 * size));
+  return [
+    compared('cold start', 0.6, [starts.own, starts.release], ' s'),
+    compared('memory that they add to the operator at rest', 0.5, added('rest'), ' MiB'),
+    compared('memory that they add to the operator at its peak', 0.5, added('peak'), ' MiB'),
+    {
+      ...atMost(
+        `one change among ${shown(3 * size)} Ingresses ÷ among ${shown(size)}`,
+        2,
+        large.changeMs / own.changeMs,
+      ),
+      detail: `${shown(large.changeMs, ' ms')} ÷ ${shown(own.changeMs, ' ms')}; ${lastRelease.name}: ${shown(release.changeMs, ' ms')}`,
+    },
+    sizing(size, { ...own, seconds: median(starts.own) }),
+    sizing(3 * size, large),
+    ...(await measureProxies(world(size), size / 10)),
+  ];
 }
 
+/** A row of the table in docs/operations/sizing.md. */
+function sizing(size: number, { seconds, operator, proxy }: Costs): Figure {
+  const both = ({ rest, peak }: Memory): string => `${shown(rest)}, ${shown(peak, ' MiB')}`;
+  return {
+    ...noted(`${shown(size)} Ingresses: cold start`, seconds, ' s'),
+    detail: `at rest and at the peak: operator ${both(operator)}; proxy ${both(proxy)}`,
+  };
+}
+
+interface WorldOptions {
+  /** The folder in which the world gets one of its own. */
+  readonly parent: string;
+  /** The number of Ingresses. */
+  readonly size: number;
+  readonly origins: readonly [EchoUpstream, EchoUpstream];
+  readonly command: string;
+}
+
+/** A folder of Ingresses, with the operator and the proxy that serve it. */
 class World implements AsyncDisposable {
   readonly size: number;
   fleet!: Fleet;
   port = 0;
   private readonly dir: string;
   private readonly origins: readonly [EchoUpstream, EchoUpstream];
+  private readonly command: string;
   private turn = 0;
 
-  constructor(parent: string, size: number, origins: readonly [EchoUpstream, EchoUpstream]) {
+  constructor({ parent, size, origins, command }: WorldOptions) {
+    this.command = command;
     this.dir = mkdtempSync(path.join(parent, 'world-'));
     this.size = size;
     this.origins = origins;
   }
 
   async write(): Promise<void> {
-    const { dir, origins } = this;
+    const { dir, origins, command } = this;
     this.port = await reservePort();
     const objects = ['--files', path.join(dir, 'manifests'), `--ingress-ports=${this.port},${await reservePort()}`];
-    this.fleet = new Fleet({ dir, threads: 1, core: null, debug: false, objects, readySeconds: 600 });
+    this.fleet = new Fleet({ dir, command, threads: 1, core: null, debug: false, objects, readySeconds: 600 });
     const app = (n: number) => [
       ingress(`app-${n}`, { rules: [hostRule(`h${n}.test`, { '/': `app-${n}` })] }),
       ...service(`app-${n}`, origins[0].port),
@@ -101,14 +157,41 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - began;
 }
 
-async function measureRoutes(given: World): Promise<Record<string, [value: number, unit: string]>> {
-  await using world = given;
+/** Resident memory in MiB. */
+interface Memory {
+  readonly rest: number;
+  readonly peak: number;
+}
+
+interface Costs {
+  readonly seconds: number;
+  readonly changeMs: number;
+  readonly operator: Memory;
+  readonly proxy: Memory;
+}
+
+function memoryOf({ pid }: Member): Memory {
+  return { rest: residentMb(pid), peak: peakMb(pid) };
+}
+
+/** Starts the operator and then a proxy. `seconds` is the time until the last host answers. */
+async function start(world: World): Promise<{ seconds: number; operator: Member; proxy: Member }> {
   await world.write();
   const began = performance.now();
   const operator = await world.fleet.startOperator();
   const proxy = await world.fleet.startProxy(1);
-  await until('the last host answers', () => world.serves(`h${world.size - 1}.test`, 'red'));
-  const seconds = (performance.now() - began) / 1000;
+  if (world.size > 0) await until('the last host answers', () => world.serves(`h${world.size - 1}.test`, 'red'));
+  return { seconds: (performance.now() - began) / 1000, operator, proxy };
+}
+
+async function measureStart(given: World): Promise<number> {
+  await using world = given;
+  return (await start(world)).seconds;
+}
+
+async function measureRoutes(given: World): Promise<Costs> {
+  await using world = given;
+  const { seconds, operator, proxy } = await start(world);
   await sleep(10_000 + world.size / 5);
   const changes: number[] = [];
   while (changes.length < 20) {
@@ -120,14 +203,7 @@ async function measureRoutes(given: World): Promise<Record<string, [value: numbe
     );
     await sleep(100);
   }
-  return {
-    'cold start': [seconds, ' s'],
-    'one change, p50': [median(changes), ' ms'],
-    'operator at rest': [residentMb(operator.pid), ' MiB'],
-    'peak of the operator': [peakMb(operator.pid), ' MiB'],
-    'proxy at rest': [residentMb(proxy.pid), ' MiB'],
-    'peak of the proxy': [peakMb(proxy.pid), ' MiB'],
-  };
+  return { seconds, changeMs: median(changes), operator: memoryOf(operator), proxy: memoryOf(proxy) };
 }
 
 /** What the simulated proxies have. Only the first of them keeps it up to date. */
