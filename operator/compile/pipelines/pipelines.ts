@@ -200,7 +200,14 @@ export function servicePipeline(
   const { key, title, source, path } = from;
   // As in Easegress, certificates of Services are not verified, because an Ingress has no field for a CA.
   const { units, diagnostics, sound } = compilePipeline(read, {
-    spec: pipelineOf(entry), imported: true, services: { [poolFilter.name]: service }, key, title, source, path });
+    spec: pipelineOf(entry),
+    imported: true,
+    services: { [poolFilter.name]: service },
+    key,
+    title,
+    source,
+    path,
+  });
   // Reuses the unit's own string, so that the rule keeps no second copy of it.
   return { units, diagnostics, sound, name: units[0]?.unit.name ?? `pipeline/${key}` };
 }

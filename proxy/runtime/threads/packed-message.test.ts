@@ -13,7 +13,9 @@ describe('a message to a worker', () => {
   it('arrives unchanged, with few units or many', () => {
     for (const count of [0, 1, 256, 257, 1500]) {
       const message = prepare(count, count);
-      expect(unpackedMessage(structuredClone(packedMessage(message)))).toEqual(message);
+      const received = unpackedMessage(structuredClone(packedMessage(message)));
+      const change = 'change' in received ? { ...received.change, upserts: [...received.change.upserts] } : null;
+      expect({ ...received, change }).toEqual(message);
     }
   });
 

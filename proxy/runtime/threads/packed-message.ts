@@ -1,8 +1,9 @@
 // Packs messages for a worker, sending large sets of units as compressed blocks. Cloned as objects, the units of ten
 // thousand Ingresses would need a 34 MB allocation at each end, after which the allocator never releases small ones.
 
+import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { blocksOf, unitsPerBlock, unpackUnits } from '#proxy/runtime/sources/unit-blocks.ts';
-import type { ToThread } from './thread-messages.ts';
+import type { ReceivedStep, ToThread } from './thread-messages.ts';
 
 type WithUnits = Extract<ToThread, { type: 'prepare' | 'live' }>;
 
@@ -18,8 +19,14 @@ export function packedMessage(message: ToThread): SentMessage {
   return { ...message, change: { ...change, blocks: blocksOf(upserts) } };
 }
 
-export function unpackedMessage(message: SentMessage): ToThread {
+export function unpackedMessage(message: SentMessage): ToThread<ReceivedStep> {
   if (!('change' in message) || !('blocks' in message.change)) return message as ToThread;
   const { blocks, ...change } = message.change;
-  return { ...message, change: { ...change, upserts: blocks.flatMap((block) => unpackUnits(block)) } } as WithUnits;
+  const upserts = message.type === 'prepare' ? unitsIn(blocks) : [...unitsIn(blocks)];
+  return { ...message, change: { ...change, upserts } } as ToThread<ReceivedStep>;
+}
+
+/** Unpacks one block at a time. Validation copies each unit, so the originals can be collected while they are young. */
+function* unitsIn(blocks: readonly Uint8Array[]): Generator<WireUnit> {
+  for (const block of blocks) yield* unpackUnits(block);
 }

@@ -9,7 +9,7 @@ import type { LiveChange, Rejection } from '#proxy/common/contract/messages.ts';
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
-import type { FromThread, PrepareStep, ResolvedNames, ServerNews, ToThread } from './thread-messages.ts';
+import type { FromThread, ReceivedStep, ResolvedNames, ServerNews, ToThread } from './thread-messages.ts';
 
 /** The serving part of a data plane, without the thread's own concerns. */
 export type ServingPlane = Omit<DataPlane, 'reopenLog' | 'tickets'>;
@@ -17,7 +17,7 @@ export type ServingPlane = Omit<DataPlane, 'reopenLog' | 'tickets'>;
 /** One data thread. Between prepare() and commit() or abort(), no part of the change serves traffic. */
 export interface DataPlane {
   /** Builds the change next to the running state. Units that fail are returned and do not affect the others. */
-  prepare(step: PrepareStep): Promise<readonly Rejection[]>;
+  prepare(step: ReceivedStep): Promise<readonly Rejection[]>;
   /** Atomically activates everything prepared, except units that any thread rejected. */
   commit(rejected: readonly Rejection[]): void;
   abort(): void;
@@ -44,7 +44,7 @@ export function hostDataPlane(
   plane: DataPlane,
   answer: (message: FromThread) => void,
   failed: (error: unknown) => void = rethrow,
-): (message: ToThread) => void {
+): (message: ToThread<ReceivedStep>) => void {
   return (message) => {
     switch (message.type) {
       case 'prepare': {

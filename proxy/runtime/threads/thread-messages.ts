@@ -57,8 +57,13 @@ export interface PrepareStep {
   readonly servers?: readonly ServerNews[];
 }
 
-export type ToThread =
-  | ({ type: 'prepare'; id: number } & PrepareStep)
+/** A step as a data thread gets it. Its units can be iterated only once, because they may be unpacked on the way. */
+export interface ReceivedStep extends Omit<PrepareStep, 'change'> {
+  readonly change: Omit<UnitChange, 'upserts'> & { readonly upserts: Iterable<UnitChange['upserts'][number]> };
+}
+
+export type ToThread<Step = PrepareStep> =
+  | ({ type: 'prepare'; id: number } & Step)
   | { type: 'commit'; id: number; rejected: readonly Rejection[] }
   | { type: 'abort'; id: number }
   | { type: 'live'; change: LiveChange }

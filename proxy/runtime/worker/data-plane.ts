@@ -27,7 +27,7 @@ import { threadCell, type SeriesPages } from '#proxy/common/process/metrics/seri
 import { Tunnels } from '#proxy/runtime/request/tunnels.ts';
 import { seriesKey } from '#proxy/runtime/threads/shared-memory.ts';
 import type { ServingPlane } from '#proxy/runtime/threads/thread-host.ts';
-import type { PrepareStep, ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
+import type { ReceivedStep, ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
 import type { UpstreamDeps } from '#proxy/upstream/deps.ts';
 import { Certificates } from './certificates.ts';
 import { Challenges } from './challenges.ts';
@@ -61,7 +61,7 @@ export interface PlaneDeps {
 
 /** A prepared change that is not yet committed or aborted. */
 interface Preparing {
-  readonly step: PrepareStep;
+  readonly step: ReceivedStep;
   readonly units: AnyUnit[];
   readonly staged: Map<string, Staged>;
   readonly rejected: Map<string, Rejection>;
@@ -124,16 +124,20 @@ class ThreadPlane implements ServingPlane {
     });
   }
 
-  async prepare(step: PrepareStep): Promise<readonly Rejection[]> {
+  async prepare(step: ReceivedStep): Promise<readonly Rejection[]> {
     this.abort();
     const texts = new SharedTexts(Number.POSITIVE_INFINITY);
     this.takeSeries(step, texts);
     this.upstreams.begin();
     for (const news of step.servers ?? []) this.servers(news);
-    const mark = this.marker(step);
+    const places = new Map<string, number>();
+    const mark = this.marker(places);
     const change: Preparing = { step, units: [], staged: new Map(), rejected: new Map(), texts, mark };
     this.preparing = change;
-    for (const wire of step.change.upserts) this.read(wire, change);
+    for (const wire of step.change.upserts) {
+      places.set(wire.name, places.size + 1);
+      this.read(wire, change);
+    }
     for (const unit of ofKind(change, 'upstream')) {
       stage(change, unit, () => this.upstreams.prepare(unit, step.resolved));
     }
@@ -252,9 +256,9 @@ class ThreadPlane implements ServingPlane {
       this.deps.log.warn({}, 'the deadline has passed; unfinished work, such as wills of MQTT clients, may be lost');
   }
 
-  private marker({ change }: PrepareStep): (unit: string) => void {
+  /** Records which unit is being built, by its position from 1, so that the main thread can blame it for a crash. */
+  private marker(places: ReadonlyMap<string, number>): (unit: string) => void {
     const { cells, base } = this.deps.series.thread;
-    const places = new Map(change.upserts.map(({ name }, index) => [name, index + 1]));
     return (unit) => void (cells[base + threadCell.building] = places.get(unit) ?? 0);
   }
 
@@ -366,7 +370,7 @@ class ThreadPlane implements ServingPlane {
     this.pipelines.slots.sweep(names, (slot) => slot.current !== null);
   }
 
-  private takeSeries(step: PrepareStep, texts: SharedTexts): void {
+  private takeSeries(step: ReceivedStep, texts: SharedTexts): void {
     for (const { key, buffer } of step.shared) {
       if (key.startsWith(seriesKey)) this.deps.series.addPage(Number(key.slice(seriesKey.length)), buffer);
     }
