@@ -160,6 +160,8 @@ export async function startControl(options: ControlOptions): Promise<Control> {
 }
 
 function trimMemory(): void {
+  // Also beforehand, because compacting the heap needs new pages, and is the peak of the operator's memory.
+  releaseFreedMemory();
   trimHeap();
   releaseFreedMemory();
 }

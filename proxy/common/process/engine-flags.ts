@@ -37,7 +37,7 @@ export function scavengeAlone(): void {
  */
 export function limitOperatorHeap(): () => void {
   setFlagsFromString('--no-allocation-site-pretenuring');
-  setFlagsFromString('--heap-growing-percent=50');
+  setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
   setFlagsFromString('--semi-space-growth-factor=1');
   return () => setFlagsFromString('--semi-space-growth-factor=2');
 }
