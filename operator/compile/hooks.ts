@@ -36,7 +36,7 @@ export function backendNamed(
 /** What a filter that calls a function expands to. */
 export interface FunctionTarget {
   readonly spec: ExpandedFunction;
-  /** Its inputs include the state of the revisions, so that status can wait until proxies have switched. */
+  /** The inputs of this source include the state of the revisions, so that status can wait until proxies have switched. */
   readonly source: Source;
 }
 
@@ -107,7 +107,7 @@ export interface Discovery {
   readonly found: readonly Diagnostic[];
 }
 
-/** Null if the pool is not its concern. `service` is the key of the endpoints of the pool's Service. */
+/** Returns null for a pool that this extension does not handle. `service` is the key of the endpoints of the pool's Service. */
 export type DiscoveryLookup = (
   read: Reader,
   use: Omit<PoolUse, 'pool'> & { readonly pool: Pool },
@@ -126,7 +126,7 @@ export interface AutoCertRequest {
   readonly manager: string;
   /** Names and wildcards that the object serves. */
   readonly hosts: readonly string[];
-  /** Further names that lead to it. If one cannot get a certificate, that is only a warning. */
+  /** Further names that lead to the object. If one cannot get a certificate, that is only a warning. */
   readonly aliases?: ReadonlySet<string>;
   /** The object also gets all domains that the manager lists. */
   readonly takesDomains?: true;

@@ -47,7 +47,7 @@ export function listenerOf(unit: AnyUnit | undefined): string | null {
   return unit?.kind === 'owner' ? unit.content.listener : null;
 }
 
-/** Null if the unit can be sent. Live units must fit into one message. Compile has refused others too large. */
+/** The finding for a unit that is too large to send, or null. Live units must fit into one message. */
 export function unsendable({ unit, bytes }: CompiledUnit): Diagnostic | null {
   const maxBytes = unitKinds[unit.kind].live ? maxUnitBytes : maxLargeUnitBytes;
   if (bytes <= maxBytes) return null;

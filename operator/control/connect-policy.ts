@@ -31,7 +31,7 @@ export function operatorPolicyOf(
   return connectPolicyOf({ ...settings, refuseUpstreams: isIP(apiServer) === 0 ? [] : [apiServer] });
 }
 
-/** In `easegress run`, that of the proxy. */
+/** In `easegress run`, the operator follows the policy of the proxy. */
 export function connectPolicyFor(context: {
   readonly settings: ConnectSettings;
   readonly proxy: ConnectSettings | null;

@@ -107,7 +107,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
       whole: () => writing?.leads() ?? true,
     }),
   );
-  // A second time, so that extensions end before the reporter that they call.
+  // Registered a second time, so that the extensions are disposed of before the reporter that they call.
   run.use(extended);
   const questions = new FleetQuestions(sessions, systemClock);
   const recent = new RecentChanges(() => systemClock.now());

@@ -109,7 +109,7 @@ export const watchedNamespaces: InputKind<readonly string[]> = { name: 'watched-
 /** `namespace/name` of the Secret in `--default-certificate`. Key: ``. */
 export const defaultSecret: InputKind<string | null> = { name: 'default-secret', level: 0, absent: null };
 
-/** The compiler provides it. */
+/** All kinds of objects that this gateway reads. compile.ts provides them. */
 export const knownKinds: Hook<Kinds> = { name: 'kinds' };
 
 export function apiNamesOf(read: Reader, kind: string): { readonly group: string; readonly kind: string } {

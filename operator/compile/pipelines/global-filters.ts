@@ -58,7 +58,7 @@ export function covered(path: PathContent, cover: Cover): PathContent {
   return { ...path, ...(through.length > 0 && { through }), ...(after.length > 0 && { after }) };
 }
 
-/** They do not quote the errors, because the route may belong to another tenant. */
+/** The findings do not quote a GlobalFilter's errors, because the route may belong to another tenant. */
 export function coverFindings(cover: Cover, route: Origin): Diagnostic[] {
   return cover.flatMap(({ key, state }) => {
     const message = `${key.replace('/', ' ')} covers this route and has errors, so its requests get 503; correct that object`;
@@ -66,7 +66,7 @@ export function coverFindings(cover: Cover, route: Origin): Diagnostic[] {
   });
 }
 
-/** It does not change with the content of the pipelines, so that an edit reaches no route. Key: see targetKey(). */
+/** The value omits the content of the pipelines, so editing them recompiles no route. Key: see targetKey(). */
 const coverCell: CellKind<Cover> = {
   name: 'cover',
   level: levels.hosts,
@@ -78,7 +78,7 @@ const coverCell: CellKind<Cover> = {
       .map((key) => ({ ...read.get(globalFilterStateCell, key), key })),
 };
 
-/** The namespace that may target an IngressClass. In a folder without tenants, that is the one that asks. */
+/** The namespace that may target an IngressClass. In a folder without tenants, every namespace may. */
 function classOwner(read: Reader, asking: string): string {
   const hasTenants = read.get(fleetInput, '') !== null || read.get(tenancyInput, '') === 'strict';
   return read.get(operatorNamespace, '') || (hasTenants ? 'easegress-system' : asking);

@@ -78,7 +78,7 @@ export function withoutResponse(read: Reader, name: string, { object, path }: Pl
   return [diagnostic('PipelineNeverResponds', object, path, message)];
 }
 
-/** More findings appear once these are fixed. */
+/** The most findings for one object. Further ones appear once these are fixed. */
 const maxFindings = 32;
 
 /** The maximum number of comparisons of paths with selectors per object. Remaining limits are not checked. */

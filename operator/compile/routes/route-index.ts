@@ -13,7 +13,7 @@ export interface Route {
   readonly rule: RuleSpec;
   readonly path: PathSpec;
   readonly texts: readonly PathText[];
-  /** Lower is earlier. */
+  /** The router tries routes with a lower number first. */
   readonly order: number;
 }
 

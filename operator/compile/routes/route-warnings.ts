@@ -17,7 +17,7 @@ interface Search {
   steps: number;
 }
 
-/** More findings appear once these are fixed. */
+/** The most findings for one object. Further ones appear once these are fixed. */
 const maxFindings = 32;
 
 /** These budgets keep the work proportional to the size of a rule. A typical path needs about ten steps. */
@@ -25,7 +25,7 @@ const stepsPerRule = 10_000;
 const stepsPerPath = 50;
 
 interface Suspicion extends Finding {
-  /** It only holds if the different backends of these paths lead to the same servers. */
+  /** The warning only applies if the different backends of these paths lead to the same servers. */
   readonly between?: readonly [open: PathSpec, listed: PathSpec];
 }
 

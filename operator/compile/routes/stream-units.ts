@@ -12,7 +12,7 @@ import { endpointsCell } from '../upstreams/endpoints.ts';
 import { ownerContent } from './owner-content.ts';
 
 export interface StreamPlan extends Pick<OwnerContent, 'listener' | 'precedence' | 'ipFilter'> {
-  /** Follows the kind in the names of both units. */
+  /** The part of the units' names after `owner/` and `rule/`. */
   readonly name: string;
   /** Empty = all server names. */
   readonly hosts: readonly HostMatch[];

@@ -75,7 +75,7 @@ export function compileTracing(
     keepSlowerThan: keepSlowerThan === undefined ? undefined : Math.ceil(durationMs(keepSlowerThan)),
     keepFailed: spec.keepFailed,
     spanLimits: spanLimits && {
-      // In Go, an unset field is 0.
+      // Easegress writes 0 for a field that is not set.
       attributeValueLengthLimit: spanLimits.attributeValueLengthLimit || -1,
       attributeCountLimit: spanLimits.attributeCountLimit || 128,
     },

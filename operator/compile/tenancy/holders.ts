@@ -117,7 +117,7 @@ const none: Readonly<Record<string, Wildcard>> = {};
 interface OpenWildcard {
   holder: Holder | null;
   readonly refused: Record<string, Holder>;
-  /** Holders of something below it, by namespace. */
+  /** The holders of hosts that the wildcard matches, by namespace. */
   readonly below: Map<string, Holder[]>;
 }
 

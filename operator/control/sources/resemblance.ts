@@ -1,5 +1,5 @@
-// Tells a damaged manifest from a file of another program. Only asked about documents that yield no object: the first
-// stays an error, and the second may be skipped.
+// Tells a damaged manifest from a file of another program. It only sees documents that yield no object.
+// A damaged manifest is an error, whereas another program's file may be skipped.
 
 import { statedKinds } from '#operator/resources/documents.ts';
 import { ownGroup } from '#operator/resources/index.ts';

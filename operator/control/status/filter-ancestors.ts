@@ -14,7 +14,7 @@ export function globalFilterStatus(): KindStatus {
       for (const [key, facts] of delta?.facts ?? []) {
         if (!key.startsWith('GlobalFilter/')) continue;
         if (facts === null) known.delete(key);
-        // These are the only facts that compile has about the kind.
+        // Type-safe because the facts of a GlobalFilter are always its ancestors.
         else known.set(key, facts as readonly Ancestor[]);
         yield key;
       }

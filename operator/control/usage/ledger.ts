@@ -46,7 +46,7 @@ interface Page {
 
 interface Account {
   readonly page: Page;
-  /** Whether it was read from storage, so that `counted` of its page applies. */
+  /** Whether the account was read from storage, so that `counted` of its page applies. */
   readonly wasStored: boolean;
   use: AccountUse;
   /** The total of the month before the one that `use` counts. */

@@ -49,7 +49,7 @@ export interface MergedState extends FleetState {
 export type Relay = (place: FleetPlace, values: FleetValues) => void;
 
 export class FleetParts {
-  /** By topic: what gets the reports that are not merged. */
+  /** The receivers of the topics whose reports are passed on instead of merged. */
   readonly relays = new Map<TopicName, Relay>();
   /** Called for each report on a fast topic. */
   onFast: ((isUrgent: boolean) => void) | null = null;

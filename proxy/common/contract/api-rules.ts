@@ -30,7 +30,7 @@ export interface ParameterRules {
   readonly name: string;
   readonly in: 'path' | 'query' | 'header' | 'cookie';
   readonly required: boolean;
-  /** One of OpenAPI's, or `json` for a parameter with JSON as its `content`. */
+  /** A parameter style of OpenAPI, or `json` for a parameter with JSON as its `content`. */
   readonly style: string;
   readonly explode: boolean;
   readonly allowsEmpty?: true;

@@ -11,7 +11,7 @@ export const sidecarPorts = { admin: 13_000, incoming: 13_001, outgoing: 13_002,
 
 /** A sidecar that intercepts answers the kubelet's probes here. */
 export const probePort = 13_003;
-/** The connections of this user are not intercepted. Images commonly use 65532, so it is another one. */
+/** The connections of this user are not intercepted. It must differ from 65532, which many images use. */
 export const sidecarUser = 13_001;
 
 const podPrefix = 'pod:';

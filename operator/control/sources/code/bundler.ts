@@ -130,7 +130,7 @@ class Build {
     });
   }
 
-  /** Takes more of what packages offer to browsers, step by step, while the function could not load. */
+  /** Rebuilds with more and more of the packages' browser versions, until the bundle needs no HTTP module of Node. */
   private async withoutHttp() {
     let built = await this.pass();
     if (importsHttp(built.metafile)) built = await this.pass({ ...withBrowserFiles, mainFields: ['main', 'module'] });

@@ -16,7 +16,7 @@ const { accepted, resolvedRefs, programmed, resourcesReady, routed, ready, recon
 
 export const kstatusTypes: ReadonlySet<string> = new Set([reconciling, stalled]);
 
-/** The first of these that is not met decides. A missing reference also makes the later ones false. */
+/** The first of these conditions that is not met gives the reason. A missing reference also makes the later ones false. */
 const decisive = [accepted, resolvedRefs, resourcesReady, programmed, routed, ready];
 
 /** Causes that pass without an edit of the object, for example when a node or another object is added. */

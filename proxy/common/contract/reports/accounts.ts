@@ -42,10 +42,10 @@ export type AccountEntries = z.infer<typeof entries>;
 export const ledgerReport = z.object({
   /** Random for each start of a proxy. */
   sender: z.string().max(32),
-  /** Those of the last result that it has taken. */
+  /** The term and the round of the last result that the proxy has applied. */
   term: z.string(),
   round: count,
-  /** The page that it needs next. Absent if it has all. */
+  /** The page of totals that the proxy needs next. Absent if it has all pages. */
   page: count.optional(),
   batches: z.array(z.object({ number: count, entries })),
 });

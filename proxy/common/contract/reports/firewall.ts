@@ -33,7 +33,7 @@ export interface HitReport {
   readonly tenant: string;
   readonly pipeline: string;
   readonly ruleGroup: string;
-  /** `detected`: it would have been blocked. */
+  /** `detected`: the request would have been blocked. */
   readonly outcome: 'blocked' | 'detected' | 'passed';
   readonly refusal: { readonly rule: number; readonly action: string } | undefined;
   readonly score: number;
