@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { mockPipeline } from '#test/support/fixtures/wire-units.ts';
-import { packedMessage, unpackedMessage } from './packed-message.ts';
+import { packedMessage, type SentMessage, unpackedMessage } from './packed-message.ts';
 import type { ToThread } from './thread-messages.ts';
 
 function prepare(id: number, count: number): ToThread {
@@ -13,9 +13,7 @@ describe('a message to a worker', () => {
   it('arrives unchanged, with few units or many', () => {
     for (const count of [0, 1, 256, 257, 1500]) {
       const message = prepare(count, count);
-      const received = unpackedMessage(structuredClone(packedMessage(message)));
-      const change = 'change' in received ? { ...received.change, upserts: [...received.change.upserts] } : null;
-      expect({ ...received, change }).toEqual(message);
+      expect(received(structuredClone(packedMessage(message)))).toEqual(message);
     }
   });
 
@@ -32,7 +30,14 @@ describe('a message to a worker', () => {
   it('is not confused with a previous message of the same size', () => {
     packedMessage(prepare(1, 300));
     const other = prepare(2, 300);
-    expect(unpackedMessage(packedMessage(other))).toEqual(other);
+    expect(received(packedMessage(other))).toEqual(other);
     expect(packedMessage({ type: 'abort', id: 2 })).toEqual({ type: 'abort', id: 2 });
   });
 });
+
+function received(sent: SentMessage): unknown {
+  const message = unpackedMessage(sent);
+  return 'change' in message
+    ? { ...message, change: { ...message.change, upserts: [...message.change.upserts] } }
+    : message;
+}
