@@ -7,6 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { dump } from 'js-yaml';
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { type AnyUnit, type TlsContent, type Unit, unitKinds } from '#proxy/common/contract/units/units.ts';
 import { readFleetPorts } from '#operator/resources/http-server/fleet-port.ts';
@@ -20,6 +21,8 @@ import { createStatusTable, createCompiler, type TestOptions } from '#test/suppo
 
 const testdata = join(import.meta.dirname, 'testdata');
 const cases = readdirSync(testdata).toSorted();
+/** A proxy with many units validates them with these. */
+const compiledSchemas = new Map(Object.entries(unitKinds).map(([kind, { content }]) => [kind, z.compile(content)]));
 
 describe.each(cases)('golden case %s', (name) => {
   const folder = join(testdata, name);
@@ -35,8 +38,11 @@ describe.each(cases)('golden case %s', (name) => {
     const changes = objectsFromYaml(text).map((object) => ({ type: 'upsert', object }) as const);
     const compiler = createCompiler(optionsOf(text));
     const delta = compiler.update(changes);
-    for (const { unit } of delta.upserts)
+    for (const { unit } of delta.upserts) {
       expect(unitKinds[unit.kind].content.parse(unit.content)).toEqual(unit.content);
+      expect(compiledSchemas.get(unit.kind)?.parse(unit.content)).toEqual(unit.content);
+      expect(compiledSchemas.get(unit.kind)?.safeParse({ ...unit.content, unknownField: 1 }).success).toBe(false);
+    }
     const table = createStatusTable(() => Date.parse('2026-06-01'));
     for (const { unit, inputs } of delta.upserts) applied.set(unit.name, inputs);
     table.update({ objects: changes, delta, acks: { sessions: [obedient] }, acked: 'all' });
