@@ -26,6 +26,8 @@ export class Arrival implements ServedConnection, SocketOwner {
   /** Exempt from `connectionLifetime`, because an arrival has its own deadlines. */
   readonly madeAt: number = Number.POSITIVE_INFINITY;
   readonly memory: null = null;
+  /** Called when the client half-closes. Without it, the connection is then closed. */
+  onInputEnded: (() => void) | null = null;
   private readonly owner: ArrivalOwner;
   private first: Buffer | null = null;
   private deadline = 0;
@@ -129,7 +131,8 @@ export class Arrival implements ServedConnection, SocketOwner {
   }
 
   inputEnded(): void {
-    this.socket.destroy();
+    if (this.onInputEnded === null) this.socket.destroy();
+    else this.onInputEnded();
   }
 
   drained(): void {}

@@ -85,7 +85,9 @@ export class StreamConnection implements ServedConnection {
     this.openSockets++;
     this.idleDeadline = deadlineOf(this.route.idleTimeout ?? this.context.limits.tunnelTimeout);
     this.relay(backend, () => this.client);
-    this.client.resume();
+    // The client may have half-closed while there was no backend to pass that on to.
+    if (this.client.readableEnded) backend.end();
+    else this.client.resume();
   }
 
   failed(error: ProxyError): void {

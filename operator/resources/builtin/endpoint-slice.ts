@@ -31,7 +31,8 @@ const portSchema = z.object({
 const endpointSliceSchema = z.object({
   addressType: z.string().max(16),
   endpoints: z.array(endpointSchema).max(1000).default([]),
-  ports: z.array(portSchema).max(100).default([]),
+  // The API's documentation says 100, but Kubernetes puts all ports of a Service into each slice.
+  ports: z.array(portSchema).max(20_000).default([]),
 });
 
 export type EndpointSliceSpec = z.infer<typeof endpointSliceSchema>;

@@ -1,5 +1,6 @@
 // An application that knows nothing of the mesh. `serve NAME` answers with its name and port. `talk HOST PORT BYTES` reads a
-// greeting, sends that many bytes, closes its half of the connection, and prints what came back.
+// greeting, sends that many bytes, closes its half of the connection, and prints what came back. `send HOST PORT TEXT`
+// sends the text and half-closes without waiting for a greeting.
 
 import { once } from 'node:events';
 import { createServer as createHttp, type IncomingMessage } from 'node:http';
@@ -9,7 +10,10 @@ import { connect, createServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 
-const [command, name = '', port, bytes] = process.argv.slice(2);
+const [command, name = '', port, payload = ''] = process.argv.slice(2);
+
+/** Go and curl accept it. */
+const irregularResponse = `HTTP/1.1 200 OK\nX-Policy: ${'a'.repeat(20_000)}\nContent-Length: 0\n\n`;
 
 function respond(
   { url, socket, headers, httpVersion }: IncomingMessage | Http2ServerRequest,
@@ -30,6 +34,13 @@ if (command === 'serve') {
       )
       .listen(each);
   }
+  createServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(irregularResponse))).listen(8083);
+  createServer({ allowHalfOpen: true }, (socket) => socket.on('error', () => {}).write('no more than this')).listen(6379);
+  createHttp({ maxHeaderSize: 65_536 }, (_, response) => {
+    response.write('body ');
+    response.addTrailers({ 'X-Sum': 'trailer' });
+    response.end();
+  }).listen(8084);
   createHttp(respond).listen(9999, '127.0.0.1');
   createHttp2(respond).listen(7070);
   createHttps({ cert, key }, respond).listen(8443);
@@ -39,9 +50,11 @@ if (command === 'serve') {
       socket.pipe(socket);
     }).listen(each);
   }
+} else if (command === 'send') {
+  connect({ host: name, port: Number(port) }).end(payload).pipe(process.stdout);
 } else {
   const socket = connect({ host: name, port: Number(port), allowHalfOpen: true });
   const [greeting] = await once(socket, 'data');
-  const echo = await buffer(socket.end(Buffer.alloc(Number(bytes))));
+  const echo = await buffer(socket.end(Buffer.alloc(Number(payload))));
   process.stdout.write(`${greeting} ${echo.length}`);
 }

@@ -25,13 +25,13 @@ import type { Program } from '#test/support/program.ts';
 const application = join(import.meta.dirname, 'application.ts');
 const orders = new NetworkPod(testPod('shop/orders', 'orders', 11));
 const stock = new NetworkPod({ ...testPod('shop/stock', 'stock', 12), skippedPorts: [9100] });
-/** It is listed as ready, but no application runs in it. */
+/** This Pod is listed as ready, but no application runs in it. */
 const stopping = new NetworkPod(testPod('shop/stopping', 'stock', 13));
 const explicit = new NetworkPod({ ...testPod('shop/rates', 'rates', 14), explicit: { port: 8080, isUsed: true } });
 const outsider = new NetworkPod(testPod('other/outsider', 'outsider', 15));
 const ports = [
   { name: 'http', port: 80, targetPort: 8080 },
-  ...Object.entries({ second: 8081, grpc: 7070, secure: 8443, db: 3306, chat: 5000 }).map(([name, port]) => ({
+  ...Object.entries({ second: 8081, irregular: 8083, trailers: 8084, grpc: 7070, secure: 8443, db: 3306, chat: 5000 }).map(([name, port]) => ({
     name,
     port,
   })),
@@ -39,6 +39,7 @@ const ports = [
 const probes = {
   '/well': { type: 'httpGet', port: 8080, path: '/', timeoutSeconds: 20 },
   '/sick': { type: 'httpGet', port: 8443, scheme: 'HTTPS', path: 'sick', timeoutSeconds: 20 },
+  '/irregular': { type: 'httpGet', port: 8083, timeoutSeconds: 20 },
   '/open': { type: 'tcpSocket', port: 3306, timeoutSeconds: 20 },
   '/closed': { type: 'tcpSocket', port: 1, timeoutSeconds: 20 },
   '/grpc': { type: 'grpc', port: 7070, timeoutSeconds: 20 },
@@ -188,6 +189,32 @@ describe('with the label alone', () => {
     expect(await talk(outsider, '10.10.0.12', 3306)).toBe(echoed);
   });
 
+  it.each([
+    ['a member', 'STATS', orders, '10.96.0.12'],
+    ['a client without a sidecar', '', outsider, '10.10.0.12'],
+  ])('answers %s that sends %j and half-closes before its protocol is known', async (_, text, pod, host) => {
+    expect(await pod.run(process.execPath, application, 'send', host, '5000', text)).toBe(`hello from stock${text}`);
+  });
+
+  it('passes a long URL, many headers and trailers on', async () => {
+    const line = `10.96.0.12:8084/?${'a'.repeat(30_000)} --raw${' -H X:1'.repeat(300)}`;
+    expect(await curl(orders, line)).toContain('X-Sum: trailer');
+  });
+
+  it('says how to reach an application whose HTTP is irregular', async () => {
+    expect(await curl(orders, '10.96.0.12:8083')).toContain('`appProtocol: tcp`');
+  });
+
+  it('resets a connection that waits for a Pod which has left its Service', { timeout: 120_000 }, async () => {
+    const cache = { clusterIPs: ['10.96.0.16'], ports: [{ name: 'redis', port: 6379 }] };
+    await apply(...serviceManifests('shop/cache', { ...cache, pods: [stock.pod] }));
+    const script = `const socket = net.connect(6379, '10.96.0.16').on('data', () => socket.write('PING')).on('error', ({ code }) => console.log(code))`;
+    const outcome = orders.run(process.execPath, '-e', script);
+    await expect.poll(() => stock.run('ss', '-Hti', 'sport = 6379')).toContain('bytes_received:4 ');
+    await apply(...serviceManifests('shop/cache', { ...cache, pods: [] }));
+    expect(await outcome).toBe('ECONNRESET\n');
+  });
+
   it('shows in the console which calls are encrypted', async () => {
     const client = await ConsoleClient.open(mesh.operator.consoleLink ?? '');
     const calls = async () =>
@@ -248,7 +275,7 @@ describe('with a strict ServiceMesh', () => {
   it('answers probes with a status and nothing else', async () => {
     const paths = [...Object.keys(probes), '/', '/well/more'].join(',');
     expect(await curl(outsider, `-w %{http_code}, 10.10.0.12:13003{${paths}}`)).toBe(
-      '200,500,200,503,200,503,404,404,',
+      '200,500,200,200,503,200,503,404,404,',
     );
   });
 

@@ -14,7 +14,10 @@ export const silenceMs: Readonly<Record<PortProtocol, number>> = { tcp: 250, det
 const tlsHandshake = 0x16;
 const maxLineBytes = 65_536;
 
-/** Calls `then` once with all data that was read, unless the connection closes first. */
+/**
+ * Calls `then` once with all data that was read, unless the connection closes first. `timeoutMs` is how long the client
+ * may take before its connection counts as opaque.
+ */
 export function detect(arrival: Arrival, timeoutMs: number, then: (found: Detected, first: Buffer) => void): void {
   const { socket } = arrival;
   let first: Buffer = Buffer.alloc(0);
@@ -23,15 +26,19 @@ export function detect(arrival: Arrival, timeoutMs: number, then: (found: Detect
     isDone = true;
     clearTimeout(timer);
     socket.off('close', stop);
+    arrival.onInputEnded = null;
   };
   const finish = (found: Detected | null): void => {
     if (found === null || isDone || socket.destroyed) return;
     stop();
     then(found, first);
   };
-  // If this process was the slow one, the data is waiting, and is read before the immediate runs.
+  // After a stall of this process, the client's data may already be waiting. setImmediate lets Node read it first.
   const timer = setTimeout(() => setImmediate(finish, 'opaque'), timeoutMs);
   socket.on('close', stop);
+  // A client that has half-closed still expects the server's data. Ports with a longer timeout have no server that speaks
+  // first, so an empty connection to them is only a port check or a spare connection of a pool.
+  arrival.onInputEnded = () => (first.length > 0 || timeoutMs <= silenceMs.detect ? finish('opaque') : arrival.close());
   arrival.peek(null, (data) => finish(classify((first = data))));
 }
 

@@ -54,7 +54,7 @@ export class Incoming {
       }
       if (!strict) socket.once('close', tally.open('incoming', 'self', 'cleartext'));
       if (found !== 'opaque' && limited && !strict) taker.onStarted(arrival, found, first);
-      else taker.onStream(arrival, this.relayTo(to, false), first);
+      else taker.onStream(arrival, this.relayTo(to, false, first), null);
     });
   }
 
@@ -68,9 +68,10 @@ export class Incoming {
     };
   }
 
-  private relayTo({ host: address, port }: Address, confirms: boolean): Relay {
+  private relayTo({ host: address, port }: Address, confirms: boolean, first: Buffer | null = null): Relay {
     return new Relay(this.deps, {
       confirms,
+      first,
       isDialled: true,
       targets: ({ peer }) => this.refusalOf(peer) ?? [{ address, port }],
       connected: (connection) => {
@@ -87,7 +88,7 @@ export class Incoming {
     if (refusal !== null) connection.failed(refusal);
   }
 
-  /** Also counts the refusal. */
+  /** Why the policy of the port refuses a relayed connection from this peer, or null. A refusal is counted. */
   private refusalOf({ localPort: port, tls }: Peer): ProxyError | null {
     const { strict, tcpCallers } = this.policyOf(port);
     const caller = tls?.meshId;

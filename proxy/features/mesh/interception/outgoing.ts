@@ -8,7 +8,7 @@
 import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import { maxDestinations, type MeshPart, type PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
-import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { type Address, joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Arrival } from '#proxy/listeners/arrival.ts';
 import type { ArrivalTaker } from '#proxy/listeners/listener-options.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -38,7 +38,7 @@ export class Outgoing {
   accept(arrival: Arrival, taker: ArrivalTaker, to: Address): void {
     const { destinations } = this.deps;
     const dialling = { arrival, taker, to };
-    // A connection to this port itself was not redirected, and would lead back here.
+    // Relaying a connection that dialled the sidecar's own port, and so was not redirected, would cause a loop.
     const isOwn = isLoopback(to.host) || destinations.pod?.addresses.includes(to.host) === true;
     if (isOwn || !isLoopback(arrival.socket.localAddress ?? '')) return arrival.destroy();
     if (!destinations.mayBeInMesh(to.host)) return this.pass(dialling);
@@ -63,7 +63,7 @@ export class Outgoing {
       const { localAddress, localPort } = exchange.peer;
       const destination = this.deps.destinations.find(localAddress);
       const host = destination?.type === 'serviceAddress' ? destination.ports[localPort]?.route?.host : undefined;
-      // The client's next connection is treated as the address now requires.
+      // Aborting makes the client reconnect, and accept() then looks the address up again.
       if (host === undefined) return exchange.abort(new ProxyError('NoRoute', 'the Service has left the mesh'));
       exchange.head.destination = host;
       next(exchange);
@@ -82,7 +82,7 @@ export class Outgoing {
     if (port === undefined) return this.pass(dialling);
     detectHttp(arrival, port.protocol, (http, first) => {
       if (http !== null) taker.onStarted(arrival, http, first);
-      else this.relay(dialling, first, this.planFor(service, this.pick(port.endpoints)));
+      else this.relay(dialling, first, { ...this.planFor(service, this.pick(port.endpoints)), endpoints: port.endpoints });
     });
   }
 
@@ -93,12 +93,15 @@ export class Outgoing {
     const port = stated === 'explicit' ? sidecarPorts.incoming : dialled;
     detectHttp(dialling.arrival, stated === 'explicit' ? 'http' : stated, (http, first) => {
       const target = { address, port, meshId, ...(http === null ? { isOpaque: true } : { protocol: http }) };
-      // A second attempt helps if the receiver has taken a late handshake for a client that is silent.
+      // If our TLS handshake comes late, the receiver mistakes us for a client that waits for the server. So try twice.
       this.relay(dialling, first, this.planFor(service, [target, target]));
     });
   }
 
-  /** At random, like kube-proxy, unless the Service has `sessionAffinity: ClientIP`. A lone Pod is tried twice. */
+  /**
+   * The Pods to try, in random order unless the Service has `sessionAffinity: ClientIP`. Pods that have left a connection
+   * attempt unanswered come last. A lone Pod is tried twice.
+   */
   private pick(unit: string): RelayTarget[] {
     const { backends, destinations } = this.deps;
     const endpoints = backends.endpointsOf(unit);
@@ -106,6 +109,7 @@ export class Outgoing {
       endpoints?.affinity === 'client'
         ? Number.parseInt(shortDigest(`${destinations.pod?.audience} ${ip}`), 16)
         : Math.random();
+    const now = backends.connectDeps.deadlines.now();
     const targets = endpointServers(endpoints, false)
       // Sidecars that do not intercept only take HTTP.
       .filter(({ port }) => port !== sidecarPorts.incoming)
@@ -115,9 +119,10 @@ export class Outgoing {
         meshId,
         outside,
         isOpaque: true,
+        isSilent: backends.queues.silent.rests(joinHostPort(ip, port), now),
         rank: rank(ip),
       }))
-      .toSorted((a, b) => a.rank - b.rank);
+      .toSorted((a, b) => Number(a.isSilent) - Number(b.isSilent) || a.rank - b.rank);
     return [...targets, ...targets].slice(0, maxAttempts);
   }
 
@@ -145,7 +150,7 @@ export class Outgoing {
   }
 
   private relay({ arrival, taker }: Dialling, first: Buffer | null, plan: RelayPlan): void {
-    taker.onStream(arrival, new Relay(this.deps, plan), first);
+    taker.onStream(arrival, new Relay(this.deps, { ...plan, first }), null);
   }
 }
 

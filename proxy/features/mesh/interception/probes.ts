@@ -22,8 +22,13 @@ interface Probing {
   readonly signal: AbortSignal;
 }
 
-/** Like the kubelet, it follows redirects to the same host. */
+/** The kubelet follows this many redirects to the same host. */
 const maxRedirects = 10;
+/**
+ * The kubelet verifies no certificates, and accepts larger and less regular responses than Node does by default. Lenient
+ * parsing is safe here, because the connection is used once and only the status is passed on.
+ */
+const likeKubelet = { agent: false, rejectUnauthorized: false, insecureHTTPParser: true, maxHeaderSize: 1024 * 1024 };
 
 export async function serveProbes(probes: ForwardedProbes, log: Log): Promise<AsyncDisposable> {
   const byPath = new Map(Object.entries(probes));
@@ -69,8 +74,7 @@ async function askHttp(
   );
   for (let redirects = 0; redirects < maxRedirects; redirects++) {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      // The kubelet does not verify certificates either.
-      const options = { headers, signal, agent: false, rejectUnauthorized: false };
+      const options = { headers, signal, ...likeKubelet };
       (url.protocol === 'https:' ? getSecurely : get)(url, options, resolve).on('error', reject);
     });
     const {

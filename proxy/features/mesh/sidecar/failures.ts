@@ -18,13 +18,13 @@ export function outgoingFailures(own: MeshServiceName, uncertified: () => string
   return (head, failure) => described(head, failure, outgoingText(own, failure, uncertified()));
 }
 
-export function incomingFailures(own: MeshServiceName): DescribeFailure {
+export function incomingFailures(own: MeshServiceName, { intercepts = false } = {}): DescribeFailure {
   return (head, failure) => {
     const { code, peer } = failure;
     if (code === 'ConnectFailed' || code === 'ConnectTimeout') markUndelivered(head.headers, peer);
     const caller = peer.tls?.meshId;
     if (caller === undefined || caller === gatewayId) return null;
-    return described(head, failure, incomingText(`${own.namespace}/${own.name}`, failure, caller));
+    return described(head, failure, incomingText(`${own.namespace}/${own.name}`, failure, { caller, intercepts }));
   };
 }
 
@@ -71,7 +71,7 @@ function unknownHost({ namespace, name }: MeshServiceName, host: string): string
   return `${namespace}/${name} cannot call ${host}. A ServiceMesh must list that service, it must admit ${name}, and \`calls\` of ${name} must cover it. List hosts outside the mesh in no_proxy.`;
 }
 
-function incomingText(service: string, failure: OwnFailure, caller: string): string {
+function incomingText(service: string, failure: OwnFailure, { caller, intercepts }: { readonly caller: string; readonly intercepts: boolean }): string {
   const { code, endpoint } = failure;
   const cause = causeOf(failure);
   if (code === 'NoRoute') return `Service ${service} does not admit ${caller}. Add the caller to its \`allow\`.`;
@@ -79,7 +79,8 @@ function incomingText(service: string, failure: OwnFailure, caller: string): str
     return `The application of ${service} does not accept connections at ${endpoint} (${cause}). Check that it runs and listens at this address.`;
   }
   if (code === 'UpstreamProtocol' || code === 'UpstreamReset') {
-    return `The application of ${service} has sent no valid response (${cause}). Check its log, and \`protocol\` of the service: gRPC needs \`http2\`.`;
+    const remedy = intercepts ? 'If the port does not speak standard HTTP, give it `appProtocol: tcp` in its Service' : 'For gRPC, the service needs `protocol: http2`';
+    return `The application of ${service} has sent no valid response (${cause}). Check its log. ${remedy}.`;
   }
   return `The sidecar of ${service} cannot serve the call: ${cause}.`;
 }

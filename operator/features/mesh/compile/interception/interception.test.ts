@@ -80,6 +80,12 @@ it('covers the usual ranges of Services and Pods with one address', () => {
 });
 
 describe('a sidecar', () => {
+  it('gets the Pods of a Service with more than 100 ports', () => {
+    const range = Array.from({ length: 101 }, (_, n) => ({ name: `tcp-${n}`, port: 30_000 + n }));
+    const ftp = serviceManifests('shop/ftp', { clusterIPs: ['10.96.0.3'], ports: range, pods: [stock] });
+    expect(sentFor('10.96.0.3', 'shop', ...ftp)).toContain('"10.1.0.1"');
+  });
+
   it('gets only the Services that it has asked for, and learns which addresses are outside', () => {
     expect(sentFor('10.96.0.1', 'shop', ...metrics)).toBe(sentFor('10.96.0.1', 'shop'));
     expect(JSON.parse(sentFor('10.96.9.9', 'shop'))).toMatchObject([{ content: { type: 'outside' } }]);
