@@ -250,7 +250,7 @@ mesh:
     # Create the MutatingWebhookConfiguration. It needs webhook.enabled, and no watchNamespaces.
     enabled: true
     # For Pods with `mesh-service` while no operator responds. Ignore: they start without a sidecar, and get no calls of the
-    # mesh. Fail: they are rejected, and their controller tries again. Those of labelled namespaces always are.
+    # mesh. Fail: they are rejected, and their controller tries again. Pods of labelled namespaces are always rejected.
     failurePolicy: Ignore
     # How long the API server waits for a response.
     timeoutSeconds: 10

@@ -3,7 +3,7 @@
 proxy:
   service:
     annotations:
-      # Their default is `internal`.
+      # Without this, the load balancer is internal.
       service.beta.kubernetes.io/aws-load-balancer-scheme: internet-facing
       service.beta.kubernetes.io/aws-load-balancer-nlb-target-type: ip
       service.beta.kubernetes.io/aws-load-balancer-target-group-attributes: preserve_client_ip.enabled=true

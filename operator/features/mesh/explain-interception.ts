@@ -87,7 +87,7 @@ export function askIntercepting(
       : ask(units, outgoing, `owner/mesh/to/${host}`, `rule/mesh/to/${host}`);
   const backend = /^pipeline\/ServiceMesh\/([^/]+)\/[^/]+\/outgoing\/([^/]+)\/(\d+)$/.exec(sent?.pipeline?.name ?? '');
   if (sent !== null && backend === null) return [sent];
-  // The name of a Pod of a StatefulSet has one more label in front.
+  // The DNS name of a StatefulSet's Pod is that of its Service, with the Pod's name in front.
   const ofPod = pods.find(
     (pod) =>
       pod.name === name &&

@@ -87,7 +87,7 @@ function injectionCounter(metrics: Metrics): (verdict: Verdict) => Verdict {
 
 type Accounts = ReadonlyMap<string, readonly string[]>;
 
-/** The result is empty for a service that no valid ServiceMesh lists. If several do, the oldest one counts. */
+/** Looks up the ServiceAccounts of a service in the oldest valid ServiceMesh that lists it. Unlisted ones have none. */
 function meshAccounts(store: Store, className: string): (service: MeshServiceName) => readonly string[] {
   const parsed = new WeakMap<RawObject, Accounts>();
   let meshes = new Map<string, RawObject[]>();

@@ -20,6 +20,7 @@ function respond(
   response: { statusCode: number; end(body: string): unknown },
 ): void {
   if (url === '/grpc.health.v1.Health/Check') return void response.end('\0\0\0\0\u0002\b\u0001');
+  if (url === '/silent') return;
   if (url === '/sick') response.statusCode = 500;
   const added = [headers['x-mark'], headers['x-forwarded-for']].filter((value) => value !== undefined);
   response.end([`${name}:${socket.localPort}`, httpVersion, ...added].join(' '));

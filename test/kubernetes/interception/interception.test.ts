@@ -40,6 +40,7 @@ const probes = {
   '/well': { type: 'httpGet', port: 8080, path: '/', timeoutSeconds: 20 },
   '/sick': { type: 'httpGet', port: 8443, scheme: 'HTTPS', path: 'sick', timeoutSeconds: 20 },
   '/irregular': { type: 'httpGet', port: 8083, timeoutSeconds: 20 },
+  '/silent': { type: 'httpGet', port: 8080, path: '/silent', timeoutSeconds: 1 },
   '/open': { type: 'tcpSocket', port: 3306, timeoutSeconds: 20 },
   '/closed': { type: 'tcpSocket', port: 1, timeoutSeconds: 20 },
   '/grpc': { type: 'grpc', port: 7070, timeoutSeconds: 20 },
@@ -275,7 +276,7 @@ describe('with a strict ServiceMesh', () => {
   it('answers probes with a status and nothing else', async () => {
     const paths = [...Object.keys(probes), '/', '/well/more'].join(',');
     expect(await curl(outsider, `-w %{http_code}, 10.10.0.12:13003{${paths}}`)).toBe(
-      '200,500,200,200,503,200,503,404,404,',
+      '200,500,200,503,200,503,200,503,404,404,',
     );
   });
 

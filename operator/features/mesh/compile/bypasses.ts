@@ -14,7 +14,7 @@ import { interceptsCell } from './members.ts';
 
 const intercept = `give the namespace the label \`${meshLabel}: enabled\` instead of labelling Pods with ${meshServiceLabel}`;
 
-/** Null if all sidecars of the service intercept. Key: `namespace/service`. */
+/** The warnings for a service, or null if all of its sidecars intercept. Key: `namespace/service`. */
 export const bypassesCell: CellKind<readonly string[] | null> = {
   name: 'mesh-bypasses',
   level: levels.objects,
@@ -41,7 +41,7 @@ export const bypassesCell: CellKind<readonly string[] | null> = {
   },
 };
 
-/** Only warns: it supplies no endpoints. */
+/** Warns of a gateway route that bypasses the sidecars of a strict service. It supplies no endpoints. */
 export const warnOfDirectRoute: DiscoveryLookup = (read, _use, service, { object, path }) => {
   if (service === null) return null;
   const [namespace = '', name = ''] = service.split('/');

@@ -32,9 +32,9 @@ export interface DirectoryEntry {
   readonly accounts: readonly string[];
   /** Callers from other tenants, as `namespace/name`. The name may be `*`. */
   readonly guests: readonly string[];
-  /** The entry states its accounts, so those of its Pods are not added. */
+  /** The ServiceMesh lists `serviceAccounts` for the service, so the accounts of its Pods are not added. */
   readonly hasFixedAccounts?: boolean;
-  /** It stands for intercepted Pods that no ServiceMesh lists. They only count as callers. */
+  /** The entry stands for intercepted Pods that no ServiceMesh lists. They only count as callers. */
   readonly isUnlisted?: true;
 }
 

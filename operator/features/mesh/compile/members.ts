@@ -81,7 +81,10 @@ export const membersCell: CellKind<Output> = {
 const incoming = { name: '', port: sidecarPorts.incoming, protocol: 'TCP', appProtocol: '' };
 const sidecarPort = { port: incoming, ports: [incoming] };
 
-/** Whether sidecars intercept in a namespace, or with the key `` in any. Readers then need not run for each new Pod. */
+/**
+ * Whether sidecars intercept in a namespace; the empty key means any namespace. This is a cell of its own, so that the
+ * cells that read it are not recomputed for each new Pod.
+ */
 export const interceptsCell: CellKind<boolean> = {
   name: 'mesh-intercepts',
   level: levels.lookups,
@@ -93,7 +96,7 @@ type Coverage = Pick<MeshPart<'summary'>, 'encrypted' | 'refusesCleartext' | 'wi
   readonly meshedPorts: readonly number[];
 };
 
-/** How far the Pods of a Service have sidecars. Key: `namespace/name`. */
+/** Which Pods and ports of a Service have sidecars and mutual TLS. Key: `namespace/name`. */
 export const coverageCell: CellKind<Coverage> = {
   name: 'mesh-coverage',
   level: levels.objects,
@@ -112,7 +115,7 @@ export const coverageCell: CellKind<Coverage> = {
       .flatMap(({ endpoints }) => endpoints)
       .filter((endpoint) => endpoint.conditions.ready && sidecarPodOf(read, namespace, endpoint) === null)
       .flatMap(({ targetRef }) => targetRef?.name ?? []);
-    // A port without Pods counts, or kube-proxy could send the first calls to a new Pod in cleartext.
+    // A port without Pods counts as meshed. Otherwise kube-proxy could send the first calls to a new Pod in cleartext.
     const meshed = ports.filter(
       ({ instances }) => instances.length === 0 || instances.some(({ hasSidecar }) => hasSidecar),
     );

@@ -1,6 +1,6 @@
 // HTTPRoutes and GRPCRoutes whose parent is a service of the mesh (GEP-1294). They replace the default routing of that
-// service. Their rules run in the callers' sidecars. Only those that intercept tell ports apart, take consumer routes and
-// run Pipelines. Parents that are not in the mesh may belong to another one, and are ignored.
+// service. Their rules run in the callers' sidecars. Only sidecars that intercept tell ports apart, take consumer routes
+// and run Pipelines. Parents that are not in the mesh may belong to another one, and are ignored.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
@@ -31,16 +31,16 @@ import { portsWith } from '#operator/compile/tenancy/references.ts';
 import type { MeshServiceName } from '#proxy/common/contract/sidecar.ts';
 
 export interface ServiceRoute {
-  /** Its Pipelines that the sidecars of other namespaces must not get. */
+  /** The route's Pipelines that the sidecars of other namespaces must not get. */
   readonly confined: readonly string[];
-  /** It means this very port, which therefore is HTTP. */
+  /** The route names this port, or the Service has no other. The port is then HTTP, whatever its name. */
   readonly needsHttp?: boolean;
   readonly source: Source;
   readonly matches: readonly { readonly conditions: Match['conditions']; readonly targets: readonly RuleTarget[] }[];
 }
 
 interface MeshRoute extends ServiceParents {
-  /** By the name of each parent that accepts it. */
+  /** By the name of each parent that accepts the route. */
   readonly byService: Readonly<Record<string, ServiceRoute>>;
   /** For callers that intercept, by `namespace/name/port` of each parent. */
   readonly byPort: Readonly<Record<string, ServiceRoute>>;

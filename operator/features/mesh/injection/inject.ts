@@ -83,7 +83,7 @@ function obstacleOf({ metadata, spec }: Pod, remove: string): string | null {
 /**
  * The sidecar comes first, so that other init containers can call services. An existing sidecar keeps the changes of
  * other webhooks. It is only replaced if it is outdated, as in a Pod that was restored from a backup, or if `ca` is
- * null because it has further probes.
+ * null, which the caller passes when the sidecar has new probes to forward.
  */
 function placed({ spec }: Pod, container: { readonly args: readonly string[] }, ca: string | null): PatchOperation[] {
   const path = '/spec/initContainers';
@@ -96,7 +96,10 @@ function placed({ spec }: Pod, container: { readonly args: readonly string[] }, 
   return [{ op: 'replace', path: `${path}/${index}`, value: container }];
 }
 
-/** Follows the patch of placed(). Without a sidecar, a container of this name is not ours, and Kubernetes refuses the pair. */
+/**
+ * Adds or updates the init container that redirects connections. Apply this after the patch of placed(). If a Pod without
+ * a sidecar has its own container of that name, ours is still added, so that Kubernetes refuses the duplicate name.
+ */
 function placedSetup({ spec }: Pod, container: { readonly args: readonly string[] }): PatchOperation[] {
   const present = spec.initContainers ?? [];
   const index = present.some(({ name }) => name === sidecarName)

@@ -42,7 +42,7 @@ export type Pod = z.infer<typeof podSchema>;
 
 export interface InjectionOptions {
   readonly intercepts: boolean;
-  /** With `intercepts`, it is only the name in traces. */
+  /** The service of the mesh. A sidecar that intercepts only uses it as its name in traces. */
   readonly service: string;
   /** 0 if the application accepts no calls. */
   readonly port: number;
@@ -143,7 +143,7 @@ function interceptionFaults({ metadata, spec }: Pod): Cause[] {
   const containers = [...(spec.containers ?? []), ...(spec.initContainers ?? [])].filter(
     ({ name }) => name !== sidecarName,
   );
-  const message = `is ${sidecarUser}, the user of the sidecar, whose connections pass by the mesh; choose another user`;
+  const message = `is ${sidecarUser}, the user of the sidecar, whose connections bypass the mesh; choose another user`;
   return [spec, ...containers].some((each) => each.securityContext?.runAsUser === sidecarUser)
     ? [cause('securityContext.runAsUser', message)]
     : [];

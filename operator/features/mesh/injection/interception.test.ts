@@ -78,6 +78,8 @@ it('forwards probes and hooks, and keeps them when the sidecar is replaced', () 
     [readinessProbe?.httpGet?.path ?? '']: { type: 'httpGet', port: 8080, path: '/$(HOME)', timeoutSeconds: 3 },
     [lifecycle?.preStop?.httpGet?.path ?? '']: { type: 'httpGet', port: 8080, path: '/quit', timeoutSeconds: 0 },
   });
+  expect(readinessProbe?.timeoutSeconds).toBe(8);
+  expect(lifecycle?.preStop).not.toHaveProperty('timeoutSeconds');
   expect(livenessProbe).toEqual(app.livenessProbe);
   expect(JSON.stringify(pod)).not.toContain('$(HOME)');
 });

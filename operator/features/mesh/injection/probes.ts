@@ -10,6 +10,11 @@ import { sidecarName } from '../resources/pod.ts';
 import type { Pod } from './injection-options.ts';
 
 const probesVariable = 'EASEGRESS_PROBES';
+/**
+ * The kubelet waits this much longer for a forwarded probe, and the sidecar applies the original timeout. Otherwise a
+ * sidecar that is short of CPU would get a healthy application restarted.
+ */
+const sidecarDelaySeconds = 5;
 
 type Container = NonNullable<Pod['spec']['containers']>[number];
 
@@ -37,7 +42,8 @@ export function forwardProbes(
         if (probe === undefined || host !== '' || port === probePort) continue;
         const path = `/${container.name}/${field}/${shortDigest(`${secret} ${container.name} ${field}`)}`;
         probes[path] = probe;
-        const value = { ...rest, httpGet: { path, port: probePort, scheme: 'HTTP' } };
+        const timeout = probe.timeoutSeconds > 0 && { timeoutSeconds: probe.timeoutSeconds + sidecarDelaySeconds };
+        const value = { ...rest, ...timeout, httpGet: { path, port: probePort, scheme: 'HTTP' } };
         patch.push({ op: 'replace', path: `/spec/${list}/${index}/${field}`, value });
       }
     }

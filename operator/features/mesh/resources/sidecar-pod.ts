@@ -14,7 +14,10 @@ const sidecarPodSchema = z.object({
   ports: z.array(z.object({ name: z.string(), port: z.int() })).default([]),
   /** Incoming ports that are not intercepted. */
   skippedPorts: z.array(z.int()).default([]),
-  /** Set if the sidecar does not intercept. `port` is its only one. `isUsed`: the Pod shows that it calls through it. */
+  /**
+   * Set if the sidecar does not intercept. `port` is the one port of the application that it serves. `isUsed` is true if
+   * annotations or variables suggest that the application sends its calls to the sidecar.
+   */
   explicit: z.object({ port: z.int(), isUsed: z.boolean() }).optional(),
 });
 export type SidecarPodSpec = z.infer<typeof sidecarPodSchema>;

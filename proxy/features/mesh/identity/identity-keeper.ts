@@ -156,7 +156,7 @@ export class IdentityKeeper implements AsyncDisposable {
         }
         wasExpired = this.hasExpired;
       }
-      // It only rejects when it is woken up.
+      // The sleep only rejects when it is ended early.
       await delay(Math.min(waitMs, maxSleepMs), undefined, { signal: this.wakeUp.signal, ref: false }).catch(() => {});
     }
   }

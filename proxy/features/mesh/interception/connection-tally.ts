@@ -26,7 +26,7 @@ export class ConnectionTally {
     this.totals[side].set(handling, (this.totals[side].get(handling) ?? 0) + 1);
   }
 
-  /** Counts a connection to `service`, and reports it until a minute after the result is called. */
+  /** Counts a connection to `service`. Call the returned function when it closes; calls() lists it for another minute. */
   open(side: SidecarSide, service: string, handling: 'encrypted' | 'cleartext'): () => void {
     this.count(side, handling);
     const key = `${side} ${service} ${handling}`;

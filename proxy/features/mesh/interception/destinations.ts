@@ -20,7 +20,7 @@ export type Destination = MeshPart<'serviceAddress' | 'podAddress' | 'outside'>;
 interface Subscription {
   /** Looked up again after each change of units. */
   destination: Destination | undefined;
-  /** Open connections. An address that has some is never forgotten. */
+  /** The number of open connections to the address. It is only evicted when there are none. */
   users: number;
   readonly waiting: Set<(destination: Destination) => void>;
 }
@@ -55,8 +55,8 @@ export class Destinations implements ThreadPart {
   }
 
   /**
-   * Calls `onKnown` once the address is known, which may be at once. The result ends the use of the address, and is null if
-   * too many others are in use.
+   * Calls `onKnown` once the address is known, which may be at once. Returns a function that releases the address,
+   * or null if too many other addresses are in use.
    */
   use(address: string, onKnown: (destination: Destination) => void): (() => void) | null {
     if (!this.subscriptions.has(address)) {

@@ -29,7 +29,7 @@ const hooks = { incoming: 0, outgoing: 3 };
 const metaKeys = { outputInterface: 5, user: 10, protocol: 16 };
 const registers = { verdict: 0, value: 1 };
 const loopbackInterface = 1;
-/** That of `dstnat`. */
+/** The chain priority that nft calls `dstnat`. */
 const priority = -100;
 
 /** Replaces the rules in one transaction, so the init container can run again. */

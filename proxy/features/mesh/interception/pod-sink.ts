@@ -30,7 +30,7 @@ function withListener(unit: WireUnit, listener: string): WireUnit {
   return isShared ? { ...unit, content: { ...content, listener } } : unit;
 }
 
-/** A connection to the Pod's own address never leaves it and is not redirected, so no sidecar would answer TLS. */
+/** A connection to the Pod's own address never leaves it and is not redirected, so it must be made without mutual TLS. */
 function withDirectCalls(unit: WireUnit, own: readonly string[]): WireUnit {
   const content = unit.kind === 'endpoints' ? unitKinds.endpoints.content.safeParse(unit.content).data : undefined;
   if (content === undefined) return unit;

@@ -22,6 +22,7 @@ interface Probing {
   readonly signal: AbortSignal;
 }
 
+const tickMs = 100;
 /** The kubelet follows this many redirects to the same host. */
 const maxRedirects = 10;
 /**
@@ -36,13 +37,13 @@ export async function serveProbes(probes: ForwardedProbes, log: Log): Promise<As
     const probe = byPath.get(url);
     if (probe === undefined) return void response.writeHead(404, { connection: 'close' }).end();
     const ended = new AbortController();
-    response.on('close', () => ended.abort());
-    if (probe.timeoutSeconds > 0) response.setTimeout((probe.timeoutSeconds + 1) * 1000);
+    response.on('close', () => ended.abort(new Error('the kubelet has stopped waiting')));
+    if (probe.timeoutSeconds > 0) abortAfter(probe.timeoutSeconds, ended);
     const host = unmapped(socket.localAddress ?? '');
     void run(probe, { host, userAgent: headers['user-agent'] ?? 'kube-probe', signal: ended.signal })
       .catch((error: unknown) => {
         log.info(
-          { probe: probe.type, port: probe.port, reason: messageOf(error) },
+          { probe: probe.type, port: probe.port, reason: messageOf(ended.signal.reason ?? error) },
           'a probe of the application has failed',
         );
         return 503;
@@ -51,6 +52,16 @@ export async function serveProbes(probes: ForwardedProbes, log: Log): Promise<As
   });
   await listen(server, { host: '', port: probePort });
   return { [Symbol.asyncDispose]: () => closeServer(server) };
+}
+
+/** Counts ticks instead of reading the clock, so that a stall of the sidecar does not use up the application's time. */
+function abortAfter(seconds: number, controller: AbortController): void {
+  let leftMs = seconds * 1000;
+  const timer = setInterval(() => {
+    leftMs -= tickMs;
+    if (leftMs <= 0) controller.abort(new Error(`no answer within ${seconds} s`));
+  }, tickMs);
+  controller.signal.addEventListener('abort', () => clearInterval(timer));
 }
 
 /** Resolves with the status for the kubelet. */

@@ -6,7 +6,7 @@ import type { FleetMember } from '#proxy/runtime/sources/source.ts';
 
 const intervalMs = 10_000;
 
-/** `relayed` returns the calls that ran no pipeline. */
+/** `relayed` returns the connections that were relayed as TCP, which the statistics of pipelines lack. */
 export function reportCalls(threads: TrafficThreads, fleet: FleetMember, relayed = (): Call[] => []): Disposable {
   let hadCalls = false;
   const report = async (): Promise<void> => {

@@ -12,19 +12,19 @@ import { interceptsCell } from '../members.ts';
 import { serviceCell } from './service.ts';
 import { claimed, claimKind, entranceOf, podProtocols, servicesOf, type SidecarPod } from './workloads.ts';
 
-/** Services and Pods, oldest first. Key: the address. */
+/** The Services and Pods that have an address, oldest first. Key: the address. */
 export const addressHolders = claimKind<Origin>('mesh-address-holders');
 /** The CIDR around each address. Key: ``. */
 export const clusterNetworks = claimKind<string>('mesh-cluster-networks');
 
-/** Wide enough to cover the addresses that Kubernetes assigns while no operator runs. */
+/** A guess at the CIDR of Services or Pods, wide enough to cover the addresses that Kubernetes assigns while no operator runs. */
 export function networkAround(address: string, kind: string): string {
   if (address.includes(':')) return `${addressBytes(address, 16).toString('hex', 0, 6).replaceAll(/.{4}/g, '$&:')}:/48`;
   const [first = 0, second = 0] = addressBytes(address, 4);
   return kind === 'Service' ? `${first}.${second & 0xf0}.0.0/12` : `${first}.${second}.0.0/16`;
 }
 
-/** Key: ``. */
+/** The unit with the CIDRs that may contain members of the mesh. Its only key is the empty string. */
 export const networksCell: CellKind<Output> = {
   name: 'mesh-networks',
   level: levels.lookups,

@@ -13,7 +13,7 @@ import { addressCell, addressHolders, clusterNetworks, networkAround } from './a
 import { serviceCell, serviceRoutes } from './service.ts';
 import { claimKind, interceptedPods, meshSettings, selectingServices } from './workloads.ts';
 
-/** Only keeps the cell of each Service alive. */
+/** Nothing reads this index. An entry only makes the compiler run serviceCell for its Service. */
 const knownServices = claimKind<string>('mesh-known-services');
 
 export function claimForInterception(object: TypedObject, { add, source }: ClaimContext): void {
@@ -58,11 +58,11 @@ export function claimForInterception(object: TypedObject, { add, source }: Claim
   }
 }
 
-/** Without this, an error in a ServiceMesh would open its namespace to everyone. */
+/** Makes the namespace of an invalid ServiceMesh strict. Otherwise an error would open it to everyone. */
 export function claimInvalidMesh({ add, source: { origin } }: ClaimContext): void {
   if (origin.kind !== 'ServiceMesh') return;
   const object = keyOf(origin);
-  // It sorts after the valid ones, whose header for canaries counts.
+  // `~` sorts it after the valid ServiceMeshes, because the first entry supplies `canaryHeader`.
   add(meshSettings, {
     key: origin.namespace,
     member: `~${object}`,

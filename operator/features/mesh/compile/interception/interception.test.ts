@@ -72,7 +72,7 @@ it.each([
   expect(protocolOf(port)).toBe(protocol);
 });
 
-it('covers the usual ranges of Services and Pods with one address', () => {
+it('derives the usual CIDR of Services or Pods from one address', () => {
   expect([networkAround('10.107.3.4', 'Service'), networkAround('fd00:244::5', 'SidecarPod')]).toEqual([
     '10.96.0.0/12',
     'fd00:0244:0000::/48',
@@ -91,7 +91,7 @@ describe('a sidecar', () => {
     expect(JSON.parse(sentFor('10.96.9.9', 'shop'))).toMatchObject([{ content: { type: 'outside' } }]);
   });
 
-  it('gets no Pipeline with credentials from another namespace, and does not skip it either', () => {
+  it('gets no Pipeline with credentials from another namespace, and gets a refusal in its place', () => {
     expect(sentFor('10.96.0.1', 'shop', login, guarded)).toContain('s3cret');
     const foreign = sentFor('10.96.0.1', 'bank', login, guarded);
     expect(foreign).toContain('only runs for callers in its own namespace');
@@ -145,7 +145,7 @@ describe('a ServiceMesh', () => {
     expect(content(pod, mesh(), open, ...metrics)).toMatchObject(expected);
   });
 
-  it('keeps the calls to a strict service from its Pods without a sidecar', () => {
+  it('sends no calls to the Pods of a strict service that lack a sidecar', () => {
     const endpoints = 'endpoints/ServiceMesh/shop/stock/stock/80/main';
     expect(content(endpoints)).toMatchObject({ addresses: [{ port: 8080, meshId: store }, { ip: '10.1.0.3' }] });
     expect(content(endpoints, mesh({ name: 'stock' }))).toMatchObject({ addresses: [{ meshId: store }] });
@@ -162,7 +162,7 @@ describe('a ServiceMesh', () => {
     expect(content('endpoints/shop/stock/80', direct, mesh())).toMatchObject({ addresses: [{ meshId: store }, {}] });
   });
 
-  it('warns of what passes by sidecars that do not intercept', () => {
+  it('warns of traffic that bypasses sidecars that do not intercept', () => {
     const warnings = (all: object[]): string[] =>
       [...compiled([...all, mesh({ name: 'stock' }), direct]).diagnostics.values()]
         .flat()

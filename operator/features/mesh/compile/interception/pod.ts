@@ -62,7 +62,7 @@ export const podCell: CellKind<Output> = {
       ports: Object.fromEntries(ports.map(({ port, policy }) => [port, policy])),
       otherPorts: compilePort(read, { pod, source, port: 0, protocol: 'tcp' }).policy,
     };
-    // So the conditions of each ServiceMesh wait for the sidecars that enforce it.
+    // With the ServiceMeshes as sources of the Pod's unit, they are only `Programmed` once this sidecar enforces them.
     const meshes = Array.from(
       read.get(meshSettings, pod.namespace)?.entries() ?? [],
       ([, { object }]) => read.get(objects, object)?.source ?? [],
@@ -93,7 +93,7 @@ export const podCell: CellKind<Output> = {
 interface PodPort {
   readonly pod: SidecarPod;
   readonly source: Source;
-  /** 0 stands for all that are not declared. */
+  /** 0 stands for all ports that no container or Service declares. */
   readonly port: number;
   readonly protocol: PortProtocol;
 }
@@ -138,7 +138,8 @@ function compilePort(
     claims.length === 0
       ? [[{ ...openPath, pipeline: application, ...(isClosed && { callers: [gatewayId] }) }]]
       : claims.map((claim) => incomingPaths(read, { ...claim, mode }, { application, forbidden }));
-  // Each list has the callers without limits first, and may end with a refusal, which must not hide another list's grant.
+  // Each list is [unrestricted callers, ...rules for restricted callers, refusal]. The refusals go last in the merged
+  // list, so that one entry of a ServiceMesh cannot refuse a call that another allows.
   const unlimited = lists.flatMap((list) => list.slice(0, 1));
   const paths = [
     ...unlimited,
@@ -156,7 +157,7 @@ function compilePort(
     ? null
     : unlimited.flatMap(({ callers = [] }) => callers);
   const limited = limits !== undefined && protocol !== 'tcp';
-  // Opaque TCP would lead past the rate limit.
+  // Opaque TCP would bypass the rate limit.
   const tcpCallers = limited && protocol === 'http' ? [gatewayId] : admitted;
   return { policy: { protocol, strict: mode === 'strict', tcpCallers, limited }, units };
 }

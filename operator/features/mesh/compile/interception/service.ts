@@ -1,6 +1,6 @@
 // How sidecars that intercept call a Service, port by port. A port is in the mesh if one of its Pods has a sidecar, or if it
-// has a route. Callers in most namespaces share the same units. A namespace gets its own if it has consumer routes, or if
-// it is the Service's and the routes have Pipelines that others must not get.
+// has a route. Callers in most namespaces share the same units. A namespace gets separate units if it has its own
+// routes for the Service. So does the Service's namespace, if its routes run Pipelines that other namespaces must not get.
 
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
@@ -92,6 +92,7 @@ function routesByCallers(routes: readonly ServiceRoute[], home: string): Map<str
   return byCallers.set('', own);
 }
 
+/** One port of a Service, as one group of callers sees it. */
 interface Frontend {
   readonly owner: string;
   readonly host: string;

@@ -18,10 +18,12 @@ import { meshService, type ServiceClaim } from '../claims.ts';
 export type SidecarPod = TypedObject<'SidecarPod'>;
 type Labels = Readonly<Record<string, string>>;
 
+/** An index of the compile graph, in which several objects can add a value under the same key. */
 export function claimKind<T>(name: string): InputKind<Group<T> | null> {
   return { name, level: 0, absent: null };
 }
 
+/** The values that objects have added to an index under `key`. */
 export function claimed<T>(read: Reader, kind: InputKind<Group<T> | null>, key: string): T[] {
   return Array.from(read.get(kind, key)?.entries() ?? [], ([, value]) => value);
 }
@@ -30,12 +32,12 @@ export function claimed<T>(read: Reader, kind: InputKind<Group<T> | null>, key: 
 export const meshSettings = claimKind<Pick<ServiceClaim, 'mode' | 'canaryHeader'> & { readonly object: string }>(
   'mesh-settings',
 );
-/** Key: the namespace, or `` for all. */
+/** The Pods whose sidecars intercept. Key: the namespace, or `` for all. */
 export const interceptedPods = claimKind<{ readonly labels: Labels; readonly account: string }>('mesh-pods');
 /** Services by one label of their selector. Key: `namespace label=value`. */
 export const selectingServices = claimKind<{ readonly name: string; readonly selector: Labels }>('mesh-selectors');
 
-/** Pods keep their sidecars after the label is removed. */
+/** Whether the namespace has the label of the mesh, or still has Pods that got a sidecar while it did. */
 export function intercepts(read: Reader, namespace: string): boolean {
   return namespaceLabels(read, namespace)[meshLabel] === 'enabled' || read.get(interceptedPods, namespace) !== null;
 }
@@ -60,7 +62,7 @@ export function serviceClaim(read: Reader, namespace: string, name: string): Ser
 }
 
 export interface ExposedPort {
-  /** On the Pod. */
+  /** The target port on the Pod. */
   readonly port: number;
   readonly protocol: PortProtocol;
   readonly service: string;
@@ -82,7 +84,7 @@ export function exposedPorts(read: Reader, pod: SidecarPod): ExposedPort[] {
   });
 }
 
-/** By port, for all that a Service or a container declares. */
+/** The protocol of each port of the Pod that a Service or a container declares. */
 export function podProtocols(read: Reader, pod: SidecarPod): Map<number, PortProtocol> {
   const protocols = new Map(pod.spec.ports.map((stated) => [stated.port, protocolOf(stated)]));
   for (const [port, uses] of Map.groupBy(exposedPorts(read, pod), (exposed) => exposed.port)) {
@@ -111,7 +113,7 @@ export function protocolOf(stated: {
 
 /**
  * The entries of ServiceMeshes that guard a port: those whose Service leads to it, or else all that select the Pod. So
- * neither a further Service nor the Pod's address leads past them. A port that no entry covers has the strictest mode of
+ * neither a further Service nor the Pod's address bypasses them. A port that no entry covers has the strictest mode of
  * the namespace.
  */
 export function guardsOf(read: Reader, pod: SidecarPod, port: number): { claims: ServiceClaim[]; mode: MeshTlsMode } {
