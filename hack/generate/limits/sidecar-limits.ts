@@ -8,6 +8,7 @@ import { maxPeers } from '#proxy/features/mesh/sidecar/call-metrics.ts';
 import { registryBounds } from '#proxy/features/mesh/sidecar/registry/bounds.ts';
 import { maxDestinations } from '#proxy/common/contract/units/mesh-unit.ts';
 import { resolveTimeoutMs } from '#proxy/features/mesh/interception/outgoing.ts';
+import { listenerLimits } from '#operator/features/mesh/compile/interception/pod.ts';
 
 export function sidecarRows(count: (value: number) => string): (readonly [string, string, string, string])[] {
   return [
@@ -47,6 +48,7 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       'none',
       'it forgets the oldest without a connection (`easegress_mesh_destinations`), or else resets the new connection',
     ],
+    ['intercepted HTTP: header fields of a request; a pause in its body', `${count(listenerLimits.headerFields)}; ${listenerLimits.bodyTimeout / 60_000} min`, '`appProtocol: tcp` lifts both', '431; 408'],
     ['callers or called pools with their own metrics in a sidecar', count(maxPeers), 'none', 'they count as `other`'],
     [
       'the registry that a sidecar emulates: services; connections per port; Nacos subscriptions per connection',

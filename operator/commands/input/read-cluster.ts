@@ -37,11 +37,19 @@ export async function openClient(
   return createApiClient(await openCluster(kubeconfig, env, now, context));
 }
 
-/** `named`: the namespaces that the user typed, which must exist. `applied`: further objects whose references are read. */
+interface ReadScope {
+  /** The namespaces that the user typed, which must exist. */
+  readonly named: readonly string[];
+  /** Further objects whose references are read. */
+  readonly applied: readonly RawObject[];
+  /** The operator watches all namespaces, and so also sees their labels. */
+  readonly isClusterWide: boolean;
+}
+
 export async function readCluster(
   client: ApiClient,
   options: ReadOptions,
-  { named, applied }: { readonly named: readonly string[]; readonly applied: readonly RawObject[] },
+  { named, applied, isClusterWide }: ReadScope,
 ): Promise<ClusterReading> {
   const { namespaces = [] } = options;
   const read = await Promise.all(
@@ -58,8 +66,9 @@ export async function readCluster(
   // The operator no longer serves these.
   const kept = read.flatMap(({ kept: some }) => some.filter(({ raw }) => !leaving.has(raw.namespace)));
   const empty = named.filter((name) => !kept.some(({ raw }) => raw.namespace === name));
-  await Promise.all(empty.map((name) => existing(client, name)));
-  const raws = kept.map(({ raw }) => raw);
+  const needsLabels = isClusterWide && isNeeded('Namespace', options);
+  const found = await Promise.all((needsLabels ? named : empty).map((name) => readNamespace(client, name)));
+  const raws = [...kept.map(({ raw }) => raw), ...(needsLabels ? found.filter((raw) => raw !== null) : [])];
   const keys = [...[...raws, ...applied].flatMap((raw) => referencesOf(raw, options)), ...(options.alwaysRead ?? [])];
   const referenced = await readReferenced(client, keys, namespaces);
   return {
@@ -98,16 +107,17 @@ async function terminatingNamespaces(client: ApiClient): Promise<ReadonlySet<str
   }
 }
 
-/** An empty result for a namespace that does not exist must not look like success. */
-async function existing(client: ApiClient, namespace: string): Promise<void> {
+/** Null if the user may not read it. Throws if it does not exist, because an empty result would look like success. */
+async function readNamespace(client: ApiClient, namespace: string): Promise<RawObject | null> {
   try {
-    await client.request({ path: `/api/v1/namespaces/${encodeURIComponent(namespace)}` });
+    const answer = await client.request({ path: objectPath(namespaceKind, '', namespace) });
+    return readKept(namespaceKind, readApiObject(answer)).raw;
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) {
       throw new SettingsError(`there is no namespace ${namespace}; correct --namespace`, { cause: error });
     }
-    // If the check is forbidden or fails, the result simply lists no objects.
-    if (!(error instanceof ApiError) || error.status !== 403) throw error;
+    if (error instanceof ApiError && error.status === 403) return null;
+    throw error;
   }
 }
 

@@ -100,8 +100,9 @@ async function readClusterOrExplain(
     tell('assuming that ACME, the AI gateway, ConfigMaps, functions, HTTP/3 and the Gateway API are enabled');
   const adopted = asked.adopt(isTenant ? assumedFlags(named) : flags, place);
   const applied = events.flatMap((event) => (event.type === 'upsert' ? [event.object] : []));
-  const reading = await readCluster(client, adopted.compiler, { named, applied });
   const watched = namespacesIn(flags);
+  const isClusterWide = !isTenant && watched.length === 0;
+  const reading = await readCluster(client, adopted.compiler, { named, applied, isClusterWide });
   const unread = named.filter((name) => watched.length > 0 && !watched.includes(name));
   if (unread.length > 0)
     tell(`the operator only reads ${watched.join(', ')}, so it serves nothing in ${unread.join(', ')}`);

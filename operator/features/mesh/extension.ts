@@ -43,8 +43,12 @@ const meshStatus: KindStatus = {
 
 function meshConditions(input: ConditionInput): readonly Condition[] {
   const { units, acks } = input;
-  if (units.size === 0 || acks.sessions.some((session) => holdsAny(session, units))) return conditionsOf(input);
+  if (acks.sessions.some((session) => holdsAny(session, units))) return conditionsOf(input);
   const { noProxy, unused } = conditionReasons;
+  if (units.size === 0) {
+    const message = `It protects nothing, because no sidecar uses it. Give the namespace the label \`${meshLabel}: enabled\`, and restart its Pods.`;
+    return conditionsOf(input).map((condition) => (condition.reason === unused ? { ...condition, message } : condition));
+  }
   return conditionsOf(input).map((condition) =>
     condition.reason === unused || condition.reason === noProxy
       ? { ...condition, reason: noProxy, message: 'No sidecar of its services is connected.' }

@@ -61,6 +61,21 @@ it('diff compares the cluster with what applying a file would make of it', async
   });
 });
 
+it('status of one namespace lists its mesh services while no Pod has a sidecar', async () => {
+  using namespace = await TestNamespace.create();
+  await namespace.client.request({
+    method: 'PATCH',
+    path: `/api/v1/namespaces/${namespace.name}`,
+    contentType: 'application/merge-patch+json',
+    body: { metadata: { labels: { 'easegress.megaease.com/mesh': 'enabled' } } },
+  });
+  const spec = { selector: { app: 'web' }, ports: [{ port: 80 }] };
+  await namespace.apply({ apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' }, spec });
+  await using _edge = await deployOperator(namespace, 'edge', ['--mesh']);
+  const { out } = await easegress(['status', '-n', namespace.name, '--release', `${namespace.name}/edge`]);
+  expect(out).toMatch(/\/web +permissive/);
+});
+
 it('validate and diff work with the rights of a tenant', async () => {
   using namespace = await TestNamespace.create();
   await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-commands-'));

@@ -29,7 +29,7 @@ import {
  * The defaults of a listener protect a public port. Between applications they would break what works without a sidecar,
  * such as long queries in URLs, uploads that trickle, and consumers that pause.
  */
-const listenerLimits = { headerFields: 1000, minBodyRate: 0, bodyTimeout: 3_600_000, writeTimeout: 3_600_000 };
+export const listenerLimits = { headerFields: 1000, minBodyRate: 0, bodyTimeout: 3_600_000, writeTimeout: 3_600_000 };
 
 /** Key: the object key of the Pod. */
 export const podCell: CellKind<Output> = {
