@@ -48,7 +48,12 @@ export function sidecarRows(count: (value: number) => string): (readonly [string
       'none',
       'it forgets the oldest without a connection (`easegress_mesh_destinations`), or else resets the new connection',
     ],
-    ['intercepted HTTP: header fields of a request; a pause in its body', `${count(listenerLimits.headerFields)}; ${listenerLimits.bodyTimeout / 60_000} min`, '`appProtocol: tcp` lifts both', '431; 408'],
+    [
+      'intercepted HTTP: header fields of a request; a pause in its body',
+      `${count(listenerLimits.headerFields)}; ${listenerLimits.bodyTimeout / 60_000} min`,
+      '`appProtocol: tcp` lifts both',
+      '431; 408',
+    ],
     ['callers or called pools with their own metrics in a sidecar', count(maxPeers), 'none', 'they count as `other`'],
     [
       'the registry that a sidecar emulates: services; connections per port; Nacos subscriptions per connection',

@@ -47,7 +47,9 @@ function meshConditions(input: ConditionInput): readonly Condition[] {
   const { noProxy, unused } = conditionReasons;
   if (units.size === 0) {
     const message = `It protects nothing, because no sidecar uses it. Give the namespace the label \`${meshLabel}: enabled\`, and restart its Pods.`;
-    return conditionsOf(input).map((condition) => (condition.reason === unused ? { ...condition, message } : condition));
+    return conditionsOf(input).map((condition) =>
+      condition.reason === unused ? { ...condition, message } : condition,
+    );
   }
   return conditionsOf(input).map((condition) =>
     condition.reason === unused || condition.reason === noProxy

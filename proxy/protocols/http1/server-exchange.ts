@@ -230,7 +230,10 @@ export class ServerExchange implements Exchange, BodySink {
     if (this.left > 0) return this.break(new ProxyError('Internal', 'body is shorter than declared'));
     if (this.chunked) {
       // A client whose connection a sidecar has intercepted would get trailers from the server without asking.
-      const last = trailers !== null && (this.teTrailers || this.head.destination !== undefined) ? `0\r\n${renderTrailers(trailers)}` : '0\r\n\r\n';
+      const last =
+        trailers !== null && (this.teTrailers || this.head.destination !== undefined)
+          ? `0\r\n${renderTrailers(trailers)}`
+          : '0\r\n\r\n';
       this.bytesOut += last.length;
       this.owner.writer.add(last);
     }

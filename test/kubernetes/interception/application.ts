@@ -36,7 +36,9 @@ if (command === 'serve') {
       .listen(each);
   }
   createServer((socket) => socket.on('error', () => {}).once('data', () => socket.end(irregularResponse))).listen(8083);
-  createServer({ allowHalfOpen: true }, (socket) => socket.on('error', () => {}).write('no more than this')).listen(6379);
+  createServer({ allowHalfOpen: true }, (socket) => socket.on('error', () => {}).write('no more than this')).listen(
+    6379,
+  );
   createHttp({ maxHeaderSize: 65_536 }, (_, response) => {
     response.write('body ');
     response.addTrailers({ 'X-Sum': 'trailer' });
@@ -52,7 +54,9 @@ if (command === 'serve') {
     }).listen(each);
   }
 } else if (command === 'send') {
-  connect({ host: name, port: Number(port) }).end(payload).pipe(process.stdout);
+  connect({ host: name, port: Number(port) })
+    .end(payload)
+    .pipe(process.stdout);
 } else {
   const socket = connect({ host: name, port: Number(port), allowHalfOpen: true });
   const [greeting] = await once(socket, 'data');

@@ -31,7 +31,15 @@ const explicit = new NetworkPod({ ...testPod('shop/rates', 'rates', 14), explici
 const outsider = new NetworkPod(testPod('other/outsider', 'outsider', 15));
 const ports = [
   { name: 'http', port: 80, targetPort: 8080 },
-  ...Object.entries({ second: 8081, irregular: 8083, trailers: 8084, grpc: 7070, secure: 8443, db: 3306, chat: 5000 }).map(([name, port]) => ({
+  ...Object.entries({
+    second: 8081,
+    irregular: 8083,
+    trailers: 8084,
+    grpc: 7070,
+    secure: 8443,
+    db: 3306,
+    chat: 5000,
+  }).map(([name, port]) => ({
     name,
     port,
   })),

@@ -82,7 +82,8 @@ export class Outgoing {
     if (port === undefined) return this.pass(dialling);
     detectHttp(arrival, port.protocol, (http, first) => {
       if (http !== null) taker.onStarted(arrival, http, first);
-      else this.relay(dialling, first, { ...this.planFor(service, this.pick(port.endpoints)), endpoints: port.endpoints });
+      else
+        this.relay(dialling, first, { ...this.planFor(service, this.pick(port.endpoints)), endpoints: port.endpoints });
     });
   }
 

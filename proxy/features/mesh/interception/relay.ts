@@ -152,7 +152,8 @@ export class Relay implements StreamRoute, AwaitingCall {
           this.onClose = this.plan.connected?.(connection, target);
         },
         failed: (error) => {
-          if (this.awaited !== null && isUnanswered(error)) queues.silent.avoid(this.endpoint, connectDeps.deadlines.now());
+          if (this.awaited !== null && isUnanswered(error))
+            queues.silent.avoid(this.endpoint, connectDeps.deadlines.now());
           this.tryNextTarget(error);
         },
       },

@@ -77,7 +77,9 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
           },
           around: (listener, next) => sides.get(listener)?.around(next) ?? next,
           failuresOf: (listener) =>
-            listener === outgoing ? outgoingFailures(workload, () => uncertified()) : incomingFailures(workload, { intercepts: true }),
+            listener === outgoing
+              ? outgoingFailures(workload, () => uncertified())
+              : incomingFailures(workload, { intercepts: true }),
         },
         sink: (runtime) => adaptToPod(sink.before(runtime), destinations, outgoing),
         notReady(runtime) {

@@ -71,7 +71,11 @@ function unknownHost({ namespace, name }: MeshServiceName, host: string): string
   return `${namespace}/${name} cannot call ${host}. A ServiceMesh must list that service, it must admit ${name}, and \`calls\` of ${name} must cover it. List hosts outside the mesh in no_proxy.`;
 }
 
-function incomingText(service: string, failure: OwnFailure, { caller, intercepts }: { readonly caller: string; readonly intercepts: boolean }): string {
+function incomingText(
+  service: string,
+  failure: OwnFailure,
+  { caller, intercepts }: { readonly caller: string; readonly intercepts: boolean },
+): string {
   const { code, endpoint } = failure;
   const cause = causeOf(failure);
   if (code === 'NoRoute') return `Service ${service} does not admit ${caller}. Add the caller to its \`allow\`.`;
@@ -79,7 +83,9 @@ function incomingText(service: string, failure: OwnFailure, { caller, intercepts
     return `The application of ${service} does not accept connections at ${endpoint} (${cause}). Check that it runs and listens at this address.`;
   }
   if (code === 'UpstreamProtocol' || code === 'UpstreamReset') {
-    const remedy = intercepts ? 'If the port does not speak standard HTTP, give it `appProtocol: tcp` in its Service' : 'For gRPC, the service needs `protocol: http2`';
+    const remedy = intercepts
+      ? 'If the port does not speak standard HTTP, give it `appProtocol: tcp` in its Service'
+      : 'For gRPC, the service needs `protocol: http2`';
     return `The application of ${service} has sent no valid response (${cause}). Check its log. ${remedy}.`;
   }
   return `The sidecar of ${service} cannot serve the call: ${cause}.`;
