@@ -120,7 +120,7 @@ export class Outgoing {
         meshId,
         outside,
         isOpaque: true,
-        isSilent: backends.queues.silent.rests(joinHostPort(ip, port), now),
+        isSilent: backends.queues.silent.isAvoided(joinHostPort(ip, port), now),
         rank: rank(ip),
       }))
       .toSorted((a, b) => Number(a.isSilent) - Number(b.isSilent) || a.rank - b.rank);
