@@ -33,13 +33,16 @@ export function scavengeAlone(): void {
 
 /**
  * Lowers the operator's peak of memory. So much survives its initial compile that V8 would grow both generations as far
- * as it can, and allocate temporary objects in the old one. Returns a function that lets the young one grow again.
+ * as it can, and allocate temporary objects in the old one. Returns a function that restores the usual growth.
  */
 export function limitOperatorHeap(): () => void {
   setFlagsFromString('--no-allocation-site-pretenuring');
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
   setFlagsFromString('--semi-space-growth-factor=1');
-  return () => setFlagsFromString('--semi-space-growth-factor=2');
+  return () => {
+    setFlagsFromString('--heap-growing-percent=0');
+    setFlagsFromString('--semi-space-growth-factor=2');
+  };
 }
 
 export function keepHeapsSmall(): void {
