@@ -3,6 +3,7 @@
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { releaseFreedMemory } from './system-calls.ts';
 
 const maxAttempts = 20;
 let collect: unknown;
@@ -64,6 +65,7 @@ export function trimAfter(size: number, trim: () => void = trimHeap, expectsWork
     if ((user + system > restingShare * lookMs * 1000 || expectsWork()) && looks < maxChecks) return;
     clearInterval(looking);
     trim();
+    releaseFreedMemory();
   }, lookMs).unref();
   watch = looking;
 }
@@ -90,6 +92,7 @@ export function trimAtRest(
     smallest = Math.min(smallest, size);
     if (user + system > idleShare * restMs * 1000 || size - smallest < worthwhileBytes) return;
     trim();
+    releaseFreedMemory();
     smallest = heapBytes();
   }, restMs).unref();
   return { [Symbol.dispose]: () => clearInterval(watch) };
