@@ -33,7 +33,7 @@ interface Metadata {
 }
 
 export function quicDigests(): { sources: string; module: string } {
-  const sources = globSync(['**/*.rs', '**/Cargo.{toml,lock}'], { cwd: quicFolder }).toSorted();
+  const sources = globSync(['**/*.rs', '**/Cargo.{toml,lock}', '*.patch'], { cwd: quicFolder }).toSorted();
   return digestsOf(quicFolder, [...sources, '../../../../hack/build/quic.sh'], 'quic.wasm');
 }
 

@@ -1,5 +1,6 @@
-// The row `http3`: CPU of the gateway, nginx and Caddy for HTTP/3, each with one worker, an upstream server and
-// an access log. It runs in a network namespace whose loopback has an MTU of 1,500, so it needs root.
+// The row `http3`: the gateway beside Caddy and our latest release, each with one worker, an upstream server and an access
+// log. It measures CPU, and the time of single transfers over a distant and over a lossy path. It runs in a network
+// namespace whose loopback has an MTU of 1,500, so it needs root.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,87 +10,115 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { quicProgram, type Tally } from '#test/support/clients/quic-client.ts';
+import { startUdpPath } from '#test/support/servers/udp-path.ts';
 import { makeCertificates } from './compare/certificates.ts';
-import { caddy, caddyBinary } from './peers/caddy.ts';
-import { easegress } from './peers/easegress.ts';
-import { nginx } from './peers/nginx.ts';
-import { plainTask } from './peers/peer.ts';
-import { cpuMicros, startPinned } from './processes.ts';
 import { median, ratioOf, report, shown } from './figures.ts';
+import { caddy } from './peers/caddy.ts';
+import { easegress, released } from './peers/easegress.ts';
+import { type Peer, plainTask } from './peers/peer.ts';
+import { cpuMicros, startPinned } from './processes.ts';
 
-const bin = execFileSync(path.join(import.meta.dirname, '../../hack/install/test-servers/http3.sh'), {
-  encoding: 'utf8',
-}).trim();
+interface Gateway {
+  readonly port: number;
+  readonly pid: number;
+}
+
 const client = quicProgram();
 if (process.argv[2] !== 'inside') {
-  const inside = 'ip link set lo mtu 1500 up && exec "$0" "$1" inside';
+  const inside = 'ip link set lo mtu 1500 up && exec taskset -c 1 "$0" "$1" inside';
   execFileSync('unshare', ['--net', 'sh', '-c', inside, process.execPath, import.meta.filename], { stdio: 'inherit' });
   process.exit(0);
 }
 
-const rounds = 3;
 const mib = 2 ** 20;
-const rows = [
-  { name: 'HTTP/3, 1 KiB, 4 × 16 streams', targets: [2, 0.5], path: '/small', connections: 4, streams: 16, per: 'ok' },
-  { name: 'HTTP/3, per MiB', targets: [undefined, 3], path: '/large', connections: 1, streams: 1, per: 'bytes' },
-] as const;
-
 await using parts = new AsyncDisposableStack();
 const dir = parts.use(mkdtempDisposableSync(path.join(tmpdir(), 'easegress-http3-'))).path;
-const bodies = { small: Buffer.alloc(1024, 'x'), large: Buffer.alloc(16 * mib, 'x') };
-const upstream = createServer(({ url }, response) => response.end(url === '/large' ? bodies.large : bodies.small));
+const task = { ...plainTask, certificate: makeCertificates(dir).ecdsa, large: true };
+const content = Buffer.alloc(16 * mib, 'x');
+// The path of a request is the size of its response.
+const upstream = createServer((request, response) => {
+  request.resume().on('end', () => response.end(content.subarray(0, Number(request.url?.slice(1)))));
+});
 await once(upstream.listen(9000, '127.0.0.1'), 'listening');
 parts.defer(() => upstream.close().closeAllConnections());
 
-const task = { ...plainTask, certificate: makeCertificates(dir).ecdsa, large: true };
-/** The configuration for TCP, and what switches HTTP/3 on in it. */
-const peers = [
-  [easegress, 'manifests/route-0.yaml', 'https: true', 'https: true\n  http3: true'],
-  [
-    nginx,
-    'nginx.conf',
-    /listen (\S+) ssl http2(.*)\$http_host/,
-    'listen $1 quic reuseport; quic_gso on; listen $1 ssl$2$$host',
-  ],
-  [caddy, 'Caddyfile', 'h1 h2 h2c', 'h1 h2 h3'],
-] as const;
-const running = [];
-for (const [index, [peer, file, from, to]] of peers.entries()) {
-  const [own, port] = [path.join(dir, peer.name), 8443 + index];
-  mkdirSync(own);
-  const args = { task, dir: own, port, upstreamPort: 9000, logFile: path.join(own, 'access.log'), adminPort: 9001 };
-  const command = peer
-    .prepare(args)
-    .map((word) => (word === 'nginx' || word === caddyBinary() ? path.join(bin, peer.name) : word));
-  writeFileSync(path.join(own, file), readFileSync(path.join(own, file), 'utf8').replace(from, to));
-  running.push({ port, pid: parts.use(await startPinned(command, '0', port, path.join(own, 'errors'))).pid });
-}
+const gateways = [await start(easegress, 8443), await start(caddy, 8444), await start(released, 8445)];
 await sleep(1000);
 
-for (const row of rows) {
-  const costs: number[][] = running.map(() => []);
-  // The first round warms up.
-  for (let round = 0; round <= rounds; round++) {
-    for (const [index, { port, pid }] of running.entries()) {
-      const load = {
-        ...row,
-        name: 'bench.test',
-        address: `127.0.0.1:${port}`,
-        url: `https://bench.test${row.path}`,
-        seconds: 2,
-      };
-      const before = cpuMicros(pid);
-      const { stdout } = await promisify(execFile)('taskset', ['-c', '1', client, 'load', JSON.stringify(load)]);
-      const tally = JSON.parse(stdout) as Tally;
-      if (tally.ok === 0 || Object.keys(tally.failed).length > 0) throw new Error(`port ${port}: ${stdout}`);
-      if (round > 0) costs[index]?.push((cpuMicros(pid) - before) / (row.per === 'ok' ? tally.ok : tally.bytes / mib));
-    }
-  }
-  const [ours = [], ...others] = costs;
-  for (const [index, name] of ['nginx 1.26', 'caddy'].entries()) {
-    const theirs = others[index] ?? [];
-    const detail = `${shown(median(ours), ' µs')} ÷ ${shown(median(theirs), ' µs')}`;
-    report({ ...ratioOf(`${row.name}: CPU ÷ ${name}`, row.targets[index], ours, theirs), detail });
-  }
+// The first round warms up.
+const small = await inTurn(4, (gateway) => cpuPerRequest(gateway, 1024, { connections: 4, streams: 16 }));
+compare('1 KiB, 4 × 16 streams: CPU', 0.5, ' µs', small.slice(1));
+const large = await inTurn(
+  4,
+  async (gateway) => (await cpuPerRequest(gateway, 16 * mib, { connections: 1, streams: 1 })) / 16,
+);
+compare('per MiB: CPU', 3, ' µs', large.slice(1));
+compare('upload of 12 MiB, 200 ms round trip: time', 1, ' s', await inTurn(3, distantUpload));
+// These downloads need little CPU, so all rounds run at once.
+const lossy = [1, 2, 3, 4, 5].map((seed) => Promise.all(gateways.map((gateway) => lossyDownload(gateway, seed))));
+compare('download of 2 MiB, 2 % loss, 50 ms round trip: time', 1.1, ' s', await Promise.all(lossy));
+
+/** Starts a gateway with its configuration for TCP, and HTTP/3 switched on in it. */
+async function start(peer: Peer, port: number): Promise<Gateway> {
+  const own = path.join(dir, String(port));
+  mkdirSync(own);
+  const args = {
+    task,
+    dir: own,
+    port,
+    upstreamPort: 9000,
+    logFile: path.join(own, 'access.log'),
+    adminPort: port + 1000,
+  };
+  const command = peer.prepare(args);
+  const [file, from, to] =
+    peer === caddy
+      ? ['Caddyfile', 'h1 h2 h2c', 'h1 h2 h3']
+      : ['manifests/route.yaml', 'https: true', 'https: true\n  http3: true'];
+  writeFileSync(path.join(own, file), readFileSync(path.join(own, file), 'utf8').replace(from, to));
+  return { port, pid: parts.use(await startPinned(command, '0', port, path.join(own, 'errors'))).pid };
+}
+
+/** Returns the results by round and gateway. */
+async function inTurn(rounds: number, measure: (gateway: Gateway) => Promise<number>): Promise<number[][]> {
+  const results = Array.from({ length: rounds }, (): number[] => []);
+  for (const round of results) for (const gateway of gateways) round.push(await measure(gateway));
+  return results;
+}
+
+function compare(what: string, target: number, unit: string, rounds: readonly (readonly number[])[]): void {
+  const resultsOf = (gateway: number): number[] => rounds.map((round) => round[gateway] ?? Number.NaN);
+  const [ours, theirs, before] = gateways.map((_, index) => shown(median(resultsOf(index)), unit));
+  const detail = `${ours} ÷ ${theirs}; ${released.name}: ${before}`;
+  report({ ...ratioOf(`HTTP/3, ${what} ÷ caddy`, target, resultsOf(0), resultsOf(1)), detail });
+}
+
+async function cpuPerRequest({ port, pid }: Gateway, bytes: number, load: object): Promise<number> {
+  const before = cpuMicros(pid);
+  const output = await runClient('load', bytes, { ...load, address: `127.0.0.1:${port}`, seconds: 2 });
+  const { ok, failed } = JSON.parse(output) as Tally;
+  if (ok === 0 || Object.keys(failed).length > 0) throw new Error(`port ${port}: ${output}`);
+  return (cpuMicros(pid) - before) / ok;
+}
+
+async function distantUpload({ port }: Gateway): Promise<number> {
+  using network = await startUdpPath(port, { roundTripMs: 200 });
+  return Number(await runClient('time', 1, { address: network.address, uploadBytes: 12 * mib }));
+}
+
+/** With the same seed, each gateway loses the datagrams with the same numbers, in both directions. */
+async function lossyDownload({ port }: Gateway, seed: number): Promise<number> {
+  const counts = { toClient: 0, toServer: 0 };
+  using network = await startUdpPath(port, {
+    roundTripMs: 50,
+    loses: (_bytes, direction) => sha256(`${seed} ${direction} ${counts[direction]++}`).readUInt32LE() % 50 === 0,
+  });
+  return Number(await runClient('time', 2 * mib, { address: network.address }));
+}
+
+async function runClient(mode: 'load' | 'time', responseBytes: number, options: object): Promise<string> {
+  const all = { ...options, name: 'bench.test', url: `https://bench.test/${responseBytes}`, timeoutMs: 60_000 };
+  return (await promisify(execFile)(client, [mode, JSON.stringify(all)])).stdout;
 }

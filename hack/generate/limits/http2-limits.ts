@@ -1,6 +1,6 @@
 import { maxUntaken } from '#proxy/protocols/http2/connection.ts';
 import { http2Limits as http2 } from '#proxy/protocols/http2/limits.ts';
-import { minRoundTripMs } from '#proxy/protocols/http2/receive-windows.ts';
+import { minRoundTripMs } from '#proxy/protocols/http2/growing-windows.ts';
 import { count, size } from '../amounts.ts';
 
 const none = 'none';
@@ -14,7 +14,7 @@ export const http2Rows = [
     'the client or server waits',
   ],
   [
-    'HTTP/2: growth of all receive windows of a data thread',
+    'HTTP/2 and HTTP/3: growth of all receive windows of a data thread',
     "half of one address's share of the memory for clients, at most a quarter of that memory; none while half of it is in use",
     '`--memory-budget`, `--memory-share`',
     'windows stay smaller',

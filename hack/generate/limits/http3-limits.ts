@@ -2,9 +2,17 @@
 
 import { maxHandshakes, maxUnvalidated } from '#proxy/features/http3/transport/endpoint.ts';
 import { maxQueued } from '#proxy/features/http3/transport/thread-relay.ts';
+import { http2Limits } from '#proxy/protocols/http2/limits.ts';
+import { size } from '../amounts.ts';
 
 export const http3Rows = [
-  ['HTTP/3: streams of a connection', 'as for HTTP/2', 'none', 'the client waits for a free stream'],
+  ['HTTP/3: streams of a connection; receive windows', 'as for HTTP/2', 'none', 'the client waits'],
+  [
+    'HTTP/3: response data of a connection that the client has not acknowledged',
+    size(http2Limits.connectionWindow),
+    'none',
+    'responses wait, so this is the most per round trip',
+  ],
   [
     'HTTP/3: handshakes in progress without address validation, per port and data thread',
     String(maxUnvalidated),

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs curl, nginx and ngtcp2's gtlsclient with HTTP/3 from Debian 13, and Caddy from conda-forge, outside the tree.
+# Installs curl and ngtcp2's gtlsclient with HTTP/3 from Debian 13, outside the tree.
 # Prints the folder with their commands. Safe to run again.
 set -euo pipefail
 . "$(dirname "$0")/../apt.sh"
@@ -15,15 +15,13 @@ if ! [ -e "$cache/complete" ]; then
   fi
   system="$cache/trixie"
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sort -u | head -n 1)
-  debootstrap --variant=minbase --download-only --include=curl,nginx,ngtcp2-client trixie "$system" "$mirror" >/dev/null
+  debootstrap --variant=minbase --download-only --include=curl,ngtcp2-client trixie "$system" "$mirror" >/dev/null
   for package in "$system"/var/cache/apt/archives/*.deb; do dpkg-deb -x "$package" "$system"; done
   libraries="$system/usr/lib/$(uname -m)-linux-gnu"
-  for program in bin/curl bin/gtlsclient sbin/nginx; do
+  for program in bin/curl bin/gtlsclient; do
     printf '#!/bin/sh\nexec %q --library-path %q %q "$@"\n' "$libraries"/ld-linux-*.so.* "$libraries" "$system/usr/$program" |
       install /dev/stdin "$cache/bin/${program#*/}"
   done
-  micromamba create -y -q -p "$cache/caddy" -c conda-forge --no-deps caddy=2.11.2 >&2
-  ln -sf "$cache/caddy/bin/caddy" "$cache/bin/"
   touch "$cache/complete"
 fi
 echo "$cache/bin"

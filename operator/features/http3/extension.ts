@@ -1,4 +1,5 @@
-// HTTP/3 in a cluster needs UDP ports on the Service of the proxies. Compile knows it as a setting of a port.
+// HTTP/3 in a cluster needs UDP ports on the Service of the proxies. This extension adds them; `http3` itself is
+// compiled with the other settings of a port.
 
 import { z } from 'zod';
 import type { Extension } from '#operator/extension.ts';

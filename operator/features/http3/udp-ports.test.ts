@@ -15,6 +15,6 @@ it('puts one UDP port beside each port with TLS, with the same node port', () =>
   expect(udpPortsFor([...tcp, udp], { http3: true, fleetPorts })).toEqual([udp]);
 });
 
-it('wants none without HTTP/3', () => {
+it('adds no UDP port without HTTP/3', () => {
   expect(udpPortsFor([...tcp, udp], { http3: false, fleetPorts })).toEqual([]);
 });

@@ -5,9 +5,12 @@ import { createSocket, type RemoteInfo, type Socket, type SocketOptions } from '
 import type { ListenAddress } from '../listen-sockets.ts';
 import { localAddresses } from './local-addresses.ts';
 
+export type Destination = Pick<RemoteInfo, 'address' | 'port'>;
+
 export interface UdpOwner {
   /** `socket` is the number for replies. */
   onDatagram(data: Buffer, from: RemoteInfo, socket: number): void;
+  onBound?(socket: Socket, number: number): void;
   onBindError(address: string, error: Error): void;
 }
 
@@ -49,7 +52,7 @@ export class UdpSockets {
   }
 
   /** Sends `data` in datagrams of `segment` bytes, and may keep it. Returns false if it was dropped. */
-  send(number: number, data: Buffer, segment: number, to: Pick<RemoteInfo, 'address' | 'port'>): boolean {
+  send(number: number, data: Buffer, segment: number, to: Destination): boolean {
     const socket = this.sockets[number];
     if (socket === undefined || to.port === 0 || socket.getSendQueueSize() > maxQueuedBytes) return false;
     if (data.length <= segment) socket.send(data, to.port, to.address);
@@ -59,6 +62,11 @@ export class UdpSockets {
       }
     }
     return true;
+  }
+
+  /** Whether the socket is bound, and no datagram waits in the process for it. */
+  isIdle(number: number): boolean {
+    return this.sockets[number]?.getSendQueueCount() === 0;
   }
 
   close(): void {
@@ -87,6 +95,7 @@ export class UdpSockets {
       } catch {
         // Systems other than Linux refuse a size above their limit, and keep the default.
       }
+      this.owner.onBound?.(socket, number);
       resolve();
     });
     return promise;

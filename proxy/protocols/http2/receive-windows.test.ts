@@ -9,8 +9,9 @@ import { Http2Origin } from '#test/support/servers/http2-origin.ts';
 import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
 import { uint32 } from './frame-reader.ts';
 import { defaultFrameSize, defaultWindow, flag, frameType } from './frames.ts';
+import { threadGrowth } from './growing-windows.ts';
 import { http2Limits } from './limits.ts';
-import { ReceiveWindows, type ReceivingStream, threadGrowth } from './receive-windows.ts';
+import { ReceiveWindows, type ReceivingStream } from './receive-windows.ts';
 
 const { streamWindow, connectionWindow, maxWindowGrowth } = http2Limits;
 const mib = 2 ** 20;

@@ -6,7 +6,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Pieces } from '#proxy/protocols/exchange/pieces.ts';
 import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { FieldBlock } from './fields/field-block.ts';
-import type { WindowGrowth } from './receive-windows.ts';
+import type { WindowGrowth } from './growing-windows.ts';
 import { defaultUrgency } from './urgency.ts';
 
 /** The methods of the connection that streams use. */

@@ -1,4 +1,4 @@
-// HTTP/3 of the bundled product, with Chromium, curl and ngtcp2.
+// HTTP/3 of the bundled product, with Chromium, curl, quic-go and ngtcp2.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes, X509Certificate } from 'node:crypto';
@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { launchChromium } from '#test/support/clients/console-browser.ts';
+import { quicProgram } from '#test/support/clients/quic-client.ts';
 import { cli } from '#test/support/command.ts';
 import { manifest, mock, object, proxying, route } from '#test/support/fixtures/manifests.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
@@ -19,6 +20,7 @@ import { inline } from '#test/support/fixtures/tls-manifests.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { startUdpPath } from '#test/support/servers/udp-path.ts';
 
 const script = path.join(import.meta.dirname, '../../../hack/install/test-servers/http3.sh');
 const bin = execFileSync(script, { encoding: 'utf8' }).trim();
@@ -103,6 +105,30 @@ it('Chromium loads a page, uploads, downloads, sends 500 requests at once, and c
   });
   await cancelled.promise;
 });
+
+it('quic-go completes a distant upload that loses every other packet of a grown window', async () => {
+  let sent = 0;
+  let lossEndsAt = 0;
+  using network = await startUdpPath(port, {
+    roundTripMs: 400,
+    loses(_bytes, direction) {
+      if (direction === 'toClient') return false;
+      // The loss lasts one round trip, as when slow start overruns a router.
+      if (++sent === 6000) lossEndsAt = performance.now() + 400;
+      return performance.now() < lossEndsAt && sent % 2 === 0;
+    },
+  });
+  const upload = {
+    address: network.address,
+    name: 'localhost',
+    url: `${origin}/upload`,
+    uploadBytes: 16e6,
+    timeoutMs: 100_000,
+  };
+  await expect(promisify(execFile)(quicProgram(), ['time', JSON.stringify(upload)])).resolves.toMatchObject({
+    stderr: '',
+  });
+}, 120_000);
 
 describe('curl', () => {
   it('moves from TCP to HTTP/3 by Alt-Svc', async () => {

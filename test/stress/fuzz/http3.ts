@@ -3,7 +3,7 @@
 
 import { Http3Connection } from '#proxy/features/http3/protocol/connection.ts';
 import { varints } from '#proxy/features/http3/protocol/frames.ts';
-import type { Link } from '#proxy/features/http3/protocol/link.ts';
+import type { QuicConnection } from '#proxy/features/http3/protocol/quic-connection.ts';
 import { readWhole } from '#proxy/protocols/exchange/body.ts';
 import { connectionLimits } from '#proxy/protocols/http/limits.ts';
 import type { ServerContext } from '#proxy/protocols/http/server-context.ts';
@@ -11,7 +11,7 @@ import type { Draw } from '#test/conformance/http/draw.ts';
 import { frame, get, headers, pseudo } from '#test/support/clients/http3-frames.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
-/** By stream ID. */
+/** Valid inputs to mutate, each with the ID of its stream. */
 const seeds: readonly (readonly [number, Buffer])[] = [
   [0, get('/a?b')],
   [
@@ -37,16 +37,16 @@ const seeds: readonly (readonly [number, Buffer])[] = [
   [2, hex('022020')],
   [2, hex('03447f8001')],
 ];
-const spice = [0, 1, 4, 0x0a, 0x0d, 0x20, 0x27, 0x3f, 0x40, 0x5f, 0x7f, 0x80, 0xc0, 0xff];
+const boundaryBytes = [0, 1, 4, 0x0a, 0x0d, 0x20, 0x27, 0x3f, 0x40, 0x5f, 0x7f, 0x80, 0xc0, 0xff];
 const buffer = Buffer.alloc(65_536);
 
-/** Returns what is wrong, or ``. */
+/** Returns a description of the fault, or an empty string. */
 export function tryHttp3(draw: Draw): string {
   const [stream, seed] = draw.pick(seeds);
   const bytes = [...seed];
   for (let changes = draw.below(4); changes > 0; changes--) {
     const added = Array.from({ length: draw.below(3) }, () =>
-      draw.below(2) === 0 ? draw.pick(spice) : draw.below(256),
+      draw.below(2) === 0 ? draw.pick(boundaryBytes) : draw.below(256),
     );
     bytes.splice(draw.below(bytes.length + 1), draw.below(2) === 0 ? added.length : draw.below(3), ...added);
   }
@@ -64,14 +64,17 @@ function outcomeOf(stream: number, input: Buffer, step: number): string {
   let isStopped = false;
   let piece: Buffer = Buffer.alloc(0);
   const end = (text: string): void => void (outcome ||= text);
-  const link: Link & { state: Link['state'] } = {
+  const quic: QuicConnection & { state: QuicConnection['state'] } = {
     buffer,
     memory: 0,
+    roundTripMs: 1,
     state: 'open',
     read: () => piece,
     write: (_stream, size) => size,
     open: () => 3,
     close: (code) => end(`close ${code}`),
+    setStreamGrowth() {},
+    setConnectionWindow() {},
     prioritize() {},
     reset() {},
     stop: () => void (isStopped = true),
@@ -101,10 +104,10 @@ function outcomeOf(stream: number, input: Buffer, step: number): string {
     },
   };
   let served = '';
-  const connection = new Http3Connection(link, context, { address: '', port: 1, localAddress: '', localPort: 1 });
+  const connection = new Http3Connection(quic, context, { address: '', port: 1, localAddress: '', localPort: 1 });
   for (let at = 0; at === 0 || at < input.length; at += step) {
     piece = input.subarray(at, at + step);
-    if (stream === 0 && at + step >= input.length) link.state = 'ended';
+    if (stream === 0 && at + step >= input.length) quic.state = 'ended';
     if (at === 0) connection.onOpened(stream);
     else connection.onReadable(stream);
     connection.turn();

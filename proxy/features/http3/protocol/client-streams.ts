@@ -12,23 +12,23 @@ import {
   readVarint,
   varintEnd,
 } from './frames.ts';
-import type { Link } from './link.ts';
+import type { QuicConnection } from './quic-connection.ts';
 
 const streamType = { control: 0, push: 1, encoder: 2, decoder: 3 } as const;
 const readBytes = 16 * 1024;
 const maxSettingsBytes = 4096;
 
 interface Incoming {
-  /** -1 while `start` is incomplete. */
+  /** -1 until all bytes of the stream type have arrived. `start` collects them. */
   type: number;
   start: Buffer;
 }
 
 export class ClientStreams implements FrameSink {
   readonly readDone = false;
-  private readonly link: Link;
+  private readonly quic: QuicConnection;
   /** Called for each frame or instruction without effect. */
-  private readonly idle: () => void;
+  private readonly countIdleFrame: () => void;
   private readonly streams = new Map<number, Incoming>();
   private readonly control = new FrameReader(this);
   private hasSettings = false;
@@ -36,27 +36,27 @@ export class ClientStreams implements FrameSink {
   private goawayId = Number.POSITIVE_INFINITY;
   private isInCancellation = false;
 
-  constructor(link: Link, idle: () => void) {
-    this.link = link;
-    this.idle = idle;
+  constructor(quic: QuicConnection, countIdleFrame: () => void) {
+    this.quic = quic;
+    this.countIdleFrame = countIdleFrame;
   }
 
   read(id: number): void {
-    const { link } = this;
+    const { quic } = this;
     const stream = getOrInsert(this.streams, id, () => ({ type: -1, start: Buffer.alloc(0) }));
     let data: Buffer;
     do {
-      data = link.read(id, readBytes);
+      data = quic.read(id, readBytes);
       if (!this.take(stream, data)) {
         this.streams.delete(id);
-        link.stop(id, errorCode.streamCreationError);
-        return this.idle();
+        quic.stop(id, errorCode.streamCreationError);
+        return this.countIdleFrame();
       }
-    } while (data.length === readBytes && link.state === 'open');
-    if (link.state === 'open') return;
+    } while (data.length === readBytes && quic.state === 'open');
+    if (quic.state === 'open') return;
     if (stream.type !== -1) throw new ConnectionError(errorCode.closedCriticalStream, 'a critical stream was closed');
     this.streams.delete(id);
-    this.idle();
+    this.countIdleFrame();
   }
 
   /** Returns false for an unknown type of stream. */
@@ -84,7 +84,7 @@ export class ClientStreams implements FrameSink {
   /** Only "set the capacity to 0" is possible (RFC 9204 4.3). */
   private onEncoderByte(byte: number): void {
     if (byte !== 0x20) throw new ConnectionError(errorCode.encoderStreamError, 'there is no dynamic table');
-    this.idle();
+    this.countIdleFrame();
   }
 
   /** Only "stream cancellation" is possible, because our blocks need no acknowledgement (RFC 9204 4.4). */
@@ -93,7 +93,7 @@ export class ClientStreams implements FrameSink {
       this.isInCancellation = byte >= 0x80;
     } else if ((byte & 0xc0) === 0x40) {
       this.isInCancellation = byte === 0x7f;
-      this.idle();
+      this.countIdleFrame();
     } else {
       throw new ConnectionError(errorCode.decoderStreamError, 'there is nothing to acknowledge');
     }
@@ -106,7 +106,7 @@ export class ClientStreams implements FrameSink {
       this.hasSettings = true;
       return 'whole';
     }
-    this.idle();
+    this.countIdleFrame();
     if (!isKnownFrame(type)) return 'skip';
     if (type !== frameType.goaway && type !== frameType.maxPushId && type !== frameType.cancelPush) {
       throw new ConnectionError(errorCode.frameUnexpected, `frame of type ${type} on the control stream`);

@@ -14,33 +14,37 @@ import { http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { ServerStream } from '#proxy/protocols/http2/server-stream.ts';
 import { ClientStreams } from './client-streams.ts';
 import { ConnectionError, errorCode, frameType, varints } from './frames.ts';
-import type { Link } from './link.ts';
+import type { QuicConnection } from './quic-connection.ts';
 import { Outgoing } from './outgoing.ts';
+import { ReceiveWindows } from './receive-windows.ts';
 import { type RequestOwner, RequestStream } from './request-stream.ts';
 
 /** Time between the first and the final GOAWAY. New requests are still accepted. */
 const drainNoticeMs = 1000;
-/** A request may wait longer for its server than QUIC allows silence. */
+/** Pings keep the connection from its idle timeout while a request waits for a slow server. */
 const pingMs = 5000;
+/** The ID of this setting (RFC 9114 7.2.4.1). */
 const maxFieldSectionSize = 6;
 /** The first GOAWAY names a stream that no client reaches. */
-const farStream = 2 ** 52;
+const unreachableStreamId = 2 ** 52;
 /** After writing this much in a turn, the memory account is corrected at once. */
 const largeWriteBytes = 16 * 1024;
 
 export class Http3Connection implements ServedConnection, RequestOwner, MemoryHolder {
   readonly version = '3';
   readonly madeAt: number = clock.now;
-  readonly link: Link;
+  readonly quic: QuicConnection;
   readonly context: ServerContext;
   readonly memory: ConnectionMemory;
   readonly abuseBudget = new AbuseBudget(http2Limits);
+  readonly windows: ReceiveWindows;
   peer: Peer;
   private readonly requests = new Map<number, RequestStream>();
   private readonly clientStreams: ClientStreams;
   private readonly controlId: number;
   private readonly control: Outgoing;
-  private listed: RequestStream[] = [];
+  private scheduled: RequestStream[] = [];
+  /** Finished exchanges, which are reported to logs and metrics after their packets are sent. */
   private unsettled: ServerStream[] = [];
   private state: 'open' | 'draining' | 'final' | 'over' | 'reported' = 'open';
   /** Idle timeout, or the time of the final GOAWAY. */
@@ -52,21 +56,22 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   private writes = 0;
   private isInTurn = false;
 
-  constructor(link: Link, context: ServerContext, peer: Peer) {
-    this.link = link;
+  constructor(quic: QuicConnection, context: ServerContext, peer: Peer) {
+    this.quic = quic;
     this.context = context;
     this.memory = new ConnectionMemory(this, context.clientOf(peer.address));
+    this.windows = new ReceiveWindows(quic);
     this.peer = { ...peer, memory: this.memory };
     this.deadline = deadlineIn(context.keepAliveTimeout);
-    this.clientStreams = new ClientStreams(link, () => this.idle());
-    this.controlId = link.open();
-    this.control = new Outgoing(link, this.controlId);
+    this.clientStreams = new ClientStreams(quic, () => this.countIdleFrame());
+    this.controlId = quic.open();
+    this.control = new Outgoing(quic, this.controlId);
     if (this.controlId === -1) {
       this.end(errorCode.generalProtocolError, new ProxyError('BadRequest', 'the client allows no control stream'));
       return;
     }
-    link.prioritize(this.controlId, 8);
-    // The type of the stream.
+    quic.prioritize(this.controlId, 8);
+    // A control stream begins with its type, 0.
     this.control.add(varints(0));
     this.sendControl(frameType.settings, varints(maxFieldSectionSize, context.limits.maxHeaderBytes));
   }
@@ -81,8 +86,8 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     if (this.isOver) return;
     if (id % 4 === 0) {
       if (this.state === 'final') {
-        this.link.stop(id, errorCode.requestRejected);
-        this.link.reset(id, errorCode.requestRejected);
+        this.quic.stop(id, errorCode.requestRejected);
+        this.quic.reset(id, errorCode.requestRejected);
         return this.countReset();
       }
       if (this.requests.size === 0) this.pingAt = deadlineIn(pingMs);
@@ -108,7 +113,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     const request = this.requests.get(id);
     (request?.outgoing ?? this.control).blocked = false;
     if (request === undefined) this.wake();
-    else this.list(request);
+    else this.schedule(request);
   }
 
   onStopped(id: number): void {
@@ -133,16 +138,16 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     this.end(errorCode.noError, this.requests.size === 0 ? null : new ProxyError('ClientAbort', reason));
   }
 
-  /** Streams of the same urgency write in turn, starting with the one that has waited longest. */
+  /** Lets the scheduled streams write. Those of the same urgency alternate, starting with the one that has waited longest. */
   turn(): void {
     this.isInTurn = true;
     this.control.write(null);
     let written = 0;
-    while (this.listed.length > 0) {
-      const round = this.listed.sort((a, b) => a.urgency - b.urgency || a.servedAt - b.servedAt);
-      this.listed = [];
+    while (this.scheduled.length > 0) {
+      const round = this.scheduled.sort((a, b) => a.urgency - b.urgency || a.servedAt - b.servedAt);
+      this.scheduled = [];
       for (const request of round) {
-        request.isListed = false;
+        request.isScheduled = false;
         const bytes = request.run();
         if (bytes > 0) request.servedAt = ++this.writes;
         written += bytes;
@@ -172,7 +177,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     context.handler(exchange);
   }
 
-  /** Sets what the head of a stream counts. False if the heads of concurrent requests would be too large. */
+  /** Records the size of a request's head. Returns false if the heads of all open requests would exceed their limit. */
   reserveHead(request: RequestStream, bytes: number): boolean {
     const others = this.heads - request.headBytes;
     if (bytes > 0 && others > 0 && others + bytes > http2Limits.headsUnderWay) return false;
@@ -181,9 +186,9 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     return true;
   }
 
-  list(request: RequestStream): void {
-    if (!request.isListed) this.listed.push(request);
-    request.isListed = true;
+  schedule(request: RequestStream): void {
+    if (!request.isScheduled) this.scheduled.push(request);
+    request.isScheduled = true;
     this.wake();
   }
 
@@ -193,7 +198,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   }
 
   wake(): void {
-    if (!this.isInTurn) this.link.wake();
+    if (!this.isInTurn) this.quic.wake();
   }
 
   removeIfDone(request: RequestStream): void {
@@ -206,7 +211,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   }
 
   /** Called while reading a frame without effect. */
-  idle(): void {
+  countIdleFrame(): void {
     if (!this.abuseBudget.idle()) throw new ConnectionError(errorCode.excessiveLoad, 'too many frames without effect');
   }
 
@@ -217,28 +222,29 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   // ── calls from the listener ───────────────────────────────────────────────────────────────────────────────────
 
   get buffered(): number {
-    let bytes = this.link.memory;
+    let bytes = this.quic.memory;
     for (const request of this.requests.values()) bytes += request.buffered;
     return bytes;
   }
 
   sweep(now: number, hurried: number): boolean {
     this.abuseBudget.tick();
+    this.windows.sweep(now);
     let stalled = false;
     for (const request of this.requests.values()) if (request.sweep(now, hurried)) stalled = true;
     if (this.requests.size > 0 && now > this.pingAt) {
       this.pingAt = deadlineIn(pingMs);
-      this.link.ping();
+      this.quic.ping();
       this.wake();
     }
     if (this.deadline === 0 || now <= this.deadline) return stalled;
     this.deadline = 0;
     if (this.state === 'open') this.close();
-    else if (this.state === 'draining') this.takeNoMore();
+    else if (this.state === 'draining') this.stopAccepting();
     return stalled;
   }
 
-  /** Streams are independent, so only those with an incomplete head are refused. */
+  /** Frees memory by refusing the requests whose head is incomplete. Returns the freed bytes. */
   dropHead(): number {
     let freed = 0;
     for (const request of this.requests.values()) {
@@ -258,7 +264,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     if (this.state !== 'open') return;
     this.state = 'draining';
     this.deadline = deadlineIn(drainNoticeMs);
-    this.sendControl(frameType.goaway, varints(farStream));
+    this.sendControl(frameType.goaway, varints(unreachableStreamId));
   }
 
   countCut(cut: Cut): void {
@@ -270,7 +276,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     this.end(code, new ProxyError('ShuttingDown', 'the listener has closed'));
   }
 
-  private takeNoMore(): void {
+  private stopAccepting(): void {
     this.state = 'final';
     if (this.requests.size === 0) this.end(errorCode.noError, null);
     else this.sendControl(frameType.goaway, varints(this.nextStream));
@@ -281,7 +287,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     this.wake();
   }
 
-  /** A fault of the client. If there are exchanges, they report it. */
+  /** Closes the connection for a protocol error of the client. Open exchanges log it; without any, it is logged here. */
   private fail(code: number, text: string): void {
     if (this.isOver) return;
     const cause = new ProxyError('BadRequest', text);
@@ -293,8 +299,9 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   private end(code: number, cause: ProxyError | null): void {
     if (this.isOver) return;
     this.state = 'over';
-    this.link.close(code, cause?.code === 'BadRequest' ? cause.message : '');
+    this.quic.close(code, cause?.code === 'BadRequest' ? cause.message : '');
     for (const request of this.requests.values()) request.abort(errorCode.requestCancelled, cause);
+    this.windows.releaseOwnGrowth();
     this.wake();
   }
 }

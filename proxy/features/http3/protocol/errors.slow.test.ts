@@ -159,14 +159,14 @@ describe('a fault of the connection', () => {
     expect(await quic.run('closed', connection.id)).toMatchObject({ error: 'connection', code: expected });
   });
 
-  it('is the end of either control stream', async () => {
+  it('is reported when the client ends either control stream', async () => {
     const [first, second] = [await dial(), await dial()];
     await quic.send(first, control, { uni: true });
     await quic.run('stop', (await quic.run('acceptUni', second.id)).id, { code: code.noError });
     for (const { id } of [first, second]) expect((await quic.run('closed', id)).code).toBe(code.closedCriticalStream);
   });
 
-  it('is a flood of resets', async () => {
+  it('is reported for a flood of stream resets', async () => {
     const connection = await dial();
     for (let round = 0; round < 40; round++) {
       const streams = await Promise.all(Array.from({ length: 50 }, () => quic.send(connection, get('/never'))));

@@ -62,7 +62,7 @@ export function readVarint(data: Buffer, at: number): number {
   return value;
 }
 
-/** Returns the position after it. */
+/** Returns the position after the integer. */
 export function writeVarint(to: Buffer, at: number, value: number): number {
   if (value < 0x40) return to.writeUInt8(value, at);
   if (value < 0x4000) return to.writeUInt16BE(0x4000 + value, at);
@@ -79,7 +79,7 @@ export function varints(...values: readonly number[]): Buffer {
 }
 
 export interface FrameSink {
-  /** Nothing more is read. */
+  /** True if the sink wants no further frames. */
   readonly readDone: boolean;
   /** Returns how to pass on the payload. */
   onFrame(type: number, length: number): 'whole' | 'pieces' | 'skip';
@@ -90,7 +90,7 @@ export class FrameReader {
   /** Bytes of an incomplete payload. */
   buffered = 0;
   private readonly sink: FrameSink;
-  /** The beginning of a type and a length. */
+  /** The bytes of a frame header that has not arrived completely. */
   private partialHead: Buffer | null = null;
   private type = 0;
   private mode: ReturnType<FrameSink['onFrame']> = 'skip';

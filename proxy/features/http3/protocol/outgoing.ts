@@ -1,8 +1,8 @@
-// The sending half of a stream. Frames of one turn are joined into one write, and what QUIC does not accept waits here.
+// The sending half of a stream. Pending frames are joined into one write, and what QUIC does not accept waits here.
 
 import type { Stream } from '#proxy/protocols/http2/stream.ts';
 import { frameType, writeVarint } from './frames.ts';
-import type { Link } from './link.ts';
+import type { QuicConnection } from './quic-connection.ts';
 
 /** Bytes per write. Streams take turns after each. */
 const writeBytes = 32 * 1024;
@@ -18,11 +18,11 @@ export class Outgoing {
   /** Bytes in `frames`. */
   queued = 0;
   private readonly frames: Buffer[] = [];
-  private readonly link: Link;
+  private readonly quic: QuicConnection;
   private readonly id: number;
 
-  constructor(link: Link, id: number) {
-    this.link = link;
+  constructor(quic: QuicConnection, id: number) {
+    this.quic = quic;
     this.id = id;
   }
 
@@ -33,15 +33,15 @@ export class Outgoing {
   }
 
   reset(code: number): void {
-    this.link.reset(this.id, code);
+    this.quic.reset(this.id, code);
     this.forget();
   }
 
   /** Writes queued frames, then DATA from `body`. Returns the bytes that QUIC has accepted. */
   write(body: Stream | null): number {
     if (this.done || this.blocked) return 0;
-    const { link, frames } = this;
-    const { buffer } = link;
+    const { quic, frames } = this;
+    const { buffer } = quic;
     let size = 0;
     for (let first = frames[0]; first !== undefined && size < writeBytes; first = frames[0]) {
       const copied = first.copy(buffer, size, 0, Math.min(first.length, writeBytes - size));
@@ -56,11 +56,11 @@ export class Outgoing {
     }
     const ends = this.last && frames.length === 0;
     if (size === 0 && !ends) return 0;
-    const accepted = link.write(this.id, size, ends);
+    const accepted = quic.write(this.id, size, ends);
     if (accepted < 0 || (accepted === size && ends)) {
       this.forget();
     } else if (accepted < size) {
-      frames.unshift(Buffer.from(link.buffer.subarray(accepted, size)));
+      frames.unshift(Buffer.from(quic.buffer.subarray(accepted, size)));
       this.queued += size - accepted;
       this.blocked = true;
     }
@@ -74,7 +74,7 @@ export class Outgoing {
   }
 }
 
-/** Returns the position after the frame. */
+/** Writes a DATA frame with queued bytes of `body`. Returns the position after the frame. */
 function putData(to: Buffer, start: number, body: Stream): number {
   const length = Math.min(body.queued, writeBytes - start - dataHeadBytes);
   if (length <= 0) return start;

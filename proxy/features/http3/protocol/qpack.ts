@@ -43,17 +43,17 @@ export class QpackDecoder extends PrimitiveReader {
   }
 }
 
-/** For the type and length of the frame. */
+/** Room for the type and length of the frame. */
 const frameHeadBytes = 5;
-const usualBytes = 16 * 1024;
+const reusedBytes = 16 * 1024;
 
 export class QpackEncoder extends PrimitiveWriter {
-  private readonly usual = Buffer.allocUnsafeSlow(usualBytes);
+  private readonly reused = Buffer.allocUnsafeSlow(reusedBytes);
 
   /** `bound`: the maximum size of the fields. */
   begin(bound: number): void {
     const needed = frameHeadBytes + 16 + bound;
-    this.memory = needed <= usualBytes ? this.usual : Buffer.allocUnsafeSlow(needed);
+    this.memory = needed <= reusedBytes ? this.reused : Buffer.allocUnsafeSlow(needed);
     this.at = this.memory.writeUInt16BE(0, frameHeadBytes);
   }
 

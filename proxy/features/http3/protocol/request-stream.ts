@@ -1,5 +1,5 @@
 // A request stream (RFC 9114 4.1). It turns frames into the calls that the exchange of HTTP/2 expects from its owner, and
-// back. QUIC does the flow control: data stays there while the receiver of the body holds some.
+// back. QUIC does the flow control: while the reader of the body is paused, further data stays in QUIC's buffers.
 //
 //   head ─▶ (waiting) ─▶ body ─▶ trailers ─▶ end          the stream is removed when the client has the whole response
 
@@ -14,6 +14,7 @@ import { blockOf, FieldBlock } from '#proxy/protocols/http2/fields/field-block.t
 import { validateRequest } from '#proxy/protocols/http2/fields/request-rules.ts';
 import { type BlockSender, sendRefusal, sendTrailers } from '#proxy/protocols/http2/fields/response-block.ts';
 import { errorCode as http2Code } from '#proxy/protocols/http2/frames.ts';
+import type { WindowGrowth } from '#proxy/protocols/http2/growing-windows.ts';
 import { decodeResult } from '#proxy/protocols/http2/hpack/hpack-decoder.ts';
 import { fieldsBound } from '#proxy/protocols/http2/hpack/hpack-encoder.ts';
 import {
@@ -26,28 +27,32 @@ import {
 import type { Stream } from '#proxy/protocols/http2/stream.ts';
 import { defaultUrgency, urgencyOf } from '#proxy/protocols/http2/urgency.ts';
 import { ConnectionError, errorCode, FrameReader, type FrameSink, frameType, isKnownFrame } from './frames.ts';
-import type { Link } from './link.ts';
+import type { QuicConnection } from './quic-connection.ts';
 import { Outgoing } from './outgoing.ts';
 import { QpackDecoder, QpackEncoder } from './qpack.ts';
+import type { ReceiveWindows } from './receive-windows.ts';
 
 /** The connection, as its streams use it. */
 export interface RequestOwner extends Settler {
-  readonly link: Link;
+  readonly quic: QuicConnection;
   readonly context: ServerContext;
   readonly abuseBudget: AbuseBudget;
+  readonly windows: ReceiveWindows;
   serve(exchange: ServerStream): void;
   reserveHead(request: RequestStream, bytes: number): boolean;
-  /** Has the stream run in the next turn. */
-  list(request: RequestStream): void;
+  /** Calls run() of the stream before the next packets are sent. */
+  schedule(request: RequestStream): void;
   onReadable(id: number): void;
   wake(): void;
   removeIfDone(request: RequestStream): void;
-  idle(): void;
+  countIdleFrame(): void;
   countReset(): void;
 }
 
 const readBytes = 64 * 1024;
-/** Smaller steps do not count as progress of a reader (CVE-2019-9511). */
+/** Requests up to this size skip the bookkeeping for larger windows. */
+const smallRequestBytes = 16 * 1024;
+/** A client that reads less of a response than this still counts as stalled (CVE-2019-9511). */
 const minProgressBytes = 1024;
 
 const codeOfHttp2: Readonly<Record<number, number>> = {
@@ -73,14 +78,16 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   readonly outgoing: Outgoing;
   readonly reader = new FrameReader(this);
   exchange: ServerStream | null = null;
+  /** The growth of the receive window. Null for small bodies and for clients nearby. */
+  growth: WindowGrowth | null = null;
   readDone = false;
   /** The client has acknowledged the response, or it was reset. */
   delivered = false;
   urgency = defaultUrgency;
   /** The connection's write count when this stream last made progress. */
   servedAt = 0;
-  isListed = false;
-  /** What the head counts against the limit of the connection. */
+  isScheduled = false;
+  /** The size of the head, which counts against the connection's limit for all heads. */
   headBytes = 0;
   private readonly connection: RequestOwner;
   private expects: number = blockOf.request;
@@ -91,12 +98,13 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   private isPaused = false;
   private headDeadline: number;
   private stallDeadline = 0;
-  private moved = 0;
+  /** Bytes written since `stallDeadline` was set. */
+  private progressBytes = 0;
 
   constructor(connection: RequestOwner, id: number) {
     this.connection = connection;
     this.id = id;
-    this.outgoing = new Outgoing(connection.link, id);
+    this.outgoing = new Outgoing(connection.quic, id);
     this.headDeadline = deadlineIn(this.limits.headerTimeout);
   }
 
@@ -117,16 +125,17 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   // ── the request ───────────────────────────────────────────────────────────────────────────────────────────────
 
   read(): void {
-    const { link } = this.connection;
+    const { quic } = this.connection;
     while (!this.readDone) {
       this.isPaused = (this.exchange?.body?.heldBytes ?? 0) > 0;
-      const data = link.read(this.id, this.isPaused ? 0 : readBytes);
-      const { state } = link;
+      const data = quic.read(this.id, this.isPaused ? 0 : readBytes);
+      const { state } = quic;
       if (state === 'reset') return this.onReset();
       this.bytesIn += data.length;
       this.reader.read(data);
       if (this.readDone) return;
       if (state === 'ended') return this.onEnd();
+      if (this.bytesIn > smallRequestBytes) this.connection.windows.consumed(this, data.length);
       const { opened } = this;
       if (opened !== null && (opened.contentLength > 0 || !rarelyHasBody.has(opened.head.method))) this.start(opened);
       if (data.length < readBytes) return;
@@ -134,7 +143,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   }
 
   onFrame(type: number, length: number): 'whole' | 'pieces' | 'skip' {
-    if (!isKnownFrame(type) || length === 0) this.connection.idle();
+    if (!isKnownFrame(type) || length === 0) this.connection.countIdleFrame();
     if (!isKnownFrame(type)) return 'skip';
     const isAllowed = type === frameType.data ? this.expects === blockOf.trailers : type === frameType.headers;
     if (!isAllowed || this.expects === blockOf.nobody) {
@@ -197,7 +206,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
     const { connection } = this;
     this.opened = null;
     this.headDeadline = 0;
-    if (this.urgency !== defaultUrgency) connection.link.prioritize(this.id, defaultUrgency - this.urgency);
+    if (this.urgency !== defaultUrgency) connection.quic.prioritize(this.id, defaultUrgency - this.urgency);
     this.exchange = new ServerStream(this, connection, opened);
     connection.memory.add(opened.headBytes + bytesOfRequest);
     connection.serve(this.exchange);
@@ -206,7 +215,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   private onEnd(): void {
     if (this.reader.isInFrame) throw new ConnectionError(errorCode.frameError, 'a stream ends within a frame');
     const { opened } = this;
-    this.readDone = true;
+    this.endReading();
     if (this.expects === blockOf.request) {
       this.refuse(errorCode.requestIncomplete, new ProxyError('BadRequest', 'a stream ends without a request'));
     } else if (opened === null) {
@@ -217,6 +226,11 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
       this.start({ ...opened, ended: true, expectContinue: false });
     }
     this.connection.removeIfDone(this);
+  }
+
+  private endReading(): void {
+    this.readDone = true;
+    this.connection.windows.release(this);
   }
 
   private endBody(trailers: FieldBlock | null): void {
@@ -245,10 +259,10 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   abandonBlock(): void {}
 
   ready(): void {
-    if (!this.outgoing.blocked) this.connection.list(this);
+    if (!this.outgoing.blocked) this.connection.schedule(this);
   }
 
-  /** Called in a turn after list(). Returns the bytes that were written. */
+  /** Resumes reading, and writes the next part of the response. Returns the bytes that were written. */
   run(): number {
     if (this.isPaused) this.connection.onReadable(this.id);
     const { outgoing, exchange } = this;
@@ -259,11 +273,11 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
     const written = outgoing.write(body);
     // The client has stopped the stream or the connection is gone, and an event follows.
     if (written < 0) return 0;
-    this.moved += written;
+    this.progressBytes += written;
     if (!outgoing.blocked && !outgoing.done) this.stallDeadline = 0;
-    else if (this.stallDeadline === 0 || this.moved >= minProgressBytes || (outgoing.done && written > 0)) {
+    else if (this.stallDeadline === 0 || this.progressBytes >= minProgressBytes || (outgoing.done && written > 0)) {
       this.stallDeadline = deadlineIn(this.limits.writeTimeout);
-      this.moved = 0;
+      this.progressBytes = 0;
     }
     if (outgoing.done) {
       if (outgoing.last) body?.onSent();
@@ -277,7 +291,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   // ── calls from the exchange ───────────────────────────────────────────────────────────────────────────────────
 
   consumed(): void {
-    if (this.isPaused) this.connection.list(this);
+    if (this.isPaused) this.connection.schedule(this);
   }
 
   consumedAlone(): void {
@@ -319,9 +333,9 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
     return true;
   }
 
-  /** A response that is complete is still delivered. */
+  /** The client has aborted its request. A response that is already complete is still delivered. */
   private onReset(): void {
-    this.readDone = true;
+    this.endReading();
     if (this.outgoing.last) this.abort(errorCode.noError, cancelled);
     else this.onStopped();
   }
@@ -332,7 +346,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
     if (wasOpen) this.connection.countReset();
   }
 
-  /** A fault of the client. Without an exchange to report it, it is logged here. */
+  /** Ends the stream for an error of the client. The exchange logs it; without one, it is logged here. */
   refuse(code: number, cause: ProxyError): void {
     const { connection } = this;
     if (this.exchange === null) connection.context.onRefused(cause, connection.peer);
@@ -343,8 +357,8 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   /** Stops both directions, except for a complete response with `noError`. A `cause` is passed to the exchange. */
   abort(code: number, cause: ProxyError | null): void {
     const { connection, outgoing, exchange } = this;
-    if (!this.readDone) connection.link.stop(this.id, code);
-    this.readDone = true;
+    if (!this.readDone) connection.quic.stop(this.id, code);
+    this.endReading();
     this.isPaused = false;
     this.opened = null;
     this.headDeadline = 0;

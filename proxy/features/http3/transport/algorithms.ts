@@ -1,4 +1,4 @@
-// The cryptography that Node does for the module: key exchange, which is three times as fast here, signatures, so that
+// The cryptography that Node does for the QUIC module: key exchange, which is three times as fast here, signatures, so that
 // private keys stay out of the module's memory, and session tickets.
 
 import {
@@ -27,9 +27,9 @@ export const suites: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Returns the shared secret, then our share. */
-type Exchange = (share: Buffer) => Buffer[];
+type KeyExchange = (share: Buffer) => Buffer[];
 
-const groups: readonly (readonly [code: number, names: readonly string[], exchange: Exchange])[] = [
+const groups: readonly (readonly [code: number, names: readonly string[], exchange: KeyExchange])[] = [
   [0x11ec, ['x25519mlkem768'], hybrid],
   [0x1d, ['x25519'], x25519],
   [0x17, ['prime256v1', 'secp256r1', 'p-256'], (share) => ecdh('prime256v1', share)],
@@ -62,7 +62,7 @@ export function exchangeKeys(group: number, share: Buffer): Buffer | null {
   }
 }
 
-/** The DER of a public key, up to its bytes. */
+/** The DER that precedes the raw bytes of a public key. */
 const x25519Prefix = Buffer.from('302a300506032b656e032100', 'hex');
 const mlKemPrefix = Buffer.from('308204b2300b0609608648016503040402038204a100', 'hex');
 const mlKemBytes = 1184;
@@ -98,7 +98,7 @@ export interface Signer {
   readonly sign: (message: Buffer) => Buffer;
 }
 
-/** By curve, or else by type of key. */
+/** TLS signature schemes, by the curve of a key or else by its type. */
 const schemes: Readonly<Record<string, readonly [scheme: number, hash: string | null]>> = {
   rsa: [0x0804, 'sha256'],
   'rsa-pss': [0x0809, 'sha256'],

@@ -4,7 +4,7 @@
 import { X509Certificate } from 'node:crypto';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 
-/** The codes of OpenSSL, by `finding` in quic/src/clients.rs. */
+/** OpenSSL's names for verification errors, indexed by the result of `finding` in quic/src/clients.rs. */
 export const findings: readonly string[] = [
   '',
   'CERT_HAS_EXPIRED',
@@ -18,7 +18,7 @@ export const findings: readonly string[] = [
 ];
 
 export interface Trust {
-  /** Names it in the module's cache. */
+  /** The key under which the QUIC module caches these CAs. */
   readonly number: number;
   /** PEM: roots, other CAs, and revocation lists. */
   readonly parts: readonly string[];

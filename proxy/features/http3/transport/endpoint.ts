@@ -6,20 +6,22 @@
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { TransportOwner } from '#proxy/listeners/transport.ts';
-import type { UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
+import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { http2Limits } from '#proxy/protocols/http2/limits.ts';
 import { Http3Connection } from '../protocol/connection.ts';
 import { errorCode } from '../protocol/frames.ts';
 import type { AddStat } from '../stats.ts';
 import { algorithmCodes } from './algorithms.ts';
+import type { DatagramSender } from './datagram-sender.ts';
 import { Handshake } from './handshake.ts';
-import { ModuleLink } from './link.ts';
+import { ModuleConnection } from './module-connection.ts';
 import { admission, bufferBytes, event, question, Quic, type QuicHost, type QuicSetup } from './module.ts';
 
 export interface EndpointDeps {
   readonly owner: TransportOwner;
   readonly sockets: UdpSockets;
+  readonly sender: DatagramSender;
   readonly add: AddStat;
   /** The endpoint is unusable and must be disposed. */
   readonly onTrap: (reason: string) => void;
@@ -29,7 +31,7 @@ export interface EndpointDeps {
 
 /** Above this many open handshakes, a client must first prove its address (RFC 9000 8.1.2). */
 export const maxUnvalidated = 64;
-/** Further clients are refused, and use TCP. Handshakes also get at most a quarter of the memory budget. */
+/** Above this many open handshakes, clients are refused, and use TCP. Handshakes also get at most a quarter of the memory budget. */
 export const maxHandshakes = 1024;
 const bytesOfHandshake = 64 * 1024;
 /** Idle timeout of QUIC. Clients may ask for less, and so may `keepAliveTimeout`. */
@@ -46,11 +48,11 @@ export class Endpoint implements QuicHost {
   private readonly connections = new Map<number, Http3Connection>();
   /** IDs of connections with work for the next turn. */
   private active = new Set<number>();
-  /** Connections in the module that are not in `connections`. */
+  /** The number of connections that the module is still opening or closing. */
   private pending = 0;
-  private countedBytes = 0;
+  private reportedMemoryBytes = 0;
   private lastId = 0;
-  /** Of the datagram that the module is reading. */
+  /** The source and the socket of the datagram that the module is reading. */
   private from: Address = { host: '', port: 0 };
   private socket = 0;
   private awake = false;
@@ -79,15 +81,16 @@ export class Endpoint implements QuicHost {
     return this.quic.memoryBytes;
   }
 
-  /** Null refuses new connections. */
+  /** Sets the TLS settings of new connections. With null, they are refused. */
   configure(tls: TlsContent | null): void {
     this.tls = null;
     if (tls === null) return;
     const codes = algorithmCodes(tls);
     for (const [at, code] of codes.entries()) this.quic.buffer.writeUInt16LE(code, at * 2);
     const { maxStreams, streamWindow, connectionWindow } = http2Limits;
+    const probesMtu = this.deps.sender.forbidsFragmentation ? 1 : 0;
     const done = this.quic.call((quic) =>
-      quic.configure(codes.length, maxStreams, streamWindow, connectionWindow, idleMs),
+      quic.configure(codes.length, maxStreams, streamWindow, connectionWindow, idleMs, probesMtu),
     );
     if (done !== 0) this.tls = tls;
   }
@@ -103,10 +106,10 @@ export class Endpoint implements QuicHost {
     for (const [id, handshake] of this.handshakes) {
       if (now <= handshake.deadline) continue;
       handshake.report('timeout', 'the QUIC handshake took too long');
-      this.turnAway(id, errorCode.noError);
+      this.reject(id, errorCode.noError);
     }
-    this.deps.add('memory_bytes', this.memoryBytes - this.countedBytes);
-    this.countedBytes = this.memoryBytes;
+    this.deps.add('memory_bytes', this.memoryBytes - this.reportedMemoryBytes);
+    this.reportedMemoryBytes = this.memoryBytes;
   }
 
   closeAll(): void {
@@ -121,7 +124,7 @@ export class Endpoint implements QuicHost {
       connection.afterTurn();
     }
     this.deps.add('connections', -this.connections.size);
-    this.deps.add('memory_bytes', -this.countedBytes);
+    this.deps.add('memory_bytes', -this.reportedMemoryBytes);
     this.setPending(0);
   }
 
@@ -140,8 +143,8 @@ export class Endpoint implements QuicHost {
     }
     do this.lastId = (this.lastId % 0x3fff_ffff) + 1;
     while (this.connections.has(this.lastId));
-    const ends = { from: this.from, localAddress: sockets.addresses[this.socket] ?? '' };
-    this.handshakes.set(this.lastId, new Handshake(this.tls, owner, ends));
+    const addresses = { from: this.from, localAddress: sockets.addresses[this.socket] ?? '' };
+    this.handshakes.set(this.lastId, new Handshake(this.tls, owner, addresses));
     this.setPending(this.pending + 1);
     return this.lastId;
   }
@@ -153,12 +156,12 @@ export class Endpoint implements QuicHost {
     return null;
   }
 
-  send(socket: number, data: Buffer, segment: number, to: { address: string; port: number }): void {
-    if (!this.deps.sockets.send(socket, data, segment, to))
+  send(socket: number, data: Buffer, segment: number, to: Destination): void {
+    if (!this.deps.sender.send(socket, data, segment, to))
       this.deps.add('dropped_total', Math.ceil(data.length / segment));
   }
 
-  /** The caller of the module may be in the middle of a request. */
+  /** Reports the trap later, because the code that called the module may be in the middle of a request. */
   onTrap(reason: string): void {
     setImmediate(() => {
       if (!this.disposed) this.deps.onTrap(reason);
@@ -213,20 +216,20 @@ export class Endpoint implements QuicHost {
     const handshake = this.handshakes.get(id);
     if (handshake === undefined) return;
     // The policy for clients may have changed during the handshake.
-    if (this.tls === null || handshake.context !== owner.context) return this.turnAway(id, errorCode.noError);
-    const link = new ModuleLink(this.quic, id, () => {
+    if (this.tls === null || handshake.context !== owner.context) return this.reject(id, errorCode.noError);
+    const quic = new ModuleConnection(this.quic, id, () => {
       this.active.add(id);
       this.wake();
     });
-    const connection = owner.adopt(handshake.address, () => new Http3Connection(link, owner.context, handshake.peer()));
-    if (connection === null) return this.turnAway(id, errorCode.excessiveLoad);
+    const connection = owner.adopt(handshake.address, () => new Http3Connection(quic, owner.context, handshake.peer()));
+    if (connection === null) return this.reject(id, errorCode.excessiveLoad);
     this.handshakes.delete(id);
     this.connections.set(id, connection);
     add('connections', 1);
     add('connections_total', 1);
   }
 
-  private turnAway(id: number, code: number): void {
+  private reject(id: number, code: number): void {
     this.handshakes.delete(id);
     this.quic.call((quic) => quic.close(id, code, 0));
     this.wake();
@@ -239,7 +242,7 @@ export class Endpoint implements QuicHost {
     this.pending = count;
   }
 
-  /** A timer that fires early only costs a turn, so it is not moved back. */
+  /** A timer that fires early only costs a turn, so a running timer is never postponed. */
   private setTimer(at: number): void {
     if (at < 0 || at >= this.timerAt) return;
     const left = at - performance.now();

@@ -1,4 +1,4 @@
-// Answers the questions of one TLS handshake (quic/src/tls.rs) by the same settings as TCP: the certificate for the name, the
+// Answers the callbacks of one TLS handshake (quic/src/tls.rs) with the same settings as TCP: the certificate for the name, the
 // policy for client certificates of the port or host, and the fleet's ticket secret.
 
 import type { X509Certificate } from 'node:crypto';
@@ -19,7 +19,7 @@ import { allowsSuite, exchangeKeys, openTicket, sealTicket, type Signer, signerO
 import { findings, readChain, type Trust, trustOf } from './client-policy.ts';
 import { question } from './module.ts';
 
-interface Ends {
+interface Addresses {
   readonly from: Address;
   readonly localAddress: string;
 }
@@ -33,7 +33,7 @@ export class Handshake {
   private readonly content: TlsContent;
   private readonly owner: TransportOwner;
   private readonly deps: TlsDeps;
-  private readonly ends: Ends;
+  private readonly addresses: Addresses;
   private host = '';
   private suite = 0;
   private signer: Signer | null = null;
@@ -43,21 +43,21 @@ export class Handshake {
   private finding = '';
   private reported = false;
 
-  constructor(content: TlsContent, owner: TransportOwner, ends: Ends) {
+  constructor(content: TlsContent, owner: TransportOwner, addresses: Addresses) {
     if (owner.options.tls === undefined) throw new Error('the listener was opened without TLS settings');
     this.content = content;
     this.owner = owner;
     this.deps = owner.options.tls;
-    this.ends = ends;
+    this.addresses = addresses;
     this.context = owner.context;
     this.deadline = deadlineIn(owner.handshakeTimeout);
   }
 
   get address(): string {
-    return this.ends.from.host;
+    return this.addresses.from.host;
   }
 
-  /** Null ends the handshake, except for tickets, which are then not used. */
+  /** A result of null fails the handshake. For a session ticket, it only means that none is issued or accepted. */
   answer(asked: number, number: number, data: Buffer): Buffer | null {
     switch (asked) {
       case question.hello:
@@ -70,7 +70,7 @@ export class Handshake {
         return exchangeKeys(number, data);
       case question.client:
         return this.admits(data, findings[number] ?? 'CERT_UNTRUSTED') ? yes : null;
-      // A ticket would replace the certificate of its holder.
+      // A resumed session skips the check of the client's certificate, so there are no tickets where one is requested.
       case question.seal:
         return this.trust === null ? sealTicket(this.ticketKey(), data) : null;
       case question.open:
@@ -87,7 +87,7 @@ export class Handshake {
   }
 
   peer(): Peer {
-    const { certificate, hostPolicy, finding, ends } = this;
+    const { certificate, hostPolicy, finding, addresses } = this;
     const tls = {
       servername: this.host,
       protocol: 'TLSv1.3',
@@ -98,7 +98,7 @@ export class Handshake {
       certificate: certificate === undefined ? null : peerCertificate(certificate),
       meshId: undefined,
     };
-    const { from, localAddress } = ends;
+    const { from, localAddress } = addresses;
     return { address: from.host, port: from.port, localAddress, localPort: this.owner.address.port, tls };
   }
 
@@ -144,7 +144,7 @@ export class Handshake {
     return served;
   }
 
-  /** With the settings of a host, each request checks the result instead. */
+  /** Whether the handshake may go on with this client certificate. A host's own policy is enforced on each request instead. */
   private admits(chain: Buffer, finding: string): boolean {
     try {
       this.certificate = readChain(chain);

@@ -9,6 +9,7 @@ import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
 import { engine } from '#proxy/toolkit/wasm/engine.ts';
 import { createFile } from '#proxy/common/process/atomic-file.ts';
 import { openStats } from '../stats.ts';
+import { systemCallsIfAvailable } from './datagram-sender.ts';
 import { Http3Port } from './port.ts';
 
 export type LoadContext = Pick<ThreadContext, 'index' | 'group' | 'shared' | 'stateDir' | 'log'>;
@@ -23,7 +24,16 @@ export async function loadHttp3(
   const group = context.group ?? { id: randomUUID(), count: 1 };
   const code = await engine.compile(await readFile(moduleFile));
   const secret = (await storedSecret(context)) ?? group.id;
-  const deps = { code, secret, index, group, shared, log, add: openStats(context) };
+  const deps = {
+    code,
+    secret,
+    index,
+    group,
+    shared,
+    log,
+    add: openStats(context),
+    systemCalls: systemCallsIfAvailable(),
+  };
   return (_content, owner) => new Http3Port(owner, deps);
 }
 

@@ -21,7 +21,7 @@ export const question = {
   open: 10,
 } as const;
 
-/** `Kind` in quic/src/server.rs. */
+/** `EventKind` in quic/src/server.rs. */
 export const event = { connected: 0, closed: 1, opened: 2, readable: 3, writable: 4, stopped: 5, finished: 6 } as const;
 /** The low two bits of the result of read(). */
 export const readState = { open: 0, ended: 1, reset: 2 } as const;
@@ -32,8 +32,9 @@ export const bufferBytes = 64 * 1024;
 export interface QuicHost {
   /** Returns the ID of the new connection, or one of `admission`. */
   admit(validated: boolean): number;
-  /** `data` is only valid during the call. */
+  /** Answers one of `question`. `data` is only valid during the call. */
   answer(asked: number, connection: number, number: number, data: Buffer): Buffer | null;
+  /** Sends datagrams of `segment` bytes. `data` is only valid during the call. */
   send(socket: number, data: Buffer, segment: number, to: { address: string; port: number }): void;
   onTrap(reason: string): void;
 }
@@ -41,12 +42,22 @@ export interface QuicHost {
 interface Exports {
   readonly memory: Memory;
   init(thread: number, threads: number, ...secret: bigint[]): number;
-  configure(codes: number, streams: number, streamWindow: number, window: number, idleMs: number): number;
+  configure(
+    codes: number,
+    streams: number,
+    streamWindow: number,
+    window: number,
+    idleMs: number,
+    probesMtu: number,
+  ): number;
   sender(size: number): number;
   receive(size: number, port: number, socket: number): number;
   poll(): number;
   flush(): number;
   read(id: number, stream: number, max: number): number;
+  set_stream_growth(id: number, stream: number, growth: number): number;
+  set_connection_window(id: number, bytes: number): number;
+  round_trip_ms(id: number): number;
   write(id: number, stream: number, size: number, last: number): number;
   prioritize(id: number, stream: number, priority: number): number;
   reset(id: number, stream: number, code: number): number;
@@ -84,7 +95,7 @@ export class Quic {
 
   constructor({ code, thread, threads, secret }: QuicSetup, host: QuicHost) {
     this.host = host;
-    // The file is ours, and a test calls each of its functions.
+    // The cast is safe: we build the module ourselves, and tests call each of its functions.
     this.exports = new engine.Instance(code, { host: this.imports() }).exports as unknown as Exports;
     this.bufferAt = this.exports.init(thread, threads, ...[0, 8, 16, 24].map((at) => secret.readBigInt64LE(at)));
   }
@@ -99,7 +110,7 @@ export class Quic {
     return this.exports.memory.buffer.byteLength;
   }
 
-  /** Returns `otherwise` after a trap. */
+  /** Calls the module. Returns `otherwise` if it traps, or has trapped before. */
   call(work: (exports: Exports) => number, otherwise = 0): number {
     if (this.trapped) return otherwise;
     try {
@@ -141,7 +152,7 @@ export class Quic {
       },
       send: (...[at, size, segment, socket, port]: [number, number, number, number, number]) => {
         this.destination.port = port;
-        this.host.send(socket, Buffer.from(this.bytes(at, size)), segment, this.destination);
+        this.host.send(socket, this.bytes(at, size), segment, this.destination);
       },
     };
   }

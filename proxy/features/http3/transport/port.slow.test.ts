@@ -10,6 +10,7 @@ import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { threadGrowth } from '#proxy/protocols/http2/growing-windows.ts';
 import { Changes } from '#test/conformance/exchange-contract.ts';
 import { EndlessBody } from '#test/conformance/exchange-probe.ts';
 import { frame, get, headers, pseudo, responseOf } from '#test/support/clients/http3-frames.ts';
@@ -18,6 +19,7 @@ import { askTls } from '#test/support/fixtures/tls.ts';
 import { answer } from '#test/support/harness/http1-harness.ts';
 import { type Http3Listener, startHttp3 } from '#test/support/harness/http3-listener.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { startUdpPath } from '#test/support/servers/udp-path.ts';
 import { errorCode } from '../protocol/frames.ts';
 import { Handshake } from './handshake.ts';
 
@@ -71,7 +73,7 @@ describe('a port with HTTP/3', () => {
     await expect.poll(address).toBe('127.0.0.2');
   });
 
-  it('does not believe a forged address', async () => {
+  it('keeps the old address of a client while a new one is not validated', async () => {
     await using server = await startHttp3({ handler });
     await using front = createSocket('udp4').bind(0, '127.0.0.1');
     await using honest = createSocket('udp4').bind(0, '127.0.0.1');
@@ -143,7 +145,53 @@ describe('a port with HTTP/3', () => {
   });
 });
 
+// Other systems stay at 1,200 bytes.
+it.runIf(process.platform === 'linux')(
+  'finds the packet size of a path, and goes on when the path narrows',
+  async () => {
+    await using server = await startHttp3({ handler });
+    let [maxBytes, largePackets] = [1400, 0];
+    using network = await startUdpPath(server.listener.port, {
+      loses(bytes, direction) {
+        if (direction === 'toServer') return false;
+        if (bytes > 1300 && bytes <= maxBytes && ++largePackets === 500) maxBytes = 1200;
+        return bytes > maxBytes;
+      },
+    });
+    expect(responseOf(await quic.ask(await dial(network), get('/large')))['body']).toHaveLength(3_000_000);
+    expect(largePackets).toBe(500);
+  },
+);
+
 describe('memory', () => {
+  it('grows for a distant upload that is read, and other requests pass when its reader stalls', async () => {
+    await using server = await startHttp3({ handler });
+    using network = await startUdpPath(server.listener.port, { roundTripMs: 200 });
+    const connection = await dial(network);
+    void quic.send(
+      connection,
+      Buffer.concat([headers(...pseudo('POST', '/later')), frame(0, Buffer.alloc(5_000_000))]),
+    );
+    await server.until(() => server.exchanges.length === 1);
+    const { body } = server.exchanges[0] as Exchange;
+    let read = 0;
+    const ended = new Promise((end, error) => {
+      const chunk = ({ length }: Buffer): void => {
+        if (read < 1_000_000 && read + length >= 1_000_000) body?.pause();
+        read += length;
+      };
+      body?.start({ chunk, end, error });
+    });
+    // This is more than twice the initial window of a stream.
+    await expect.poll(keptBytes, { timeout: 20_000 }).toBeGreaterThan(600_000);
+    expect(responseOf(await quic.ask(connection, get()))[':status']).toBe('200');
+    body?.resume();
+    await ended;
+    expect(read).toBe(5_000_000);
+    await quic.run('close', connection.id);
+    await expect.poll(() => threadGrowth.bytes, { timeout: 10_000 }).toBe(0);
+  });
+
   it('is bounded for a body that nobody reads', async () => {
     await using server = await startHttp3({ handler });
     const connection = await dial(server);

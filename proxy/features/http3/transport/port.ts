@@ -1,17 +1,19 @@
 // HTTP/3 on one port in one thread: keeps UDP sockets and a QUIC endpoint while it is switched on, replaces the endpoint
 // after a trap, and announces itself in responses. If anything here fails, TCP serves on and nothing is announced.
 
-import type { RemoteInfo } from 'node:dgram';
+import type { RemoteInfo, Socket } from 'node:dgram';
 import type { ListenerContent, TlsContent } from '#proxy/common/contract/units/units.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { joinHostPort, serverOf } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import type { SystemCalls } from '#proxy/common/process/system-calls.ts';
 import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
 import { type UdpOwner, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
 import type { Module } from '#proxy/toolkit/wasm/engine.ts';
+import { DatagramSender } from './datagram-sender.ts';
 import { Endpoint } from './endpoint.ts';
 import { type Datagram, type RelayDeps, ThreadRelay } from './thread-relay.ts';
 
@@ -19,6 +21,7 @@ export interface PortDeps extends RelayDeps {
   readonly code: Module;
   readonly secret: string;
   readonly log: Log;
+  readonly systemCalls: SystemCalls | null;
 }
 
 /** How often to look for new local addresses, and to try failed ones again. */
@@ -32,6 +35,7 @@ export class Http3Port implements Transport, UdpOwner, Swept {
   private readonly deps: PortDeps;
   private readonly name: string;
   private readonly sockets: UdpSockets;
+  private readonly sender: DatagramSender;
   /** Null while new connections are refused. */
   private tls: TlsContent | null = null;
   private endpoint: Endpoint | null = null;
@@ -47,6 +51,7 @@ export class Http3Port implements Transport, UdpOwner, Swept {
     this.deps = deps;
     this.name = joinHostPort(owner.address.host, owner.address.port);
     this.sockets = new UdpSockets(owner.address, this);
+    this.sender = new DatagramSender(this.sockets, deps.systemCalls);
   }
 
   update({ http3, tls }: ListenerContent): void {
@@ -96,6 +101,12 @@ export class Http3Port implements Transport, UdpOwner, Swept {
     if (socket !== -1) this.endpoint?.receive(data, from, socket);
   }
 
+  onBound(socket: Socket, number: number): void {
+    this.sender.prepare(socket, number);
+    // If this socket allows fragmentation, new connections must not probe for larger packets.
+    this.endpoint?.configure(this.tls);
+  }
+
   onBindError(address: string, error: Error): void {
     this.warn(
       address,
@@ -118,7 +129,7 @@ export class Http3Port implements Transport, UdpOwner, Swept {
     const setup = { code, thread: index, threads: group.count, secret };
     const onTrap = (reason: string): void => this.onTrap(reason);
     const onEmpty = (): void => this.releaseIfUnused();
-    return new Endpoint(setup, { owner: this.owner, sockets: this.sockets, add, onTrap, onEmpty });
+    return new Endpoint(setup, { owner: this.owner, sockets: this.sockets, sender: this.sender, add, onTrap, onEmpty });
   }
 
   private onTrap(reason: string): void {
@@ -161,7 +172,7 @@ export class Http3Port implements Transport, UdpOwner, Swept {
     unwatchClock(this);
   }
 
-  /** Once for each subject, and only from the first thread. */
+  /** Logs a warning once for each subject, and only from the first thread. */
   private warn(subject: string, fields: object, message: string): void {
     if (this.deps.index === 0 && !this.warned.has(subject)) this.deps.log.warn({ port: this.name, ...fields }, message);
     this.warned.add(subject);

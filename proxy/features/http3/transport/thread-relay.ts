@@ -24,7 +24,7 @@ export const maxQueued = 2048;
 export class ThreadRelay {
   private readonly prefix: string;
   private readonly add: AddStat;
-  /** By thread. */
+  /** The number of datagrams that wait for each thread, in shared memory. */
   private readonly queued: Int32Array;
   private readonly inbox: BroadcastChannel;
   private readonly batches = new Map<number, Datagram[]>();
@@ -34,7 +34,7 @@ export class ThreadRelay {
     this.add = add;
     this.queued = shared(`http3/queued ${port}`, maxThreads);
     this.inbox = new BroadcastChannel(`${this.prefix} ${index}`);
-    // What was sent to an earlier thread of this number never arrives.
+    // If this thread replaces one that crashed, the datagrams that waited for it are gone.
     Atomics.store(this.queued, index, 0);
     this.inbox.addEventListener('message', (message) => {
       // Only forward() writes to this channel.
@@ -56,7 +56,7 @@ export class ThreadRelay {
     this.inbox.close();
   }
 
-  /** A channel that stayed open would also receive what other threads send to its owner. */
+  /** Each channel is closed at once, or it would also receive what other threads send on it. */
   private post(): void {
     for (const [thread, batch] of this.batches) {
       const channel = new BroadcastChannel(`${this.prefix} ${thread}`);

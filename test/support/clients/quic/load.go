@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"os"
 	"sync"
@@ -18,6 +20,8 @@ type loadOptions struct {
 	Connections, Streams, PauseMs, TimeoutMs int
 	// 0 runs until stdin closes.
 	Seconds float64
+	// Above 0, requests are POSTs with a body of this size.
+	UploadBytes int
 }
 
 // A client is replaced after a failure, as a browser drops a connection that has stalled.
@@ -43,7 +47,7 @@ func load(o loadOptions) {
 			workers.Go(func() {
 				client := &http.Client{Transport: transport, Timeout: time.Duration(o.TimeoutMs) * time.Millisecond}
 				for running.Err() == nil {
-					size, err := get(client, o.URL)
+					size, err := o.request(client)
 					lock.Lock()
 					if tally.Bytes += size; err == nil {
 						tally.Ok++
@@ -61,8 +65,25 @@ func load(o loadOptions) {
 	json.NewEncoder(os.Stdout).Encode(tally)
 }
 
-func get(client *http.Client, url string) (int64, error) {
-	response, err := client.Get(url)
+func timeRequest(o loadOptions) {
+	transport := o.client()
+	defer transport.Close()
+	client := &http.Client{Transport: transport, Timeout: time.Duration(o.TimeoutMs) * time.Millisecond}
+	start := time.Now()
+	if _, err := o.request(client); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(time.Since(start).Seconds())
+}
+
+// Returns the size of the response body.
+func (o loadOptions) request(client *http.Client) (size int64, err error) {
+	var response *http.Response
+	if o.UploadBytes > 0 {
+		response, err = client.Post(o.URL, "application/octet-stream", bytes.NewReader(make([]byte, o.UploadBytes)))
+	} else {
+		response, err = client.Get(o.URL)
+	}
 	if err != nil {
 		return 0, err
 	}

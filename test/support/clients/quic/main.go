@@ -3,6 +3,7 @@
 //	bridge  listens for HTTP/2 in cleartext, and passes each connection on as one of HTTP/3
 //	raw     QUIC without HTTP/3, driven by lines of JSON (raw.go)
 //	load    sends requests for a while, and prints what became of them (load.go)
+//	time    sends one request on a new connection, and prints the seconds that it took (load.go)
 package main
 
 import (
@@ -92,6 +93,8 @@ func main() {
 		bridge(parse[options](os.Args[2]))
 	case "raw":
 		raw()
+	case "time":
+		timeRequest(parse[loadOptions](os.Args[2]))
 	case "load":
 		load(parse[loadOptions](os.Args[2]))
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Each line gets one with the same ID when it is done. Connections and streams are named by the ID that made them.
+// A line of input. When it is done, a result with the same ID is printed. `Of` names a connection or stream by the ID of
+// the command that opened it.
 type command struct {
 	options
 	ID, Of, Size int

@@ -13,7 +13,7 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Above this, all are dropped and read again when they are needed.
+/// The cache of policies is cleared at this size. The host supplies them again when they are needed.
 const MAX_POLICIES: usize = 256;
 
 struct Policy {
@@ -21,20 +21,20 @@ struct Policy {
     intermediates: Vec<CertificateDer<'static>>,
 }
 
-/// What a handshake asks of its client.
+/// Whether a handshake asks for a client certificate, and how it verifies one.
 #[derive(Clone, Default)]
-pub struct Demand {
+pub struct ClientAuth {
     policy: Option<Rc<Policy>>,
     mandatory: bool,
 }
 
 thread_local! {
-    /// That of the current connection.
-    pub static DEMAND: Cell<Demand> = Cell::default();
+    /// The settings of the connection that is being processed.
+    pub static CLIENT_AUTH: Cell<ClientAuth> = Cell::default();
     static POLICIES: RefCell<HashMap<u32, Rc<Policy>>> = RefCell::default();
 }
 
-/// `settings`: whether a certificate is mandatory, and the number of the policy, which is 0 for none.
+/// Sets `CLIENT_AUTH` from five bytes: whether a certificate is mandatory, and the number of the policy, or 0 for none.
 pub fn choose(&[mandatory, ref number @ ..]: &[u8; 5]) -> Option<()> {
     let policy = match u32::from_le_bytes(*number) {
         0 => None,
@@ -48,7 +48,7 @@ pub fn choose(&[mandatory, ref number @ ..]: &[u8; 5]) -> Option<()> {
             known.get(&number).cloned()
         })?),
     };
-    DEMAND.set(Demand { policy, mandatory: mandatory != 0 });
+    CLIENT_AUTH.set(ClientAuth { policy, mandatory: mandatory != 0 });
     Some(())
 }
 
@@ -69,10 +69,10 @@ fn read_policy() -> Option<Policy> {
     Some(Policy { verifier: verifier.build().ok()?, intermediates })
 }
 
-fn demand() -> Demand {
-    let demand = DEMAND.take();
-    DEMAND.set(demand.clone());
-    demand
+fn client_auth() -> ClientAuth {
+    let client_auth = CLIENT_AUTH.take();
+    CLIENT_AUTH.set(client_auth.clone());
+    client_auth
 }
 
 fn algorithms() -> WebPkiSupportedAlgorithms {
@@ -97,24 +97,25 @@ fn finding(error: &Error) -> Option<u32> {
 }
 
 #[derive(Debug)]
-pub struct Clients;
+pub struct ClientVerifier;
 
-impl ClientCertVerifier for Clients {
+impl ClientCertVerifier for ClientVerifier {
     fn offer_client_auth(&self) -> bool {
-        demand().policy.is_some()
+        client_auth().policy.is_some()
     }
 
     fn client_auth_mandatory(&self) -> bool {
-        demand().mandatory
+        client_auth().mandatory
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        let Some(policy) = demand().policy else { return &[] };
-        // SAFETY: DEMAND keeps the policy alive, and rustls copies the names before any other callback runs.
+        let Some(policy) = client_auth().policy else { return &[] };
+        // SAFETY: CLIENT_AUTH keeps the policy alive, and rustls copies the names before any other callback runs.
         unsafe { &*std::ptr::from_ref(policy.verifier.root_hint_subjects()) }
     }
 
-    /// The host gets the chain as DER, each certificate behind four bytes of length. No answer refuses the client.
+    /// The host gets the chain as DER, each certificate behind four bytes of length. If the host gives no answer, the
+    /// client is refused.
     fn verify_client_cert(
         &self,
         leaf: &CertificateDer<'_>,
@@ -122,7 +123,7 @@ impl ClientCertVerifier for Clients {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         let refusal = Error::InvalidCertificate(CertificateError::UnknownIssuer);
-        let Some(policy) = demand().policy else { return Err(refusal) };
+        let Some(policy) = client_auth().policy else { return Err(refusal) };
         let error = policy.verifier.verify_client_cert(leaf, &[sent, &policy.intermediates].concat(), now).err();
         let mut chain = Vec::new();
         for certificate in std::iter::once(leaf).chain(sent) {

@@ -15,7 +15,7 @@ unsafe extern "C" {
     pub safe fn send(data: *const u8, size: usize, segment: usize, socket: u32, port: u32);
 }
 
-/// Calls that carry bytes. `question` in transport/module.ts has the same numbers.
+/// The calls to the host that pass or return bytes. `question` in transport/module.ts has the same numbers.
 pub enum Question {
     Panic,
     Destination,

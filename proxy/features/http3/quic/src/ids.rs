@@ -16,7 +16,7 @@ pub struct Ids {
 }
 
 impl Ids {
-    /// The thread named by a packet with a short header. IDs of strangers give a random number.
+    /// The thread named by a packet with a short header. An ID that this proxy did not issue gives a random number.
     pub fn owner(&self, packet: &[u8]) -> Option<u32> {
         let (random, tag) = packet.get(1..=LENGTH)?.split_at(RANDOM);
         Some(u32::from_le_bytes(tag.try_into().ok()?) ^ self.hasher.hash(random) as u32)

@@ -2,6 +2,7 @@
 //! clocks or private keys. Bytes pass through one buffer, and stream IDs are `f64`, which JavaScript reads without BigInt.
 
 mod clients;
+mod congestion;
 mod host;
 mod ids;
 mod server;
@@ -39,7 +40,7 @@ fn state<T>(work: impl FnOnce(&mut State) -> T) -> T {
     STATE.with_borrow_mut(|state| work(state.as_mut().expect("init comes first")))
 }
 
-fn with<T>(id: u32, work: impl FnOnce(&mut Connection, &mut [u8]) -> T) -> Option<T> {
+fn with_connection<T>(id: u32, work: impl FnOnce(&mut Connection, &mut [u8]) -> T) -> Option<T> {
     state(|state| state.server.with(id, |quic| work(quic, &mut state.buffer)))
 }
 
@@ -47,7 +48,7 @@ fn stream_id(stream: f64) -> StreamId {
     VarInt::from_u64(stream as u64).unwrap_or(VarInt::MAX).into()
 }
 
-/// Returns the buffer. The four words are a secret that all threads of this port share.
+/// Returns the address of the buffer for arguments and results. `a` to `d` are a secret that all threads of this port share.
 #[unsafe(no_mangle)]
 extern "C" fn init(thread: u32, threads: u32, a: u64, b: u64, c: u64, d: u64) -> *const u8 {
     std::panic::set_hook(Box::new(|info| drop(host::ask(Question::Panic, 0, 0, info.to_string().as_bytes()))));
@@ -58,7 +59,7 @@ extern "C" fn init(thread: u32, threads: u32, a: u64, b: u64, c: u64, d: u64) ->
     let mut config = EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, key("resets").as_ref())));
     config.cid_generator(move || Box::new(ids)).supported_versions(vec![1]);
     STATE.set(Some(State {
-        server: Server::new(Endpoint::new(config.into(), None, false, None)),
+        server: Server::new(Endpoint::new(config.into(), None, true, None)),
         ids,
         threads,
         token_key: hkdf::Prk::new_less_safe(hkdf::HKDF_SHA256, key("tokens").as_ref()).into(),
@@ -68,9 +69,17 @@ extern "C" fn init(thread: u32, threads: u32, a: u64, b: u64, c: u64, d: u64) ->
     state(|state| state.buffer.as_ptr())
 }
 
-/// Applies to new connections. The buffer has `count` codes for `tls::config`. False if they allow no handshake.
+/// Sets the configuration of new connections. The buffer has `count` codes for `tls::config`. Returns false if they allow
+/// no handshake. `probe_mtu` needs sockets that forbid fragmentation, because otherwise every probe would succeed.
 #[unsafe(no_mangle)]
-extern "C" fn configure(count: usize, streams: u32, stream_window: u32, window: u32, idle_ms: u32) -> bool {
+extern "C" fn configure(
+    count: usize,
+    streams: u32,
+    stream_window: u32,
+    window: u32,
+    idle_ms: u32,
+    probe_mtu: bool,
+) -> bool {
     state(|state| {
         let codes = state.buffer[..count * 2].as_chunks().0.iter().map(|code| u16::from_le_bytes(*code));
         let Some(tls) = tls::config(&codes.collect::<Vec<_>>()) else { return false };
@@ -82,8 +91,8 @@ extern "C" fn configure(count: usize, streams: u32, stream_window: u32, window: 
             .receive_window(window.into())
             .send_window(window.into())
             .max_idle_timeout(Some(VarInt::from(idle_ms).into()))
-            // Node cannot forbid fragmentation, so every probe would succeed.
-            .mtu_discovery_config(None)
+            .mtu_discovery_config(probe_mtu.then(Default::default))
+            .congestion_controller_factory(Arc::new(congestion::Factory))
             .datagram_receive_buffer_size(None)
             .allow_spin(false);
         let mut config = ServerConfig::new(Arc::new(tls), state.token_key.clone());
@@ -93,7 +102,7 @@ extern "C" fn configure(count: usize, streams: u32, stream_window: u32, window: 
     })
 }
 
-/// The buffer has the address of the next datagrams as text. False if it is none.
+/// Reads the source IP address of the next datagrams from the buffer, as text. Returns false if it is invalid.
 #[unsafe(no_mangle)]
 extern "C" fn sender(size: usize) -> bool {
     state(|state| {
@@ -119,7 +128,7 @@ extern "C" fn receive(size: usize, port: u16, socket: u32) -> i32 {
     })
 }
 
-/// Moves events to the buffer, and returns how many numbers they have.
+/// Runs due timers and moves events to the buffer, as three `f64` each. Returns the count of those numbers.
 #[unsafe(no_mangle)]
 extern "C" fn poll() -> usize {
     state(|state| {
@@ -132,16 +141,17 @@ extern "C" fn poll() -> usize {
     })
 }
 
-/// Returns the time of the next timer in milliseconds, or -1.
+/// Sends all pending packets. Returns the time of the next timer in milliseconds, or -1.
 #[unsafe(no_mangle)]
 extern "C" fn flush() -> f64 {
     state(|state| state.server.flush()).map_or(-1., |at| at.0.as_secs_f64() * 1e3)
 }
 
-/// Reads up to `max` bytes into the buffer. Returns four times their number, plus 1 at the end or 2 after a reset.
+/// Reads up to `max` bytes into the buffer. Returns four times their number, plus 1 if the stream has ended
+/// or 2 if it was reset.
 #[unsafe(no_mangle)]
 extern "C" fn read(id: u32, stream: f64, max: usize) -> usize {
-    let result = with(id, |quic, buffer| {
+    let result = with_connection(id, |quic, buffer| {
         let mut stream = quic.recv_stream(stream_id(stream));
         if max == 0 {
             return if matches!(stream.received_reset(), Ok(None)) { 0 } else { 2 };
@@ -164,11 +174,27 @@ extern "C" fn read(id: u32, stream: f64, max: usize) -> usize {
     result.unwrap_or(2)
 }
 
+/// Makes the receive window of a stream `extra` bytes larger than configured.
+#[unsafe(no_mangle)]
+extern "C" fn set_stream_growth(id: u32, stream: f64, extra: u32) {
+    with_connection(id, |quic, _| quic.recv_stream(stream_id(stream)).set_extra_window(extra.into()));
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn set_connection_window(id: u32, bytes: u32) {
+    with_connection(id, |quic, _| quic.set_receive_window(bytes.into()));
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn round_trip_ms(id: u32) -> f64 {
+    state(|state| state.server.clients.get(&id).map_or(0., |client| client.quic.rtt().as_secs_f64() * 1e3))
+}
+
 /// Writes from the buffer, and ends the stream if all fits and `last` is set. Returns the accepted bytes, or -1 if the
 /// stream is closed. After fewer than `size`, a Writable event follows.
 #[unsafe(no_mangle)]
 extern "C" fn write(id: u32, stream: f64, size: usize, last: bool) -> i32 {
-    let result = with(id, |quic, buffer| {
+    let result = with_connection(id, |quic, buffer| {
         let mut stream = quic.send_stream(stream_id(stream));
         let mut written = 0;
         while written < size {
@@ -185,34 +211,36 @@ extern "C" fn write(id: u32, stream: f64, size: usize, last: bool) -> i32 {
 
 #[unsafe(no_mangle)]
 extern "C" fn prioritize(id: u32, stream: f64, priority: i32) {
-    with(id, |quic, _| quic.send_stream(stream_id(stream)).set_priority(priority));
+    with_connection(id, |quic, _| quic.send_stream(stream_id(stream)).set_priority(priority));
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn reset(id: u32, stream: f64, code: u32) {
-    with(id, |quic, _| quic.send_stream(stream_id(stream)).reset(code.into()));
+    with_connection(id, |quic, _| quic.send_stream(stream_id(stream)).reset(code.into()));
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn stop(id: u32, stream: f64, code: u32) {
-    with(id, |quic, _| quic.recv_stream(stream_id(stream)).stop(code.into()));
+    with_connection(id, |quic, _| quic.recv_stream(stream_id(stream)).stop(code.into()));
 }
 
 /// Opens a unidirectional stream. Returns -1 if the client allows none.
 #[unsafe(no_mangle)]
 extern "C" fn open(id: u32) -> f64 {
-    with(id, |quic, _| quic.streams().open(Dir::Uni)).flatten().map_or(-1., |stream| u64::from(stream) as f64)
+    with_connection(id, |quic, _| quic.streams().open(Dir::Uni))
+        .flatten()
+        .map_or(-1., |stream| u64::from(stream) as f64)
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn ping(id: u32) {
-    with(id, |quic, _| quic.ping());
+    with_connection(id, |quic, _| quic.ping());
 }
 
-/// The buffer has `size` bytes with the reason.
+/// Closes a connection. The buffer has `size` bytes with the reason.
 #[unsafe(no_mangle)]
 extern "C" fn close(id: u32, code: u32, size: usize) {
-    with(id, |quic, buffer| quic.close(Instant::now(), code.into(), buffer[..size].to_vec().into()));
+    with_connection(id, |quic, buffer| quic.close(Instant::now(), code.into(), buffer[..size].to_vec().into()));
 }
 
 #[unsafe(no_mangle)]
@@ -220,7 +248,7 @@ extern "C" fn memory_of(id: u32) -> isize {
     state(|state| state.server.clients.get(&id).map_or(0, |client| client.memory.max(0)))
 }
 
-/// Includes connections that are closed but still answer late packets.
+/// The number of connections, including those that are closed but still answer late packets.
 #[unsafe(no_mangle)]
 extern "C" fn connections() -> usize {
     state(|state| state.server.clients.len())

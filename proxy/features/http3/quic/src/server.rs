@@ -1,6 +1,7 @@
 //! The connections of one port in one thread: dispatches datagrams, runs timers, collects events and sends packets.
+//! "The host" is the JavaScript that runs this module (transport/module.ts).
 
-use crate::clients::{DEMAND, Demand};
+use crate::clients::{CLIENT_AUTH, ClientAuth};
 use crate::host::{self, Question, allocated, ask};
 use crate::tls;
 use bytes::BytesMut;
@@ -11,12 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use web_time::Instant;
 
-/// Datagrams per call of the host, and calls per connection and turn, so that one download does not delay other clients.
-const BATCH: usize = 16;
-const BATCHES_PER_TURN: usize = 8;
+/// Datagrams per system call. Together they must stay below the 64 KiB that the kernel splits at once.
+const BATCH: usize = 44;
+/// The limit for each connection, so that one download does not delay other clients.
+const BATCHES_PER_TURN: usize = 3;
 
 /// `event` in transport/module.ts has the same numbers.
-enum Kind {
+enum EventKind {
     Connected,
     Closed,
     Opened,
@@ -28,11 +30,11 @@ enum Kind {
 
 pub struct Client {
     pub quic: Connection,
-    /// Bytes of memory.
+    /// The bytes that the module has allocated for this connection.
     pub memory: isize,
     handle: ConnectionHandle,
-    demand: Demand,
-    /// The address that the host knows.
+    client_auth: ClientAuth,
+    /// The client's address as last reported to the host.
     address: SocketAddr,
     timer: Option<Instant>,
     dirty: bool,
@@ -43,6 +45,7 @@ pub struct Server {
     pub clients: BTreeMap<u32, Box<Client>>,
     /// Triples of kind, connection and stream.
     pub events: Vec<f64>,
+    /// The host's connection IDs, by quinn's handles.
     ids: BTreeMap<usize, u32>,
     /// Connections that may have events or packets.
     dirty: Vec<u32>,
@@ -65,14 +68,14 @@ impl Server {
         }
         let before = allocated();
         tls::enter(id);
-        DEMAND.set(std::mem::take(&mut client.demand));
+        CLIENT_AUTH.set(std::mem::take(&mut client.client_auth));
         let result = work(&mut client.quic);
-        client.demand = DEMAND.take();
+        client.client_auth = CLIENT_AUTH.take();
         client.memory += allocated() - before;
         Some(result)
     }
 
-    /// quinn passes the local address on to the replies, so it carries the number of the socket.
+    /// quinn copies the local address of a datagram to its replies, so we pass the number of the socket as that address.
     pub fn receive(&mut self, data: &[u8], from: SocketAddr, socket: u32) {
         let (now, before) = (Instant::now(), allocated());
         let local = Some(Ipv4Addr::from(socket).into());
@@ -108,11 +111,11 @@ impl Server {
         let address = incoming.remote_address();
         tls::enter(id);
         let accepted = self.endpoint.accept(incoming, now, &mut self.output.buffer, None);
-        let demand = DEMAND.take();
+        let client_auth = CLIENT_AUTH.take();
         match accepted {
             Ok((handle, quic)) => {
                 let mut client =
-                    Box::new(Client { quic, memory: 0, handle, demand, address, timer: None, dirty: true });
+                    Box::new(Client { quic, memory: 0, handle, client_auth, address, timer: None, dirty: true });
                 client.memory = allocated() - before;
                 self.clients.insert(id, client);
                 self.ids.insert(handle.0, id);
@@ -121,7 +124,7 @@ impl Server {
             }
             Err(error) => {
                 report_failure(id, &error.cause);
-                self.events.extend([Kind::Closed as u8 as f64, id.into(), 0.]);
+                self.events.extend([EventKind::Closed as u8 as f64, id.into(), 0.]);
                 error.response
             }
         }
@@ -136,24 +139,26 @@ impl Server {
         }
         for &id in &self.dirty {
             let Some(client) = self.clients.get_mut(&id) else { continue };
+            client.report_new_address(id);
             let quic = &mut client.quic;
-            let mut add = |kind: Kind, stream: u64| self.events.extend([kind as u8 as f64, id.into(), stream as f64]);
+            let mut add =
+                |kind: EventKind, stream: u64| self.events.extend([kind as u8 as f64, id.into(), stream as f64]);
             while let Some(event) = quic.poll() {
                 match event {
-                    Event::Connected => add(Kind::Connected, 0),
+                    Event::Connected => add(EventKind::Connected, 0),
                     Event::ConnectionLost { reason } => {
                         report_failure(id, &reason);
-                        add(Kind::Closed, 0);
+                        add(EventKind::Closed, 0);
                     }
                     Event::Stream(StreamEvent::Opened { dir }) => {
                         while let Some(stream) = quic.streams().accept(dir) {
-                            add(Kind::Opened, stream.into());
+                            add(EventKind::Opened, stream.into());
                         }
                     }
-                    Event::Stream(StreamEvent::Readable { id }) => add(Kind::Readable, id.into()),
-                    Event::Stream(StreamEvent::Writable { id }) => add(Kind::Writable, id.into()),
-                    Event::Stream(StreamEvent::Stopped { id, .. }) => add(Kind::Stopped, id.into()),
-                    Event::Stream(StreamEvent::Finished { id }) => add(Kind::Finished, id.into()),
+                    Event::Stream(StreamEvent::Readable { id }) => add(EventKind::Readable, id.into()),
+                    Event::Stream(StreamEvent::Writable { id }) => add(EventKind::Writable, id.into()),
+                    Event::Stream(StreamEvent::Stopped { id, .. }) => add(EventKind::Stopped, id.into()),
+                    Event::Stream(StreamEvent::Finished { id }) => add(EventKind::Finished, id.into()),
                     _ => {}
                 }
             }
@@ -172,7 +177,7 @@ impl Server {
                 }
             }
             let (now, was_drained) = (Instant::now(), client.quic.is_drained());
-            let has_more = (0..BATCHES_PER_TURN).all(|_| client.transmit(id, now, &mut self.output));
+            let has_more = (0..BATCHES_PER_TURN).all(|_| client.transmit(now, &mut self.output));
             client.memory += allocated() - before;
             let next = if has_more || client.quic.is_drained() { Some(now) } else { client.quic.poll_timeout() };
             if let Some(former) = std::mem::replace(&mut client.timer, next) {
@@ -190,23 +195,23 @@ impl Server {
 }
 
 impl Client {
+    /// Sends one batch of datagrams. Returns false if there was nothing to send.
+    fn transmit(&mut self, now: Instant, output: &mut Output) -> bool {
+        self.quic.poll_transmit(now, BATCH, &mut output.buffer).map(|transmit| output.send(&transmit)).is_some()
+    }
+
     /// A client can forge its source address, so the host only learns a new one after it has passed validation
-    /// (RFC 9000 8.2). quinn has no event for that, but it puts PATH_CHALLENGE into every packet until then.
-    fn transmit(&mut self, id: u32, now: Instant, output: &mut Output) -> bool {
+    /// (RFC 9000 8.2).
+    fn report_new_address(&mut self, id: u32) {
         let current = self.quic.remote_address();
-        let challenges = (current != self.address).then(|| self.quic.stats().frame_tx.path_challenge);
-        let Some(transmit) = self.quic.poll_transmit(now, BATCH, &mut output.buffer) else { return false };
-        output.send(&transmit);
-        let unchallenged = challenges.is_some_and(|count| count == self.quic.stats().frame_tx.path_challenge);
-        if unchallenged && transmit.destination == current && !self.quic.is_closed() {
+        if current != self.address && self.quic.remote_address_validated() {
             self.address = current;
             ask(Question::Address, id, current.port().into(), current.ip().to_string().as_bytes());
         }
-        true
     }
 }
 
-/// The number is the error code of QUIC, with bit 16 set if the client sent it.
+/// Tells the host why a connection ended: the error code of QUIC, with bit 16 set if the client caused the end.
 fn report_failure(id: u32, reason: &ConnectionError) {
     let code = match reason {
         ConnectionError::TransportError(error) => u64::from(error.code) as u16 as u32,

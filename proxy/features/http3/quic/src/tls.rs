@@ -1,7 +1,7 @@
 //! One rustls configuration that leaves every choice to the host (transport/handshake.ts): the certificate, signatures,
 //! key exchange and tickets. rustls does not tell its callbacks the connection, so `enter` names it before each call.
 
-use crate::clients::{self, Clients};
+use crate::clients::{self, ClientVerifier};
 use crate::host::{Question, ask};
 use quinn_proto::crypto::rustls::QuicServerConfig;
 use rustls::crypto::ring::{ALL_CIPHER_SUITES, cipher_suite::TLS13_AES_128_GCM_SHA256};
@@ -52,7 +52,7 @@ pub fn config(codes: &[u16]) -> Option<QuicServerConfig> {
     let mut config = ServerConfig::builder_with_provider(provider.into())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .ok()?
-        .with_client_cert_verifier(Arc::new(Clients))
+        .with_client_cert_verifier(Arc::new(ClientVerifier))
         .with_cert_resolver(Arc::new(certificates));
     config.alpn_protocols = vec![b"h3".to_vec()];
     config.ignore_client_order = true;

@@ -1,13 +1,13 @@
-// One connection of the module, as HTTP/3 sees it.
+// Implements the QUIC connection that HTTP/3 needs with calls of the WebAssembly module.
 
-import type { Link } from '../protocol/link.ts';
+import type { QuicConnection } from '../protocol/quic-connection.ts';
 import { type Quic, readState } from './module.ts';
 
 const nothing = Buffer.alloc(0);
 
-export class ModuleLink implements Link {
+export class ModuleConnection implements QuicConnection {
   readonly wake: () => void;
-  state: Link['state'] = 'open';
+  state: QuicConnection['state'] = 'open';
   private readonly quic: Quic;
   private readonly id: number;
 
@@ -23,6 +23,18 @@ export class ModuleLink implements Link {
 
   get memory(): number {
     return this.quic.call((quic) => quic.memory_of(this.id));
+  }
+
+  get roundTripMs(): number {
+    return this.quic.call((quic) => quic.round_trip_ms(this.id));
+  }
+
+  setStreamGrowth(stream: number, growth: number): void {
+    this.quic.call((quic) => quic.set_stream_growth(this.id, stream, growth));
+  }
+
+  setConnectionWindow(bytes: number): void {
+    this.quic.call((quic) => quic.set_connection_window(this.id, bytes));
   }
 
   read(stream: number, max: number): Buffer {
