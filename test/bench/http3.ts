@@ -55,7 +55,9 @@ const large = await inTurn(
   async (gateway) => (await cpuPerRequest(gateway, 16 * mib, { connections: 1, streams: 1 })) / 16,
 );
 compare('per MiB: CPU', 3, ' µs', large.slice(1));
-compare('upload of 12 MiB, 200 ms round trip: time', 1, ' s', await inTurn(3, distantUpload));
+// The release may take much longer, so it runs in the first round only.
+const uploads = [...(await inTurn(1, distantUpload)), ...(await inTurn(2, distantUpload, gateways.slice(0, 2)))];
+compare('upload of 12 MiB, 200 ms round trip: time', 1, ' s', uploads);
 // These downloads need little CPU, so all rounds run at once.
 const lossy = [1, 2, 3, 4, 5].map((seed) => Promise.all(gateways.map((gateway) => lossyDownload(gateway, seed))));
 compare('download of 2 MiB, 2 % loss, 50 ms round trip: time', 1.1, ' s', await Promise.all(lossy));
@@ -82,14 +84,18 @@ async function start(peer: Peer, port: number): Promise<Gateway> {
 }
 
 /** Returns the results by round and gateway. */
-async function inTurn(rounds: number, measure: (gateway: Gateway) => Promise<number>): Promise<number[][]> {
+async function inTurn(
+  rounds: number,
+  measure: (gateway: Gateway) => Promise<number>,
+  among = gateways,
+): Promise<number[][]> {
   const results = Array.from({ length: rounds }, (): number[] => []);
-  for (const round of results) for (const gateway of gateways) round.push(await measure(gateway));
+  for (const round of results) for (const gateway of among) round.push(await measure(gateway));
   return results;
 }
 
 function compare(what: string, target: number, unit: string, rounds: readonly (readonly number[])[]): void {
-  const resultsOf = (gateway: number): number[] => rounds.map((round) => round[gateway] ?? Number.NaN);
+  const resultsOf = (gateway: number): number[] => rounds.flatMap((round) => round[gateway] ?? []);
   const [ours, theirs, before] = gateways.map((_, index) => shown(median(resultsOf(index)), unit));
   const detail = `${ours} ÷ ${theirs}; ${released.name}: ${before}`;
   report({ ...ratioOf(`HTTP/3, ${what} ÷ caddy`, target, resultsOf(0), resultsOf(1)), detail });
