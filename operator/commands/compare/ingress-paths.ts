@@ -5,7 +5,7 @@ import { wwwCounterpart } from '#operator/dialects/ingress/nginx/compile/claims.
 import type { IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
 import { readIngress } from '#operator/dialects/ingress/resources/read-ingress.ts';
 import { regexpProblem } from '#operator/dialects/ingress/nginx/annotations/values.ts';
-import { compile } from '#proxy/common/primitives/text/regexp.ts';
+import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { hasNginxClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { Input } from '../input/read-input.ts';
@@ -108,10 +108,13 @@ function hostsOf({ spec: { rules, defaultBackend, nginx } }: Ingress): string[] 
 
 const special = /[\\^$*+?()[\]{}|]/;
 
-function matcherOf(path: string): (asked: string) => boolean {
+export function matcherOf(path: string): (asked: string) => boolean {
   if (special.test(path) && regexpProblem(path) === '') {
     const pattern = compile(`(?i)^${path}`);
-    return (asked) => pattern.test(asked);
+    return (asked) => {
+      beginEffort();
+      return pattern.test(asked);
+    };
   }
   const folder = exampleOf(path).replace(/\/?$/, '/');
   return (asked) => `${asked}/`.startsWith(folder);

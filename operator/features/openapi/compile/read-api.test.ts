@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { compile } from '#proxy/common/primitives/text/regexp.ts';
+import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { withBody } from '#test/support/fixtures/openapi.ts';
 import { fc } from '#test/support/property.ts';
 import { toRe2 } from './patterns.ts';
@@ -60,6 +60,7 @@ it('matches patterns as JavaScript does', () => {
   });
   fc.assert(
     fc.property(pattern, text, (stated, one) => {
+      beginEffort();
       expect(compile(toRe2(stated)).test(one)).toBe(new RegExp(stated, 'u').test(one));
     }),
   );
