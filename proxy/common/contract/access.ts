@@ -52,7 +52,7 @@ export function weakerIf(isWeaker: boolean): Direction {
   return isWeaker ? 'weaker' : 'harmless';
 }
 
-/** For a field that affects access, but of whose values neither is stricter, as with keys and policies. */
+/** For a field that affects access, but where no value is stricter than another, as with keys and policies. */
 export const noDirection: AccessRule = (before, after) => (isSet(before) || isSet(after) ? 'unknown' : 'harmless');
 
 /** An exception, such as `insecure`. */

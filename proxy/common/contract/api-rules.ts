@@ -137,7 +137,7 @@ export function templateParts(template: string): string[] {
   return template.split(/\{([^{}]*)\}/);
 }
 
-/** Of two segments of templates that match, the one with the higher value wins. */
+/** Ranks a segment of a path template. If two segments match a request, the higher rank wins. */
 export function specificity(segment: string): number {
   const parts = templateParts(segment);
   return parts.length === 1 ? Number.MAX_SAFE_INTEGER : parts.filter((_, at) => at % 2 === 0).join('').length;

@@ -7,7 +7,7 @@ import { isGzip } from '../primitives/content-codings.ts';
 import { messageOf } from '../primitives/errors.ts';
 import { sizeText } from '../primitives/text/wording.ts';
 
-/** What a ConfigMap holds. */
+/** The size limit of a ConfigMap. */
 export const maxBundleBytes = 1024 * 1024;
 export const maxUnpackedBytes = 16 * 1024 * 1024;
 

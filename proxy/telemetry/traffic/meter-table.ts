@@ -39,7 +39,7 @@ export class MeterTable {
     deps.counted(0, 0);
   }
 
-  /** The current time in fractional steps. */
+  /** The time since the table was created, in steps of `stepSeconds`, with a fraction. */
   now(): number {
     return (this.deps.now() - this.startedAt) / (stepSeconds * 1000);
   }

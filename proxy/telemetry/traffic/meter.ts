@@ -51,7 +51,7 @@ const columns = Array.from({ length: columnCount }, (_, index) => index);
 
 export class Meter {
   readonly name: MeterName;
-  /** The same route for another owner. */
+  /** The next meter of the same route, which has one for each owner and listener. */
   sibling: Meter | null = null;
   /** The step of the last request, and its columns. */
   step: number;
@@ -150,7 +150,7 @@ export class Meter {
     };
   }
 
-  /** Doing this for all kinds would leave room for far fewer routes. */
+  /** Saves the period's durations for charts. To save memory, only listeners and routes do so. */
   private keepLatency(): void {
     if (this.period === null || (this.name.kind !== 'listener' && this.name.kind !== 'route')) return;
     (this.past ??= new PastLatency()).keep(periodOf(this.step), this.period);
@@ -174,7 +174,7 @@ export class Meter {
     return points;
   }
 
-  /** In the order of `column`. */
+  /** A count of the latest step. The columns are requests, errors, failures and duration. */
   private lastColumn(column: number): number {
     if (column < 2) return column === 0 ? this.requests : this.errors;
     return column === 2 ? this.failures : this.durationMs;

@@ -25,7 +25,7 @@ export const unitsPerDollar = 1e6;
 
 /** How long the reservations of a silent proxy count. */
 export const reservationGraceMs = 60_000;
-/** A proxy or leader is silent after this long. */
+/** A proxy or leader counts as silent after this long without a message. */
 export const ledgerSilenceMs = 3_000;
 
 const count = z.number().nonnegative();

@@ -15,7 +15,7 @@ export type BudgetUse = readonly [demand: number, end: number, used: number, res
 
 export const keyPrefix = { receipt: '@', route: 'r', client: 'c' } as const;
 
-/** The number that fits into a report, including receipts. */
+/** The number of budgets that fit into one report, including receipts. */
 export const maxSharedBudgets = 1_000;
 
 /** Usage in a period that has already ended on another proxy no longer counts. */

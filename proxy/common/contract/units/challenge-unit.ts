@@ -14,14 +14,14 @@ export const challengeContent = z.strictObject({
 });
 export type ChallengeContent = z.infer<typeof challengeContent>;
 
-/** The step in the names of certificate units that the operator renews itself. */
+/** The segment in a certificate unit's name that says that the operator renews the certificate. */
 export const autoCertLabel = 'autoCert';
 
 export function isAutoCert(unit: string): boolean {
   return unit.split('/').at(-2) === autoCertLabel;
 }
 
-/** The last 21 days. A certificate that renews itself may live less than that, and counts for its last quarter. */
+/** True in the last 21 days. An automatically renewed certificate must also be in the last quarter of its life. */
 export function expiresSoon(
   { name, content }: { readonly name: string; readonly content: { notBefore: number; notAfter: number } },
   now: number,

@@ -91,7 +91,7 @@ export const anyOutgoingListener = 'listener/mesh/*/*/outgoing';
 
 /** The topic on which a sidecar lists all addresses whose units it needs. Its hello has the same list. */
 export const destinationsTopic = 'destinations';
-/** This many fit into a report. */
+/** The number of addresses that fit into one report from a sidecar. */
 export const maxDestinations = 1500;
 export const destinationList = z.array(z.string().regex(/^[\da-f.:]{2,45}$/)).max(maxDestinations);
 

@@ -7,9 +7,9 @@ import { z } from 'zod';
 export const listenerStreams = z.enum(['tcp', 'udp', 'tls']);
 
 export const streamContent = z.strictObject({
-  /** The last two are for TLS. */
+  /** `passthrough` and `terminate` are for TLS routes. */
   mode: z.enum(['tcp', 'udp', 'passthrough', 'terminate']),
-  /** Each connection picks one by weight. Those that pick one without endpoints are closed. */
+  /** Each connection picks a backend by weight, and is closed if that backend has no endpoints. */
   backends: z.array(
     z.strictObject({
       endpoints: z.string().nullable(),
