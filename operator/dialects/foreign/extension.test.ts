@@ -168,6 +168,23 @@ it('gives a protected Service no pool behind a rewrite of ingress-nginx', () => 
   ]);
 });
 
+it('passes no TLS through to the backend of a closed path', () => {
+  const passesThrough = (own: Readonly<Record<string, string>>, ...others: Fields[]): boolean => {
+    const annotations = {
+      'nginx.ingress.kubernetes.io/ssl-passthrough': 'true',
+      'nginx.ingress.kubernetes.io/backend-protocol': 'HTTPS',
+      ...own,
+    };
+    const rules = [hostRule('a.test', { '/': 'a' }), hostRule('b.test', { '/': 'b' })];
+    const { units } = compiled([ingress('shop', { rules }, { annotations }), ...others]);
+    return JSON.stringify(units()).includes('"passthrough":"endpoints/default/a/');
+  };
+  expect(passesThrough({})).toBe(true);
+  expect(passesThrough(pomerium)).toBe(false);
+  expect(passesThrough({}, service('a', allowList))).toBe(false);
+  expect(passesThrough({}, service('b', allowList))).toBe(true);
+});
+
 it('names our filter, and opens the route when the policy is deleted', () => {
   const { compiler, outcome } = compiled([security(onRoute), route()]);
   expect(JSON.stringify(compiler.diagnostics().get('HTTPRoute/default/shop'))).toMatch(

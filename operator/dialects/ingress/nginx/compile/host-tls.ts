@@ -21,6 +21,7 @@ import { lookupFor } from './objects.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
 import { attachedTitles } from '#operator/dialects/ingress/compile/attached.ts';
+import { withForeignProtections } from '#operator/dialects/ingress/compile/foreign.ts';
 
 interface Member {
   readonly origin: Origin;
@@ -89,11 +90,14 @@ function memberOf(read: Reader, host: string, ingress: string): Member {
     nginx = translate(nginx.stated, { options, isNginxClass: nginx.isNginxClass, lookup: lookupFor(read, origin) });
   }
   const route = nginx?.route ?? emptyRoute();
+  // A protection of another controller may close paths of this host, and passing TLS through would open them again.
+  const rules = paths.map(({ rule, path }) => ({ ...rule, paths: [path] }));
+  const { findings } = withForeignProtections(read, origin, { ...spec, rules, defaultBackend: null });
   return {
     origin,
     route: { ...route, rewriteTarget: spec.settings.rewriteTarget || route.rewriteTarget },
     paths: paths.map(({ path }) => path),
-    closed: spec.closed || nginx?.closed === true,
+    closed: spec.closed || nginx?.closed === true || findings.some(({ severity }) => severity === 'error'),
     isNginxClass: nginx?.isNginxClass === true,
     attached: attachedTitles(read, spec)[0],
   };
