@@ -42,7 +42,7 @@ export interface Control extends AsyncDisposable {
 
 /** The parts that exist before the initial compile. */
 export interface ControlCore extends Pick<Control, 'store' | 'sessions' | 'compiler' | 'compiling'> {
-  /** Has the status of these objects computed again. */
+  /** Schedules a status update for these objects. */
   readonly refresh: (keys: readonly string[]) => void;
   readonly log: Log;
   /** Disposed after the loop has stopped. */

@@ -1,7 +1,7 @@
-// Applies the models of @kubernetes/client-node to objects as they are sent and received. Only the compiler uses them.
+// Applies the models of @kubernetes/client-node to objects as they are sent and received. Only their types are used.
 // A cast to such a type is for objects that the API server has validated; users' input goes through zod.
 
-/** Times are texts, and fields such as `_default` have their names in the API. Optional fields may be undefined. */
+/** Timestamps are strings, and fields such as `_default` have their names in the API. Optional fields may be undefined. */
 export type Json<Model> = Model extends Date
   ? string
   : Model extends readonly (infer Item)[]

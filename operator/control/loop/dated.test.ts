@@ -24,7 +24,7 @@ describe('the version of the compiled objects', () => {
     expect(read()?.seen.versions).toEqual({ Ingress: '20' });
   });
 
-  it('is omitted if it would not fit beside a unit', () => {
+  it('is omitted if it would not fit into one message with a unit', () => {
     const seen = Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`Ingress/namespace-${n}`, '1']));
     expect(datedReader({ versions: () => ({ seen, told: {} }), quiet: () => true, cluster: () => 'c' })()).toBe(null);
   });

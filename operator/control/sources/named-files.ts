@@ -85,7 +85,7 @@ interface NamedFile extends Target {
   /** The objects that refer to the file, and the path that each uses. */
   readonly names: Map<string, { readonly owner: string; readonly file: string }>;
   reading: NamedReading | FolderReading;
-  /** Of all inputs. */
+  /** The total bytes of the file and of what it imports. */
   size: number;
   /** A new version, and when it is accepted if it stays unchanged. */
   next: { readonly signature: string; readonly at: number } | null;
@@ -231,7 +231,7 @@ class NamingSource implements ObjectSource {
       ? readNamed(this.root, target)
       : findFolder(target.folder, target.absolute));
     for (const input of ownFiles(reading.inputs)) events.push(noManifest(path.relative(this.root, input)));
-    // The next look starts the watches, and finds what has changed until then.
+    // The next check starts watching these files, and detects any changes made in the meantime.
     this.lookIn(quietMs);
     return { reading, size: await sizeOf(reading) };
   }

@@ -67,7 +67,7 @@ describe('status table', () => {
     ]);
   });
 
-  it('asks one of many proxies that are alike, counts them all, and notices when they part', () => {
+  it('checks one of many proxies in the same state, counts them all, and notices when they diverge', () => {
     const { compiler, table, change } = start(server('a', 'p'), pipeline('p', 'x'));
     const isCurrent = Array.from({ length: 1000 }, () => false);
     let asked = 0;

@@ -42,7 +42,7 @@ interface Slot {
   /** The shard as last read; null if it has never been read. */
   shard: RecordShard | null;
   text: string | undefined;
-  /** The storage has `shard`. */
+  /** Whether the stored text matches `shard`. */
   isStored: boolean;
   isDirty: boolean;
   readonly claims: Map<string, HostClaim>;

@@ -138,7 +138,7 @@ it('drops reservations when a thread crashes, and still charges the requests of 
   expect(a.spend(0, daily)).toBe('day reserved');
 });
 
-it('does not take silence for zero', () => {
+it('does not treat missing totals as zero usage', () => {
   const fleet = new Fleet();
   expect([fleet.a.spend(0, daily), fleet.a.spend(0, { minute: 1 })]).toEqual(['unknown', 'ok']);
   fleet.rounds().b.spend(60);

@@ -5,7 +5,7 @@ import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { TokenCheck, TokenOwner } from './token-owner.ts';
 
 const path = '/apis/authentication.k8s.io/v1/tokenreviews';
-/** A proxy waits five seconds in total. */
+/** The review must finish within the five seconds that a connecting proxy waits. */
 const timeoutMs = 3_000;
 const accountPattern = /^system:serviceaccount:([^:]+):([^:]+)$/;
 const podName = 'authentication.kubernetes.io/pod-name';

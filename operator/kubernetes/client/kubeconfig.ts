@@ -98,7 +98,7 @@ async function clusterIn(paths: string, now: () => number, choice: KubeconfigCho
 }
 
 async function loadLibrary({ env = {} }: KubeconfigChoice) {
-  // Its memory would count against the Pod's limit.
+  // The memory of the Kubernetes client library would count against the Pod's limit.
   if ((env['KUBERNETES_SERVICE_HOST'] ?? '') === '') return import('./library.ts');
   throw new ClusterError('auth-provider and SOCKS proxies are not supported in a Pod; use a token or an exec plugin');
 }

@@ -189,7 +189,7 @@ describe('a caller that waits for the API server', () => {
     expect([first.over, second.over]).toEqual([true, true]);
   });
 
-  it('keeps waiting after a mere doubt, so that one failing kind is not retried constantly', async () => {
+  it('keeps waiting after a failure that was no outage, so that one failing kind is not retried constantly', async () => {
     using world = new World();
     const waits = world.waiting(30_000, 0);
     await world.fail(new ApiError(500, {}));

@@ -74,12 +74,12 @@ class Build {
   private readonly folder: string;
   private readonly target: BundleTarget;
   private readonly inputs = new Map<string, string>();
-  /** What decides where imports lead, and the folders (`/.`) where a missing one could appear. */
+  /** Files that affect how imports resolve, and the folders (`/.`) where a missing import could appear. */
   private readonly searched = new Map<string, string>();
   private readonly tsconfigs: Tsconfigs = new Map();
   /** Where the `node_modules` of the searched folders lead. */
   private readonly packages = new Set<string>();
-  /** Searches take turns, because each skips the folders that another has begun. */
+  /** Folder searches run one at a time, because each skips the folders that another has started on. */
   private searching = Promise.resolve();
   private needsItsPlace = false;
   private usesBrowserFiles = false;

@@ -8,7 +8,7 @@ import { isInside, readInside } from '../manifest-folder.ts';
 /** By absolute path. A missing file has no bytes. */
 export type Tsconfigs = Map<string, { readonly signature: string; readonly bytes: Buffer }>;
 
-/** Adds those of `folder` and its parents up to `root`, and all that they extend. */
+/** Adds the configurations of `folder` and its parents up to `root`, and all that they extend. */
 export async function readTsconfigs(root: string, folder: string, found: Tsconfigs = new Map()): Promise<Tsconfigs> {
   const files = new Set<string>();
   for (let at = folder; isInside(root, at) && !files.has(`${at}/tsconfig.json`); at = path.dirname(at))

@@ -26,7 +26,7 @@ export interface WriterDeps {
   readonly statuses: StatusTable;
   /** The public addresses of the proxies. Empty if they are unknown. */
   readonly addresses: () => readonly PublishedAddress[];
-  /** Has an object checked again. */
+  /** Schedules another check of the object's status. */
   readonly recheck: (key: string) => void;
   readonly clock: Clock;
   /** Milliseconds since 1970. */

@@ -39,7 +39,7 @@ export interface Outlet<M = ToProxy> {
 
 /** Default timeouts in milliseconds; tests override them. */
 export const sessionTimes = {
-  /** For hello, and for a requested table. */
+  /** How long a proxy has to send its hello, or a requested table of its units. */
   answer: 10_000,
   ack: 10_000,
   lifetime: 30 * 60_000,

@@ -251,7 +251,7 @@ export class Sessions {
     this.options.onAcks(this.lazyAcks(), units);
   }
 
-  /** Only the last state of a burst of acks is read. Building each would take the square of the fleet's size. */
+  /** Only the last state of a burst of acks is read. Building every state would be quadratic in the number of proxies. */
   private lazyAcks(): AckState {
     let known: AckState | undefined;
     const read = (): AckState => (known ??= this.acks());
