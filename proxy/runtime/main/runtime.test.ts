@@ -93,7 +93,8 @@ class World {
 
   private plane(): DataPlane {
     return {
-      prepare: async (step) => {
+      prepare: async (received) => {
+        const step = { ...received, change: { ...received.change, upserts: [...received.change.upserts] } };
         this.steps.push(step);
         await this.onPrepare(step);
         this.work(step, 'prepare');
