@@ -13,8 +13,16 @@ export function trimHeap(): void {
   collectGarbage('last-resort');
 }
 
-/** A regular collection keeps compiled code and the size of the heap. */
-export function collectGarbage(flavor: 'regular' | 'last-resort'): void {
+/**
+ * For a data thread that has loaded its first units. After one forced collection, V8 shrinks the heap of a thread in every
+ * pause of a few seconds. That also discards compiled code, so it is only worthwhile with thousands of routes.
+ */
+export function collectIfLarge(): void {
+  if (getHeapStatistics().used_heap_size >= smallHeapBytes) collectGarbage('regular');
+}
+
+/** A regular collection keeps the size of the heap, and takes half as long. */
+function collectGarbage(flavor: 'regular' | 'last-resort'): void {
   // The flag belongs to the process, so another thread may clear it between these steps.
   for (let attempt = 0; collect === undefined && attempt < maxAttempts; attempt++) {
     setFlagsFromString('--expose-gc');

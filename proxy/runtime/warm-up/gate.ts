@@ -11,8 +11,8 @@ import type { WarmUpRequest, WarmUpResult } from './warm-up.ts';
 
 /** Readiness never waits longer, even for a thread that does not answer. */
 const maxWaitMs = 1000;
-/** Leaves the threads time to collect garbage and close their sockets. */
-const limits = { maxMs: maxWaitMs - 150, maxRequests: 5000 };
+/** Leaves the threads time to close their sockets. */
+const limits = { maxMs: maxWaitMs - 100, maxRequests: 5000 };
 
 export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
   let state: 'new' | 'running' | 'done' = 'new';

@@ -8,7 +8,6 @@
 import { devNull } from 'node:os';
 import { runLater } from '#proxy/common/process/clock.ts';
 import { firstPageBytes, firstSlot } from '#proxy/common/process/metrics/series.ts';
-import { collectGarbage } from '#proxy/common/process/trim.ts';
 import { createAddressTable } from '#proxy/listeners/address-slots.ts';
 import { createClientCounters } from '#proxy/listeners/client-slots.ts';
 import { wordsFor } from '#proxy/listeners/stats.ts';
@@ -59,8 +58,6 @@ export async function warmUp({ usesTls, maxMs, maxRequests }: WarmUpRequest, dep
         await peers.sendRequests(port);
     };
     await Promise.race([Promise.all(Array.from({ length: clients }, runClient)), timeout]);
-    // The new code has filled the heap nearly to its limit, so the first clients would wait for this collection.
-    if (!deps.hasClients()) collectGarbage('regular');
     return { requests: peers.answered, error: null };
   } catch (error) {
     return { requests: peers.answered, error: messageOf(error) };

@@ -23,7 +23,7 @@ import {
   threadCell,
   tunnelCells,
 } from '#proxy/common/process/metrics/series.ts';
-import { trimHeap } from '#proxy/common/process/trim.ts';
+import { collectIfLarge, trimHeap } from '#proxy/common/process/trim.ts';
 import { easegressCounter } from '#proxy/telemetry/metrics/easegress-counts.ts';
 import { createObserver } from '#proxy/telemetry/observer.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
@@ -223,10 +223,28 @@ export function runThread(features: readonly ThreadFeature[]): void {
   const port = parentPort;
   if (port === null) throw new Error('only the main thread can start a data thread');
   const answer = (message: FromThread): void => port.postMessage(message);
-  const plane = startPlane(workerData as ThreadStart, answer, features);
+  const plane = collectingAfterLoad(startPlane(workerData as ThreadStart, answer, features));
   const receive = hostDataPlane(plane, answer);
   port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));
   answer({ type: 'ready' });
+}
+
+/** Collects the garbage of a large initial load, while the thread has no clients that the pause could delay. */
+function collectingAfterLoad(plane: DataPlane): DataPlane {
+  let version = '';
+  let isLoaded = false;
+  return {
+    ...plane,
+    prepare(step) {
+      ({ version } = step.change);
+      return plane.prepare(step);
+    },
+    commit(rejected) {
+      plane.commit(rejected);
+      if (!isLoaded) setImmediate(collectIfLarge);
+      isLoaded ||= version !== '';
+    },
+  };
 }
 
 /** Does not keep the process alive. */
