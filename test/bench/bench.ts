@@ -99,6 +99,7 @@ for (const [name, measure] of Object.entries(rows).filter(([row]) => wanted.incl
   for (const figure of figures) {
     results.push({ ...figure, row: name });
     console.log(tableLine(name, figure));
+    if (figure.headline !== undefined) console.error(JSON.stringify(figure.headline));
   }
   console.error(`${name} took ${Math.round((performance.now() - began) / 1000)} s`);
 }
