@@ -18,8 +18,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -41,8 +41,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -64,8 +64,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 automountServiceAccountToken: false
 ---
 # Source: easegress/templates/service-accounts.yaml
@@ -80,8 +80,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 automountServiceAccountToken: false
 ---
 # Source: easegress/templates/aggregated-roles.yaml
@@ -96,8 +96,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [easegress.megaease.com]
@@ -114,8 +114,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -135,8 +135,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 rules:
 # Without this rule, nothing is served, because httpservers cannot be read.
 - apiGroups: [easegress.megaease.com]
@@ -219,8 +219,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "easegress:easegress:operator" }
 subjects: [{"kind":"ServiceAccount","name":"easegress-operator","namespace":"easegress"}]
 ---
@@ -236,8 +236,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 rules:
 # Without this rule, no replica can become the leader.
 - apiGroups: [coordination.k8s.io]
@@ -292,8 +292,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: easegress-operator }
 subjects: [{"kind":"ServiceAccount","name":"easegress-operator","namespace":"easegress"}]
 ---
@@ -310,8 +310,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: false
@@ -334,8 +334,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   selector:
     app.kubernetes.io/name: easegress
@@ -357,8 +357,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   type: LoadBalancer
   selector:
@@ -390,8 +390,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   replicas: 2
   revisionHistoryLimit: 10
@@ -479,7 +479,7 @@ spec:
             - --admin=:9091
             - --log-level=info
             - --log-format=json
-          image: easegress:0.3.0
+          image: easegress:0.4.0
           imagePullPolicy: IfNotPresent
           env:
             # Includes the API server's defaults, so that server-side apply finds no differences.
@@ -533,8 +533,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   replicas: 2
   revisionHistoryLimit: 10
@@ -622,7 +622,7 @@ spec:
             - --restrict-upstreams=true
             - --log-level=info
             - --log-format=json
-          image: easegress:0.3.0
+          image: easegress:0.4.0
           imagePullPolicy: IfNotPresent
           env:
             # Includes the API server's defaults, so that server-side apply finds no differences.
@@ -690,8 +690,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
 spec:
   controller: megaease.com/ingress-controller
 ---
@@ -707,8 +707,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: easegress
     app.kubernetes.io/part-of: easegress
-    app.kubernetes.io/version: 0.3.0
-    helm.sh/chart: easegress-0.3.0
+    app.kubernetes.io/version: 0.4.0
+    helm.sh/chart: easegress-0.4.0
   annotations:
     admissions.enforcer/disabled: "true"
 webhooks:
