@@ -14,7 +14,7 @@ import { failureAfter, hasStaleAttempt } from './schedule.ts';
 import type { CertificateRecord, Storage } from './storage/storage.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-export interface RenewerDeps extends Pick<StartContext, 'leadership' | 'log' | 'compiler'> {
+export interface RenewerDeps extends Pick<StartContext, 'leadership' | 'log' | 'compiler' | 'proxy'> {
   readonly inventory: Inventory;
   readonly storage: Storage;
   readonly policy: ConnectPolicy;
@@ -28,6 +28,8 @@ export const maxJobsPerManager = 32;
 const maxJobMs = 5 * 60_000;
 /** How long a job waits for all proxies to acknowledge its challenge. */
 const maxAckMs = 30_000;
+/** The longest backoff of a proxy that has lost its operator. Until it is back, it serves without new challenges. */
+const reconnectMs = 10_000;
 /** Timers do not follow the wall clock, for example when a laptop sleeps. */
 const maxSleepMs = 60_000;
 /** The delay before a job runs again when its outcome could not be stored. */
@@ -50,10 +52,14 @@ export class Renewer implements AsyncDisposable {
   private plainGateways: Set<string> | null = null;
   private timer: NodeJS.Timeout | undefined;
   private sweepAt = Date.now() + sweepMs;
+  /** From this time on, the connected proxies count as the whole fleet. */
+  private readonly fleetKnownAt: number;
   private isDisposed = false;
 
   constructor(deps: RenewerDeps) {
     this.deps = deps;
+    const isRestart = deps.storage.texts.size > 0;
+    this.fleetKnownAt = isRestart && deps.proxy === null ? performance.now() + reconnectMs : 0;
   }
 
   /** Aborts the jobs that are no longer wanted, starts those that are due, and sets a timer for the next one. */
@@ -207,7 +213,7 @@ export class Renewer implements AsyncDisposable {
       const sessions = this.deps.acks().sessions.filter((each) => !each.quarantined && each.holds(name));
       const ready = sessions.filter((each) => each.applied(name) === inputs).length;
       const isCompiled = unit?.kind === 'challenge' && unit.content.token === token && unit.content.type === type;
-      if (isCompiled && ready > 0 && ready === sessions.length) return;
+      if (isCompiled && ready > 0 && ready === sessions.length && performance.now() > this.fleetKnownAt) return;
       if (Date.now() > until)
         throw new Error(
           `only ${ready} of ${sessions.length} proxies have the challenge; check that they run, and have the operator's version`,
