@@ -212,6 +212,17 @@ it('closes a TCPRoute, but no ACME challenge', () => {
   ]);
 });
 
+it('sends no requests to a canary whose Service has misplaced filters', () => {
+  const annotations = {
+    'nginx.ingress.kubernetes.io/canary': 'true',
+    'nginx.ingress.kubernetes.io/canary-weight': '50',
+  };
+  const canary = ingress('next', { rules: [hostRule('a.test', { '/a': 'preview' })] }, { annotations });
+  const units = (...more: Fields[]) => JSON.stringify(compiled([shop(), service('preview'), canary, ...more]).units());
+  expect(units()).toContain('preview');
+  expect(units(service('preview', misplaced))).not.toContain('preview');
+});
+
 it('only warns if that is set, except for an annotated Ingress', () => {
   const options = { portMode: 'files', foreignProtections: 'warn' } as const;
   expect(compiled([security(onRoute), route()], options).outcome()).toBe('ForeignAnnotation');

@@ -6,6 +6,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { backendTarget, isOwnBackend } from '#operator/dialects/ingress/compile/backends.ts';
 import { anyHost, hostsOfIngress, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
+import { withForeignProtections } from '#operator/dialects/ingress/compile/foreign.ts';
 import { hostTableCell } from '#operator/dialects/ingress/compile/hosts.ts';
 import { attachedTitles } from '#operator/dialects/ingress/compile/attached.ts';
 
@@ -43,7 +44,7 @@ export function canaryFindings(read: Reader, parsed: Parsed<'Ingress'>, rules: r
 /** Why the canary gets no requests of one path, or null. Its requests only pass the filters of the stable Ingress. */
 export function canaryObstacle(
   read: Reader,
-  { object: canary }: Parsed<'Ingress'>,
+  { object: canary, source }: Parsed<'Ingress'>,
   {
     stable: { object: stable },
     host,
@@ -57,6 +58,8 @@ export function canaryObstacle(
       ?.paths.find((one) => one.key === key)?.path.backend ?? null;
   if (isOwnBackend(backend))
     return `the backend of Ingress ${stable.name} is a ${backend.kind}, so the canary gets no requests; split them in that object`;
+  if (withForeignProtections(read, source.origin, canary.spec).findings.some(({ severity }) => severity === 'error'))
+    return 'requests would skip a protection, so the canary gets none; correct its error `ForeignProtection`';
   const passed = attachedTitles(read, stable.spec);
   const skipped = attachedTitles(read, canary.spec).find((title) => !passed.includes(title));
   if (skipped === undefined) return null;
