@@ -8,6 +8,7 @@
 //   text output  follows a shell block, which is repeated until it prints each of these lines
 //   yaml, diff   is saved as, or applied to, the file that its first line names: `# shop/api.yaml`
 // `--ran TEXT` names a block that the caller has already run. It is skipped, but must exist.
+// The first failure ends the run, because later blocks build on earlier ones.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
@@ -29,8 +30,15 @@ interface Shell {
   readonly env: NodeJS.ProcessEnv;
 }
 
+interface Server {
+  readonly child: ChildProcess;
+  output: string;
+}
+
 const shells = ['sh', 'shell', 'bash', 'console'];
 const maxRepeatMs = 30_000;
+/** Only catches a hang. On a busy machine, `npm ci` alone takes minutes. */
+const maxBlockMs = 900_000;
 
 export function fencedBlocks(markdown: string): Block[] {
   return [...markdown.matchAll(/^```(.*)\n([^]*?)\n```$/gm)].map(({ 1: info = '', 2: text = '', index }) => {
@@ -57,7 +65,7 @@ async function main(root: string, ran: string | null): Promise<void> {
   );
   if (ran !== null && !blocks.some(({ text }) => text === ran))
     throw new Error(`no shell block contains exactly: ${ran}`);
-  let server: ChildProcess | null = null;
+  let server: Server | null = null;
   let [passed, failed] = [0, 0];
   for (const [index, block] of blocks.entries()) {
     const { language, flags, text } = block;
@@ -67,14 +75,16 @@ async function main(root: string, ran: string | null): Promise<void> {
     const next = blocks[index + 1];
     try {
       if (file !== undefined) save(path.join(root, file), block);
-      else if (flags.includes('serve')) server = await startServer(text, shell);
+      else if (flags.includes('serve')) await waitUntilReady((server = startServer(text, shell)));
       else await runBlock(text, next?.flags.includes('output') === true ? next.text.split('\n') : [], shell);
       if (flags.includes('stop') && server !== null) await stopServer(server).finally(() => (server = null));
       passed++;
       console.log(`${block.page} line ${block.line}: ok`);
     } catch (error) {
       failed++;
-      console.log(`${block.page} line ${block.line}: FAILED\n${text}\n${messageOf(error)}`);
+      if (server !== null) console.log(`the end of the gateway's output:\n${server.output.slice(-4000)}`);
+      console.log(`${messageOf(error)}\n${block.page} line ${block.line}: FAILED\n${text}`);
+      break;
     }
   }
   if (server !== null) await stopServer(server);
@@ -107,7 +117,7 @@ function save(file: string, { language, text }: Block): void {
 async function runBlock(text: string, expected: readonly string[], shell: Shell): Promise<void> {
   for (const end = Date.now() + maxRepeatMs; ; await sleep(200)) {
     const { error, out, err } = await new Promise<{ error: Error | null; out: string; err: string }>((resolve) => {
-      const options = { ...shell, timeout: 600_000, maxBuffer: 2 ** 26 };
+      const options = { ...shell, timeout: maxBlockMs, maxBuffer: 2 ** 26 };
       execFile('bash', ['-e', '-o', 'pipefail', '-c', text], options, (fault, stdout, stderr) =>
         resolve({ error: fault, out: stdout, err: stderr }),
       );
@@ -119,23 +129,28 @@ async function runBlock(text: string, expected: readonly string[], shell: Shell)
   }
 }
 
-async function startServer(text: string, shell: Shell): Promise<ChildProcess> {
+function startServer(text: string, shell: Shell): Server {
   const child = spawn('bash', ['-c', text], { ...shell, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (output += data.toString()));
-  for (let tenths = 0; tenths < 3000; tenths++) {
-    if (/^Ctrl-C ends it|proxy has started/m.test(output)) return child;
-    if (child.exitCode !== null) throw new Error(`ended with ${child.exitCode} before it was ready\n${output}`);
-    await sleep(100);
+  const server = { child, output: '' };
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (data: Buffer) => (server.output += data.toString()));
+  return server;
+}
+
+async function waitUntilReady(server: Server): Promise<void> {
+  for (const end = Date.now() + maxBlockMs; Date.now() < end; await sleep(100)) {
+    if (/^Ctrl-C ends it|proxy has started/m.test(server.output)) return;
+    if (server.child.exitCode !== null) throw new Error(`ended with ${server.child.exitCode} before it was ready`);
   }
-  throw new Error(`not ready after 300 s\n${output}`);
+  throw new Error(`not ready after ${maxBlockMs / 1000} s`);
 }
 
 /** Ctrl-C reaches the whole process group, as it does in a terminal. */
-async function stopServer(child: ChildProcess): Promise<void> {
+async function stopServer({ child }: Server): Promise<void> {
+  if (child.exitCode !== null) throw new Error(`the server has ended by itself with ${child.exitCode}`);
   const closed = new Promise<number | null>((resolve) => child.on('close', resolve));
   if (child.pid !== undefined) process.kill(-child.pid, 'SIGINT');
-  const code = await Promise.race([closed, sleep(60_000, 'late' as const)]);
+  const code = await Promise.race([closed, sleep(60_000, 'late' as const, { ref: false })]);
   if (code !== 0 && code !== 130) throw new Error(`the server ended with ${code}`);
 }
 
