@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { slowLink } from '#test/support/servers/slow-link.ts';
-import { makeCertificates } from './compare/certificates.ts';
+import { makeCertificate } from './compare/certificates.ts';
 import { startContestant } from './compare/contestant.ts';
 import { atMost, type Figure, type Settings, shown } from './figures.ts';
 import { caddy } from './peers/caddy.ts';
@@ -33,7 +33,7 @@ export async function measureDistance({ dir }: Settings): Promise<Figure[]> {
   });
   await once(origin.listen(0, '127.0.0.1'), 'listening');
   parts.defer(() => origin.close().closeAllConnections());
-  const task = { ...plainTask, certificate: makeCertificates(dir).ecdsa, large: true };
+  const task = { ...plainTask, certificate: makeCertificate(dir), large: true };
   const options = { task, dir, cores: '0', upstreamPort: (origin.address() as AddressInfo).port };
   const contestants = [];
   for (const peer of peers) contestants.push(parts.use(await startContestant(peer, options)));

@@ -13,7 +13,7 @@ import { promisify } from 'node:util';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { quicProgram, type Tally } from '#test/support/clients/quic-client.ts';
 import { startUdpPath } from '#test/support/servers/udp-path.ts';
-import { makeCertificates } from './compare/certificates.ts';
+import { makeCertificate } from './compare/certificates.ts';
 import { median, ratioOf, report, shown } from './figures.ts';
 import { caddy } from './peers/caddy.ts';
 import { easegress, released } from './peers/easegress.ts';
@@ -35,7 +35,7 @@ if (process.argv[2] !== 'inside') {
 const mib = 2 ** 20;
 await using parts = new AsyncDisposableStack();
 const dir = parts.use(mkdtempDisposableSync(path.join(tmpdir(), 'easegress-http3-'))).path;
-const task = { ...plainTask, certificate: makeCertificates(dir).ecdsa, large: true };
+const task = { ...plainTask, certificate: makeCertificate(dir), large: true };
 const content = Buffer.alloc(16 * mib, 'x');
 // The path of a request is the size of its response.
 const upstream = createServer((request, response) => {

@@ -7,7 +7,7 @@ import { until } from '#test/support/gateway/fleet.ts';
 import type { Settings } from '../figures.ts';
 import { nodeFloor } from '../peers/node-floor.ts';
 import { answerOf } from './answer.ts';
-import { type BenchCertificates, makeCertificates } from './certificates.ts';
+import { makeCertificate } from './certificates.ts';
 import { brokenPromises } from './checks.ts';
 import { startContestant, type Contestant } from './contestant.ts';
 import { load, type LoadResult } from './load.ts';
@@ -32,7 +32,7 @@ export async function runRow(row: Row, turns: readonly (readonly Peer[])[], sett
   await using stack = new AsyncDisposableStack();
   const { dir } = settings;
   const origin = stack.use(await startOrigin(dir));
-  const task = { ...taskOf(row, makeCertificates(dir)), ...(row.name === 'file' ? { root: siteFor(row, dir) } : {}) };
+  const task = { ...taskOf(row, dir), ...(row.name === 'file' ? { root: siteFor(row, dir) } : {}) };
   const start = { task, dir, cores: row.cores, upstreamPort: task.grpc ? origin.grpcPort : origin.port };
   const contestants: Contestant[] = [];
   for (const peer of new Set(turns.flat())) contestants.push(stack.use(await startContestant(peer, start)));
@@ -71,12 +71,12 @@ export async function runRow(row: Row, turns: readonly (readonly Peer[])[], sett
   return series.flat().map(({ rounds }) => rounds);
 }
 
-function taskOf(row: Row, certificates: BenchCertificates): Task {
+function taskOf(row: Row, dir: string): Task {
   return {
     path: row.path,
     gzip: row.gzip,
     cached: row.cached === true,
-    certificate: row.tls === 'none' ? null : certificates[row.tls],
+    certificate: row.tls === 'none' ? null : makeCertificate(dir),
     grpc: row.traffic === 'calls',
     large: row.path === '/10m',
   };

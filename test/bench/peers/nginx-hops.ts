@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { reservePort } from '#test/support/ports.ts';
-import { makeCertificates } from '../compare/certificates.ts';
+import { makeCertificate } from '../compare/certificates.ts';
 import { startPinned } from '../processes.ts';
 
 export interface Hops {
@@ -14,7 +14,7 @@ export interface Hops {
 
 /** Both run on core 1. */
 export async function startNginxHops(dir: string, originPort: number): Promise<Hops & AsyncDisposable> {
-  const { certificate, key } = makeCertificates(dir).ecdsa;
+  const { certificate, key } = makeCertificate(dir);
   const tls = (prefix: string): string =>
     `${prefix}_certificate ${certificate}; ${prefix}_certificate_key ${key};
     ${prefix}_protocols TLSv1.3; ${prefix}_conf_command Ciphersuites TLS_AES_128_GCM_SHA256;`;
