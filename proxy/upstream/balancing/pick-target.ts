@@ -20,7 +20,7 @@ interface Candidates {
   readonly deps: Pick<UpstreamDeps, 'random'>;
 }
 
-/** How often the balancer is asked for one attempt. */
+/** How many targets one attempt considers at most, while it skips silent and unsuitable ones. */
 const maxPicks = 16;
 
 export function pickTarget(
@@ -75,7 +75,7 @@ function pickResponsive(
   return avoided;
 }
 
-/** For pools where only some servers speak HTTP/1.1; null = none does. */
+/** Picks a random target that speaks HTTP/1.1, which an upgrade needs. Returns null if the pool has none. */
 export function pickForUpgrade(upstream: Candidates): Target | null {
   const able = upstream.usable.filter(({ upgrades, weight }) => upgrades && weight !== 0);
   return able[Math.floor(upstream.deps.random() * able.length)] ?? null;
