@@ -141,6 +141,8 @@ async function runDataThread(): Promise<void> {
     return void (await import('#proxy/filters/waf/engine/thread.ts'));
   }
   if (role !== dataThreadRole) throw new Error(`the command runs in no thread of role ${String(role)}`);
+  const { holdYoungGeneration } = await import('#proxy/common/process/engine-flags.ts');
+  using _young = holdYoungGeneration();
   await import('#proxy/thread.ts');
 }
 

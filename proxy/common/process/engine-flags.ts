@@ -38,11 +38,20 @@ export function scavengeAlone(): void {
 export function limitOperatorHeap(): () => void {
   setFlagsFromString('--no-allocation-site-pretenuring');
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
-  setFlagsFromString('--semi-space-growth-factor=1');
+  const young = holdYoungGeneration();
   return () => {
     setFlagsFromString('--heap-growing-percent=0');
-    setFlagsFromString('--semi-space-growth-factor=2');
+    young[Symbol.dispose]();
   };
+}
+
+/**
+ * Until disposal, young generations keep their size. V8 doubles one whenever many objects survive, as they do while code
+ * loads, and an idle thread never shrinks it again.
+ */
+export function holdYoungGeneration(): Disposable {
+  setFlagsFromString('--semi-space-growth-factor=1');
+  return { [Symbol.dispose]: () => setFlagsFromString('--semi-space-growth-factor=2') };
 }
 
 export function keepHeapsSmall(): void {

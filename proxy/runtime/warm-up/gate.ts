@@ -1,7 +1,7 @@
 // The main thread's side of the warm-up: keeps a new proxy unready while its data threads warm up. That begins once
 // the first units are served, because they tell which protocols are needed.
 
-import { compileEagerly } from '#proxy/common/process/engine-flags.ts';
+import { compileEagerly, holdYoungGeneration } from '#proxy/common/process/engine-flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
 import { trimStartNow } from '#proxy/common/process/trim.ts';
@@ -13,6 +13,8 @@ import type { WarmUpRequest, WarmUpResult } from './warm-up.ts';
 const maxWaitMs = 1000;
 /** Leaves the threads time to close their sockets. */
 const limits = { maxMs: maxWaitMs - 100, maxRequests: 5000 };
+/** V8's compilers may work through their queue for some seconds after the warm-up. */
+const compilersDoneMs = 8000;
 
 export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
   let state: 'new' | 'running' | 'done' = 'new';
@@ -35,6 +37,7 @@ export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
 
 async function warmUpThreads(runtime: Runtime, usesTls: boolean, log: Log): Promise<void> {
   using _eager = compileEagerly();
+  using _young = holdYoungGeneration();
   const threads = await runtime.threads.ask<WarmUpResult>(
     'warmUp',
     { ...limits, usesTls } satisfies WarmUpRequest,
@@ -42,6 +45,7 @@ async function warmUpThreads(runtime: Runtime, usesTls: boolean, log: Log): Prom
   );
   // Starting and compiling leave about 20 MB behind.
   releaseFreedMemory();
+  runtime.setTimer('warm-up', compilersDoneMs, releaseFreedMemory);
   log.debug({ threads }, 'warm-up has ended');
 }
 
