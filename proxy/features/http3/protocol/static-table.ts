@@ -13,7 +13,7 @@ const runs: readonly (readonly [name: string, ...values: string[]])[] = [
   ['if-modified-since', ''],
   ['if-none-match', ''],
   ['last-modified', ''],
-  ['quic', ''],
+  ['link', ''],
   ['location', ''],
   ['referer', ''],
   ['set-cookie', ''],
