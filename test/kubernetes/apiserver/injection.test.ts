@@ -252,6 +252,16 @@ it('injects and signs after the leader is killed, and the sidecars call each oth
   reportMeasurement('takeover in ms', Date.parse(await ofLease('acquireTime')) - killedAt, 17_000);
 }, 120_000);
 
+it('creates a Pod without a sidecar while the operators hang, and injects again afterwards', async () => {
+  for (const { child } of operators) child.kill('SIGSTOP');
+  try {
+    expect((await tryOut(pod('a', 'orders'))).spec.initContainers).toBeUndefined();
+  } finally {
+    for (const { child } of operators) child.kill('SIGCONT');
+  }
+  await until('Pods get sidecars', async () => (await tryOut(pod('a', 'orders'))).spec.initContainers !== undefined);
+});
+
 it('creates a Pod without a sidecar while no operator runs, unless the policy is Fail', async () => {
   for (const operator of operators) await fleet.fleet.stop(operator, 'SIGKILL');
   const { spec, metadata } = await create(pod('alone', 'orders'));
