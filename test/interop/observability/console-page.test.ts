@@ -350,7 +350,7 @@ test('the mesh is a graph of the calls that its sidecars report', async () => {
   await using page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
   await page.goto(mesh.operator.consoleLink ?? '');
   await openTab(page, 'Mesh');
-  await shows(page, /no sidecar\s+default\/mail\s+ServiceMesh default\/shop/);
+  await shows(page, /no sidecar\s+default\/mail\s+strict\s+ServiceMesh default\/shop/);
   await expect.poll(() => page.locator('.edge').count(), { timeout: 40_000 }).toBe(6);
   expect(await page.locator('.node.error').innerText()).toMatch(/^mail[^]*Called by default\/orders: .*100% failed/);
   expect(await page.locator('.edge .refused').textContent()).toContain('100%');

@@ -8,6 +8,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import mqtt from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
@@ -41,7 +42,7 @@ beforeAll(async () => {
     await reservePort(),
   ];
   const brokerPort = await reservePort();
-  const paths = ['ok', 'dead', 'breaker', 'ejected', 'limited'].map((name) => route(`/${name}`, name));
+  const paths = ['ok', 'dead', 'breaker', 'ejected', 'limited', 'keys'].map((name) => route(`/${name}`, name));
   const tracing = { serviceName: 'web', exporter: { zipkin: { endpoint: `http://127.0.0.1:${closed}/api/v2/spans` } } };
   const servers = [inner, closed].map((each) => ({ url: `http://127.0.0.1:${each}` }));
   const limit = { policies: [{ name: 'one', limitForPeriod: 1, limitRefreshPeriod: '1m', timeoutDuration: '0s' }] };
@@ -56,6 +57,11 @@ beforeAll(async () => {
       rules: [{ host: 'auto.example.com', paths: [route('/', 'hello')] }],
     }),
     mock('hello', 'hello'),
+    object('Consumer', 'acme', { keys: [{ sha256: sha256Hex('key-of-acme') }] }),
+    pipeline('keys', [
+      { name: 'keys', kind: 'ConsumerAuth' },
+      { name: 'answer', kind: 'Mock', rules: [{ match: {}, code: 200 }] },
+    ]),
     object('MQTTProxy', 'devices', {
       address: '127.0.0.1',
       port: brokerPort,
@@ -123,6 +129,7 @@ beforeAll(async () => {
       for (const prefer of ['respond-async', 'wait=10'])
         await (await fetch(`http://127.0.0.1:${ingressPort}/fn/default/exits`, { headers: { prefer } })).text();
       await world.get(ingressPort, '/fn/default/cold');
+      await (await fetch(`http://127.0.0.1:${port}/keys`, { headers: { 'x-api-key': 'key-of-acme' } })).text();
       await sidecar.call('stock');
       for (const clientId of ['banned', 'device']) await publishBanned(brokerPort, clientId);
       await sleep(200);
