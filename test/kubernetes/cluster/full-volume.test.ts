@@ -59,8 +59,11 @@ const onDisk = async ({ volume }: Proxy): Promise<boolean> =>
 it('proxies whose volume is full serve new changes, report that they are not stored, and store them once there is room', async () => {
   const space = await TestSpace.create();
   const address = await proxyAddress();
+  // Older Pods would make room by dropping the history of earlier tests from their journals.
+  await kubectl('rollout', 'restart', 'deployment/easegress-proxy');
+  await kubectl('rollout', 'status', 'deployment/easegress-proxy');
+  await until('the old Pods are gone', async () => (await proxies()).length === 2);
   const all = await proxies();
-  expect(all).toHaveLength(2);
   try {
     for (const proxy of all) await fill(proxy);
     const body = `${'far more than a page has left. '.repeat(1000)}${mark}`;
