@@ -4,7 +4,7 @@
 import { open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
-import { askAt, kubectl, proxyAddress, TestSpace } from '#test/support/kubernetes/cluster.ts';
+import { askAt, kubectl, proxyAddress, TestSpace, untilReplaced } from '#test/support/kubernetes/cluster.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 
 interface Proxy {
@@ -13,10 +13,11 @@ interface Proxy {
   readonly volume: string;
 }
 
+const ofProxies = 'app.kubernetes.io/component=proxy';
+
 async function proxies(): Promise<Proxy[]> {
   const { logs } = inject('cluster');
   if (logs === '') throw new Error('this test fills volumes of a node, and with KUBECONFIG the node is not ours');
-  const ofProxies = 'app.kubernetes.io/component=proxy';
   const rows = '{range .items[*]}{.metadata.name} {.metadata.uid}{"\\n"}{end}';
   const told = await kubectl('get', 'pods', '-l', ofProxies, '-o', `jsonpath=${rows}`);
   return told
@@ -60,10 +61,12 @@ it('proxies whose volume is full serve new changes, report that they are not sto
   const space = await TestSpace.create();
   const address = await proxyAddress();
   // Older Pods would make room by dropping the history of earlier tests from their journals.
-  await kubectl('rollout', 'restart', 'deployment/easegress-proxy');
-  await kubectl('rollout', 'status', 'deployment/easegress-proxy');
-  await until('the old Pods are gone', async () => (await proxies()).length === 2);
+  await untilReplaced(inject('cluster').namespace, ofProxies, async () => {
+    await kubectl('rollout', 'restart', 'deployment/easegress-proxy');
+    await kubectl('rollout', 'status', 'deployment/easegress-proxy', '--timeout=90s');
+  });
   const all = await proxies();
+  expect(all).toHaveLength(2);
   try {
     for (const proxy of all) await fill(proxy);
     const body = `${'far more than a page has left. '.repeat(1000)}${mark}`;
