@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { clientFor, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
-import { chartFolder, helm, helmProgram, type ChartObject } from '#test/support/kubernetes/chart.ts';
+import { at, chartFolder, helm, helmProgram, type ChartObject } from '#test/support/kubernetes/chart.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 
 const crdPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -253,16 +253,24 @@ describe.each(['helm', 'helm4'])('fields that others change, with %s,', (program
   });
 
   it('do not stop an upgrade after AKS has extended the selectors of the webhooks', async () => {
-    const paths = ['validating', 'mutating'].map(
-      (kind) => `/apis/admissionregistration.k8s.io/v1/${kind}webhookconfigurations/easegress-webhook.${program}`,
-    );
+    const webhooks = (
+      [
+        ['validating', 0],
+        ['mutating', 0],
+        ['mutating', 1],
+      ] as const
+    ).map(([kind, index]) => ({
+      path: `/apis/admissionregistration.k8s.io/v1/${kind}webhookconfigurations/easegress-webhook.${program}`,
+      index,
+    }));
     const expression = { key: 'control-plane', operator: 'DoesNotExist' };
+    const stored = () => Promise.all(webhooks.map(async ({ path }) => at(await client.request({ path }), 'webhooks')));
     await apply('mesh.enabled=true');
-    for (const path of paths)
-      await add('admissionsenforcer', path, '/webhooks/0/namespaceSelector/matchExpressions/-', expression);
+    for (const { path, index } of webhooks)
+      await add('admissionsenforcer', path, `/webhooks/${index}/namespaceSelector/matchExpressions/-`, expression);
+    const extended = await stored();
     await apply('mesh.enabled=true');
-    const webhooks = [{ namespaceSelector: { matchExpressions: [{ operator: 'NotIn' }, expression] } }];
-    for (const path of paths) expect(await client.request({ path })).toMatchObject({ webhooks });
+    expect(await stored()).toEqual(extended);
   });
 });
 
