@@ -47,9 +47,9 @@ parts.defer(() => upstream.close().closeAllConnections());
 const gateways = [await start(easegress, 8443), await start(caddy, 8444), await start(released, 8445)];
 await sleep(1000);
 
-// The first round warms up.
-const small = await inTurn(4, (gateway) => cpuPerRequest(gateway, 1024, { connections: 4, streams: 16 }));
-compare('1 KiB, 4 × 16 streams: CPU', 0.5, ' µs', small.slice(1));
+// The first rounds warm up. V8 needs about six seconds of small requests to compile their path.
+const small = await inTurn(8, (gateway) => cpuPerRequest(gateway, 1024, { connections: 4, streams: 16 }));
+compare('1 KiB, 4 × 16 streams: CPU', 0.5, ' µs', small.slice(3));
 const large = await inTurn(
   4,
   async (gateway) => (await cpuPerRequest(gateway, 16 * mib, { connections: 1, streams: 1 })) / 16,

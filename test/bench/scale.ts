@@ -285,7 +285,9 @@ async function measureProxies(given: World, count: number): Promise<Figure[]> {
   }
   const memory = residentMb(pid) - alone;
   const again = await cpuOf(() => Promise.all(others.map((one) => one[Symbol.asyncDispose]())).then(connectAll));
-  const [, fresh] = await cpuOf(() => run.use(new Simulated()).connect(world, new Table()));
+  // A full garbage collection can double a single result.
+  const fresh: number[] = [];
+  while (fresh.length < 5) fresh.push((await cpuOf(() => run.use(new Simulated()).connect(world, new Table())))[1]);
   const title = `${shown(world.size)} Ingresses, ${shown(count)} proxies`;
   const withCpu = (what: string, [wallMs = 0, cpuMs = 0]: number[]): Figure => ({
     ...noted(`${title}: ${what}`, wallMs, ' ms'),
@@ -298,6 +300,6 @@ async function measureProxies(given: World, count: number): Promise<Figure[]> {
     ),
     withCpu('all reconnect at once', again),
     noted(`${title}: memory that their sessions add to the operator`, memory, ' MiB'),
-    noted(`${title}: the operator's CPU for a proxy that has nothing yet`, fresh, ' ms'),
+    noted(`${title}: the operator's CPU for a proxy that has nothing yet`, median(fresh), ' ms'),
   ];
 }

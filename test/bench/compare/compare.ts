@@ -24,7 +24,8 @@ export async function plainCost(settings: Settings): Promise<PlainCost> {
 
 async function measureRow(row: Row, others: readonly Peer[], settings: Settings): Promise<Figure[]> {
   const peers = [row.own, row.peer, ...others];
-  const together = row.own === easegress ? [easegress, released] : [];
+  // A second process meets the release, because the first gets further load and would be warmer.
+  const together = row.own === easegress ? [{ ...easegress, name: 'paired' }, released] : [];
   const results = await runRow(row, [...peers.map((peer) => [peer]), together], settings);
   if (row === baseRow) plain = median(cpuOf(results[0] ?? []));
 
