@@ -1,5 +1,5 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: '2026-12-28T10:25:13Z'
+date: '2026-12-29T17:18:55Z'
 gatewayAPIChannel: experimental
 gatewayAPIVersion: v1.6.3
 implementation:
@@ -8,63 +8,10 @@ implementation:
   organization: megaease
   project: easegress
   url: https://github.com/easegress-io/easegress
-  version: 0.3.0
+  version: 0.4.0
 kind: ConformanceReport
 mode: default
 profiles:
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 36
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 58
-        Skipped: 0
-      supportedFeatures:
-        - BackendTLSPolicy
-        - BackendTLSPolicySANValidation
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayInfrastructure
-        - GatewayPort8080
-        - GatewayStaticAddresses
-        - HTTPRoute303RedirectStatusCode
-        - HTTPRoute307RedirectStatusCode
-        - HTTPRoute308RedirectStatusCode
-        - HTTPRouteBackendProtocolH2C
-        - HTTPRouteBackendProtocolWebSocket
-        - HTTPRouteBackendRequestHeaderModification
-        - HTTPRouteBackendTimeout
-        - HTTPRouteCORS
-        - HTTPRouteDestinationPortMatching
-        - HTTPRouteHostRewrite
-        - HTTPRouteMethodMatching
-        - HTTPRouteNamedRouteRule
-        - HTTPRouteParentRefPort
-        - HTTPRoutePathRedirect
-        - HTTPRoutePathRewrite
-        - HTTPRoutePortRedirect
-        - HTTPRouteQueryParamMatching
-        - HTTPRouteRequestMirror
-        - HTTPRouteRequestMultipleMirrors
-        - HTTPRouteRequestPercentageMirror
-        - HTTPRouteRequestTimeout
-        - HTTPRouteResponseHeaderModification
-        - HTTPRouteRetry
-        - HTTPRouteRetryBackendTimeout
-        - HTTPRouteRetryConnectionError
-        - HTTPRouteSchemeRedirect
-        - ListenerSet
-    name: GATEWAY-HTTP
-    summary: Core tests succeeded. Extended tests succeeded.
   - core:
       result: success
       statistics:
@@ -168,4 +115,57 @@ profiles:
         - ListenerSet
         - UDPRoute
     name: GATEWAY-UDP
+    summary: Core tests succeeded. Extended tests succeeded.
+  - core:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 36
+        Skipped: 0
+    extended:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 58
+        Skipped: 0
+      supportedFeatures:
+        - BackendTLSPolicy
+        - BackendTLSPolicySANValidation
+        - GatewayAddressEmpty
+        - GatewayBackendClientCertificate
+        - GatewayFrontendClientCertificateValidation
+        - GatewayFrontendClientCertificateValidationInsecureFallback
+        - GatewayHTTPListenerIsolation
+        - GatewayHTTPSListenerDetectMisdirectedRequests
+        - GatewayInfrastructure
+        - GatewayPort8080
+        - GatewayStaticAddresses
+        - HTTPRoute303RedirectStatusCode
+        - HTTPRoute307RedirectStatusCode
+        - HTTPRoute308RedirectStatusCode
+        - HTTPRouteBackendProtocolH2C
+        - HTTPRouteBackendProtocolWebSocket
+        - HTTPRouteBackendRequestHeaderModification
+        - HTTPRouteBackendTimeout
+        - HTTPRouteCORS
+        - HTTPRouteDestinationPortMatching
+        - HTTPRouteHostRewrite
+        - HTTPRouteMethodMatching
+        - HTTPRouteNamedRouteRule
+        - HTTPRouteParentRefPort
+        - HTTPRoutePathRedirect
+        - HTTPRoutePathRewrite
+        - HTTPRoutePortRedirect
+        - HTTPRouteQueryParamMatching
+        - HTTPRouteRequestMirror
+        - HTTPRouteRequestMultipleMirrors
+        - HTTPRouteRequestPercentageMirror
+        - HTTPRouteRequestTimeout
+        - HTTPRouteResponseHeaderModification
+        - HTTPRouteRetry
+        - HTTPRouteRetryBackendTimeout
+        - HTTPRouteRetryConnectionError
+        - HTTPRouteSchemeRedirect
+        - ListenerSet
+    name: GATEWAY-HTTP
     summary: Core tests succeeded. Extended tests succeeded.
