@@ -24,9 +24,8 @@ export async function plainCost(settings: Settings): Promise<PlainCost> {
 
 async function measureRow(row: Row, others: readonly Peer[], settings: Settings): Promise<Figure[]> {
   const peers = [row.own, row.peer, ...others];
-  // A second process meets the release, because the first gets further load and would be warmer.
-  const together = row.own === easegress ? [{ ...easegress, name: 'paired' }, released] : [];
-  const results = await runRow(row, [...peers.map((peer) => [peer]), together], settings);
+  const turns = peers.map((peer) => [peer]);
+  const results = await runRow(row, turns, settings);
   if (row === baseRow) plain = median(cpuOf(results[0] ?? []));
 
   const compare = (what: string, unit: string, valuesOf: typeof cpuOf, target?: number): Figure => {
@@ -43,12 +42,21 @@ async function measureRow(row: Row, others: readonly Peer[], settings: Settings)
   const hasLatency = row.traffic === 'steady' || row.p99Target !== undefined;
   const latency = hasLatency ? [compare('p99', ' ms', p99Of, row.p99Target)] : [];
 
-  const [now, before] = results.slice(peers.length).map(cpuOf);
-  if (now === undefined || before === undefined) return [cpu, ...latency];
-  const change = ratioOf(`the same ÷ ${released.name}`, row.releaseTarget, now, before);
+  if (row.own !== easegress) return [cpu, ...latency];
+  const change = await compareWithRelease(row, settings);
   return row.releaseTarget === undefined
     ? [{ ...cpu, detail: `${cpu.detail}; ÷ ${released.name}: ${change.value}` }, ...latency]
     : [cpu, change, ...latency];
+}
+
+/**
+ * Both versions get the load at once and without pauses. After a pause V8 may compile again, and two processes of one
+ * version then differ by up to a third.
+ */
+async function compareWithRelease(row: Row, settings: Settings): Promise<Figure> {
+  const rounds = settings.rounds + (settings.short ? 0 : 4);
+  const [now = [], before = []] = await runRow(row, [[easegress, released]], { ...settings, rounds });
+  return ratioOf(`the same ÷ ${released.name}`, row.releaseTarget, cpuOf(now), cpuOf(before));
 }
 
 const cpuOf = (rounds: readonly Round[]): number[] => rounds.map(({ cpuPerRequest }) => cpuPerRequest);

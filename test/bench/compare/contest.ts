@@ -44,15 +44,10 @@ export async function runRow(row: Row, turns: readonly (readonly Peer[])[], sett
       ),
     );
   }
-  const saturated: Row = row.traffic === 'steady' ? { ...row, traffic: 'requests' } : row;
-  for (const contestant of contestants)
-    await ask(contestant, saturated, { dir, seconds: contestant.peer.isCompiled === true ? 1 : warmUpSeconds });
+  const groups = turns.map((peers) => peers.flatMap((peer) => contestants.filter((one) => one.peer === peer)));
+  for (const group of groups) await warmUp(group, row, dir);
   const faults: string[] = [];
-  const series = turns.map((peers) =>
-    peers
-      .flatMap((peer) => contestants.filter((one) => one.peer === peer))
-      .map((contestant) => ({ contestant, rounds: [] as Round[] })),
-  );
+  const series = groups.map((group) => group.map((contestant) => ({ contestant, rounds: [] as Round[] })));
   for (let round = 0; round < settings.rounds; round++) {
     for (const turn of series) {
       await Promise.all(
@@ -69,6 +64,13 @@ export async function runRow(row: Row, turns: readonly (readonly Peer[])[], sett
   faults.push(...(await brokenPromises(gateways, row, dir)));
   if (faults.length > 0) throw new Error(faults.join('\n'));
   return series.flat().map(({ rounds }) => rounds);
+}
+
+/** Gateways that share a turn also share their warm-up, so that none of them idles before its first round. */
+async function warmUp(group: readonly Contestant[], row: Row, dir: string): Promise<void> {
+  const saturated: Row = row.traffic === 'steady' ? { ...row, traffic: 'requests' } : row;
+  const seconds = group.reduce((sum, { peer }) => sum + (peer.isCompiled === true ? 1 : warmUpSeconds), 0);
+  await Promise.all(group.map((contestant) => ask(contestant, saturated, { dir, seconds })));
 }
 
 function taskOf(row: Row, dir: string): Task {
