@@ -112,7 +112,7 @@ export class Http2ClientConnection implements ConnectionRole {
     if (connection.askedAt === 0) connection.askedAt = clock.now;
     const asked = { request, body, to, observer };
     const stream = new ClientStream(connection, id, asked);
-    connection.streams.set(id, stream);
+    connection.streams.add(stream);
     stream.begin(asked, this.scheme);
     return stream;
   }

@@ -18,6 +18,7 @@ import { ReceiveWindows, type WindowOwner } from './receive-windows.ts';
 import { RecentResets } from './recent-resets.ts';
 import { Sender, type SenderOwner } from './sender.ts';
 import type { Stream, StreamOwner } from './stream.ts';
+import { StreamTable } from './stream-table.ts';
 
 interface FrameReceiver {
   readonly waiting: boolean;
@@ -63,7 +64,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner, Window
   readonly limits: StreamLimits;
   readonly sender: Sender;
   readonly windows: ReceiveWindows;
-  readonly streams = new Map<number, Stream>();
+  readonly streams = new StreamTable<Stream>();
   readonly peer = new PeerSettings();
   readonly abuseBudget: AbuseBudget;
   /** Closed by either side; nothing is read any more. */

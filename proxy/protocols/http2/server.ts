@@ -132,7 +132,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
     if (context.closing) this.close();
     const stream = new ServerStream(connection, this, openedStream(id, block, context.scheme, ended));
     if (block.priority !== '') stream.urgency = urgencyOf(block.priority);
-    connection.streams.set(id, stream);
+    connection.streams.add(stream);
     this.heads += block.size;
     this.memory.add(block.size + bytesOfRequest);
     if (!context.keepAlive) this.sendFinalGoaway();
