@@ -9,7 +9,9 @@ import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import type { SqliteThreadRole } from '#proxy/features/mqtt/sqlite/file.ts';
 import type { FirewallThreadRole } from '#proxy/filters/waf/engine/thread.ts';
+import type { dataThreadRole } from '#proxy/runtime/threads/thread-port.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
+import type { hashThreadRole } from '#proxy/toolkit/credentials/passwords/hash-thread.ts';
 import type { Explain } from '#operator/admin/explain/request.ts';
 import type { LocalCommand } from './commands/input/local.ts';
 import type { Terminal } from './commands/terminal.ts';
@@ -128,19 +130,19 @@ async function unknownCommand(name: string): Promise<number> {
 }
 
 async function runDataThread(): Promise<void> {
-  const [{ dataThreadRole }, { hashThreadRole, runHashThread }] = await Promise.all([
-    import('#proxy/runtime/threads/thread-port.ts'),
-    import('#proxy/toolkit/credentials/passwords/hash-thread.ts'),
-  ]);
   const { role } = workerData as { role?: string };
-  if (role === hashThreadRole) return runHashThread();
+  if (role === ('easegress-hash-thread' satisfies typeof hashThreadRole)) {
+    return (await import('#proxy/toolkit/credentials/passwords/hash-thread.ts')).runHashThread();
+  }
   if (role === ('easegress-sqlite-thread' satisfies SqliteThreadRole)) {
     return void (await import('#proxy/features/mqtt/sqlite/thread.ts'));
   }
   if (role === ('easegress-firewall-thread' satisfies FirewallThreadRole)) {
     return void (await import('#proxy/filters/waf/engine/thread.ts'));
   }
-  if (role !== dataThreadRole) throw new Error(`the command runs in no thread of role ${String(role)}`);
+  if (role !== ('easegress-data-thread' satisfies typeof dataThreadRole)) {
+    throw new Error(`the command runs in no thread of role ${String(role)}`);
+  }
   const { holdYoungGeneration } = await import('#proxy/common/process/engine-flags.ts');
   using _young = holdYoungGeneration();
   await import('#proxy/thread.ts');

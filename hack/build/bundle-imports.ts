@@ -76,3 +76,25 @@ export const copiedBundler: Plugin = {
     });
   },
 };
+
+/** Large libraries that many processes never call, each with the export that we use. Their callers cannot await an import. */
+const lazyExports: Readonly<Record<string, string>> = {
+  '@babel/parser': 'export const parse = (...args) => load().parse(...args);',
+  re2js: 'export const RE2JS = /* @__PURE__ */ new Proxy({}, { get: (_, key) => load().RE2JS[key] });',
+};
+
+/** The entry points from which these libraries are built as CommonJS files. */
+export const lazyEntries = Object.keys(lazyExports).map((name) => ({ in: name, out: `chunks/lazy/${name}` }));
+
+/** Loads each of these libraries on first use. */
+export const lazyLibraries: Plugin = {
+  name: 'lazy-libraries',
+  setup(bundler) {
+    const filter = new RegExp(`^(${Object.keys(lazyExports).join('|')})$`);
+    bundler.onResolve({ filter }, ({ path }) => ({ path, namespace: 'lazy' }));
+    bundler.onResolve({ filter: /\.cjs$/, namespace: 'lazy' }, () => ({ external: true }));
+    bundler.onLoad({ filter, namespace: 'lazy' }, ({ path }) => ({
+      contents: `let library; const load = () => (library ??= require('./lazy/${path}.cjs')); ${lazyExports[path]}`,
+    }));
+  },
+};

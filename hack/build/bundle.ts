@@ -24,7 +24,16 @@ import { build, type BuildOptions, type Metafile } from 'esbuild';
 import { buildPage } from '#operator/admin/console/page-build.ts';
 import { buildLibrary } from '#operator/commands/new/library-build.ts';
 import { manifestSchemaText } from '#operator/commands/schema.ts';
-import { bundledGrpc, bundlerPlace, copiedBundler, usedBuiltins, usedZod } from './bundle-imports.ts';
+import {
+  bundledGrpc,
+  bundlerPlace,
+  copiedBundler,
+  lazyEntries,
+  lazyLibraries,
+  usedBuiltins,
+  usedZod,
+} from './bundle-imports.ts';
+import { pruneChunks, requireBanner } from './bundle-chunks.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const modules = ['proxy/features/http3/quic/quic.wasm', 'proxy/filters/waf/coraza/coraza.wasm.br'];
@@ -52,13 +61,20 @@ const options = {
   target: 'node24',
   // The default form reads a file beside its source.
   alias: { '@platformatic/wasm-utils': '@platformatic/wasm-utils/bundled' },
-  // CommonJS dependencies call require() for node: modules. Others import createRequire themselves.
-  banner: {
-    js: `import { createRequire as requireAt } from 'node:module';\nconst require = requireAt(import.meta.url);`,
-  },
-  plugins: [usedBuiltins, usedZod, bundledGrpc, copiedBundler],
+  banner: { js: requireBanner },
+  plugins: [usedBuiltins, usedZod, bundledGrpc, copiedBundler, lazyLibraries],
   logLevel: 'warning',
   metafile: true,
+} satisfies BuildOptions;
+
+const lazyOptions = {
+  ...options,
+  entryPoints: lazyEntries,
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  splitting: false,
+  banner: { js: "'use strict';" },
+  plugins: [],
 } satisfies BuildOptions;
 
 async function writeBundle(dist: string): Promise<void> {
@@ -88,7 +104,9 @@ async function bundle(output: Pick<BuildOptions, 'outdir' | 'write'>): Promise<s
     bundledConsolePage: JSON.stringify(JSON.stringify(page.texts)),
   };
   const { metafile } = await build({ ...options, ...output, define });
-  return placesOf([metafile, page.metafile]);
+  if (output.write !== false) pruneChunks(metafile, root);
+  const lazy = await build({ ...lazyOptions, ...output });
+  return placesOf([metafile, lazy.metafile, page.metafile]);
 }
 
 /** The workers of inline functions cannot read files, so the bundle holds their code as a text (proxy/features/functions/program.ts). */

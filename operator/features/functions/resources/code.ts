@@ -12,6 +12,8 @@ export function codeFault(code: string): string {
   const key = shortDigest(code);
   let fault = known.get(key);
   if (fault === undefined) {
+    // In the bundle, the first call loads the parser, which the timeout must not interrupt.
+    parse('');
     fault = withinTime(() => faultOf(code));
     known.set(key, fault);
   }

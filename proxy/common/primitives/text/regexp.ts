@@ -408,8 +408,10 @@ function classCost(piece: string, folds: boolean): number {
 }
 
 export function compileRe2(pattern: string): RE2JS {
+  // In the bundle, the first access loads re2js. If that fails, the pattern is not to blame.
+  const flags = RE2JS.DOTALL;
   try {
-    return RE2JS.compile(pattern, RE2JS.DOTALL);
+    return RE2JS.compile(pattern, flags);
   } catch (error) {
     const reason = error instanceof Error ? error.message.replace('error parsing regexp: ', '') : 'unknown';
     // Hide the flag that was prepended to the user's pattern.
