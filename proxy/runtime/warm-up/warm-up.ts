@@ -49,9 +49,10 @@ export async function warmUp({ usesTls, maxMs, maxRequests }: WarmUpRequest, dep
     const timeout = new Promise<void>((resolve) => cleanup.defer(runLater(maxMs, resolve)));
     using _peers = peers;
     await peers.listen();
+    const isolated = { ...deps, start: isolatedSettings(deps.start) };
     let { port } = peers.server;
     for (const kind of ['Ingress', 'HTTPServer'] as const) {
-      port = await openHop({ kind, address: peers.server.host, serverPort: port, usesTls }, deps, cleanup);
+      port = await openHop({ kind, address: peers.server.host, serverPort: port, usesTls }, isolated, cleanup);
     }
     const runClient = async (): Promise<void> => {
       while (peers.server.listening && peers.answered < maxRequests && !deps.hasClients())
@@ -67,7 +68,7 @@ export async function warmUp({ usesTls, maxMs, maxRequests }: WarmUpRequest, dep
 /** Starts a data plane, and returns the port that the system chose for its listener. */
 async function openHop(hop: Hop, deps: WarmUpDeps, cleanup: AsyncDisposableStack): Promise<number> {
   let port = 0;
-  const plane = deps.startPlane(isolatedSettings(deps.start), () => ({
+  const plane = deps.startPlane(deps.start, () => ({
     transport: (_content, { address }) => void (port = address.port),
   }));
   cleanup.defer(async () => void (await plane.drain(0, 0)));
@@ -95,7 +96,8 @@ function isolatedSettings(start: ThreadStart): ThreadStart {
     graceMs: 0,
     firstPage: new SharedArrayBuffer(firstPageBytes),
     arena: createArena(0),
-    addresses: createAddressTable(1),
+    // Without a limit per address, the table needs no counters.
+    addresses: createAddressTable(0),
     clients: createClientCounters(1),
     restrictUpstreams: false,
     allowUpstreams: [],
