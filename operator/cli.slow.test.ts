@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, mkdtempDisposable, rm, writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
@@ -20,6 +20,17 @@ function easegress(...argv: string[]): Promise<Outcome> {
     });
   });
 }
+
+it.each([
+  ['re2js', 'HTTPServer', { port: 8080, rules: [{ hostRegexp: 'a(', paths: [] }] }, 'missing closing )'],
+  ['Babel', 'FunctionSpec', { runtime: 'inline', source: { inline: 'export default (' } }, 'Unexpected token'],
+])('loads %s when an object needs it', async (_library, kind, spec, problem) => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-cli-'));
+  const object = { apiVersion: 'easegress.megaease.com/v1alpha1', kind, metadata: { name: 'a' }, spec };
+  await writeFile(join(folder.path, 'a.yaml'), JSON.stringify(object));
+  const { stdout, stderr } = await easegress('validate', folder.path);
+  expect(stdout + stderr).toContain(problem);
+});
 
 describe('the command line', () => {
   it.each<[string, string[], number, RegExp]>([
