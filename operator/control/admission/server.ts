@@ -16,6 +16,7 @@ import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { trackSockets } from '#proxy/common/process/http-server.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
 import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/common/process/unverified-limits.ts';
 import { TimeShares, type TimeShare } from '#proxy/common/process/time-shares.ts';
@@ -101,6 +102,7 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
       connectionsCheckingInterval: 1_000,
     },
   });
+  const destroySockets = trackSockets(server.server);
   const unverifiedSockets = new UnverifiedConnections(server.server, bounds.connections);
   // A failed handshake is the client's problem, so it is only counted.
   server.server.on('tlsClientError', () => counts.malformed++);
@@ -127,6 +129,7 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
     renew,
     async [Symbol.asyncDispose]() {
       cancel();
+      destroySockets();
       await server.close();
     },
   };

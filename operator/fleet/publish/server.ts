@@ -15,7 +15,7 @@ import { streamPath } from '#proxy/common/contract/messages.ts';
 import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
-import { listen } from '#proxy/common/process/http-server.ts';
+import { listen, trackSockets } from '#proxy/common/process/http-server.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
 import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/common/process/unverified-limits.ts';
@@ -109,6 +109,7 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
   const { verifier, unready = () => false } = options;
   const handlers = new Map([[streamPath, proxyHandler(sessions, verifier, unready)], ...(options.handlers ?? [])]);
   const connections = new Set<PushConnection>();
+  const destroySockets = trackSockets(server);
   // Count from the TCP accept, because a peer that never starts a handshake also holds a descriptor.
   const unverifiedSockets = new UnverifiedConnections(
     server,
@@ -144,7 +145,7 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
       clearInterval(renewal);
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       sessions.end('operator is going away');
-      const timeoutTimer = setTimeout(() => connections.forEach((connection) => connection.destroy()), times.goodbye);
+      const timeoutTimer = setTimeout(destroySockets, times.goodbye);
       for (const connection of connections) connection.close();
       await closed;
       clearTimeout(timeoutTimer);
@@ -188,10 +189,6 @@ class PushConnection {
 
   close(): void {
     if (!this.session.destroyed) this.session.close();
-  }
-
-  destroy(): void {
-    this.session.destroy();
   }
 
   private async accept(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Promise<void> {

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
-import type { AddressInfo, Server } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Address } from '../primitives/net/address.ts';
 
 /** Milliseconds. */
@@ -27,6 +27,19 @@ export async function listen(server: Server, { host, port }: Address): Promise<n
 export function closeServer(server: HttpServer): Promise<void> {
   server.closeAllConnections();
   return new Promise((resolve) => server.close(() => resolve()));
+}
+
+/**
+ * Returns a function that destroys the TCP connections of a TLS server. Node's own ways miss those that are still in
+ * their handshake, and a closed HTTP/2 session waits for its peer without a time limit.
+ */
+export function trackSockets(server: Server): () => void {
+  const sockets = new Set<Socket>();
+  server.on('connection', (socket) => {
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
+  });
+  return () => sockets.forEach((socket) => socket.destroy());
 }
 
 export function bearerToken(authorization = ''): string | undefined {
