@@ -2,7 +2,7 @@
 // the namespace of its release. test/interop/observability makes each of them fire in Prometheus.
 
 import { grpcFailures } from '#proxy/protocols/exchange/grpc.ts';
-import { ledgers } from '#proxy/common/contract/reports/accounts.ts';
+import { ledgers } from '#proxy/common/contract/reports/budgets.ts';
 
 interface Alert {
   readonly alert: string;

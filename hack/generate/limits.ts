@@ -1,6 +1,6 @@
 // Generates the limits page. All numbers are read from the code that enforces them, so the page is always correct.
 
-import { maxSharedBudgets } from '#proxy/common/contract/reports/budget-use.ts';
+import { maxReportedCounters } from '#proxy/common/contract/reports/rate-use.ts';
 import { maxStates } from '#proxy/common/contract/reports/live-state.ts';
 import { maxReportBytes, maxUnitBytes } from '#proxy/common/contract/messages.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
@@ -9,7 +9,7 @@ import { maxEncoderStreams } from '#proxy/toolkit/compression/compressed-body.ts
 import { mirrorLimits } from '#proxy/toolkit/pools/mirror-call.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/protocols/http/limits.ts';
-import { maxBudgets } from '#proxy/upstream/limits/budget-table.ts';
+import { maxFleetCounters } from '#proxy/limits/rate/fleet-counter-table.ts';
 import { maxClientHelloBytes } from '#proxy/listeners/tls/client-hello.ts';
 import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
@@ -366,13 +366,13 @@ function processes(): Row[] {
     ],
     [
       'counters of all rate limits with `scope: fleet`, one for each route or client in a period',
-      `${count(maxBudgets)}; above half of that, a few clients may not get a counter`,
+      `${count(maxFleetCounters)}; above half of that, a few clients may not get a counter`,
       none,
       'further clients are limited per proxy; `easegress_filter_events_total{event="crowded"}`',
     ],
     [
       'such counters that proxies share in one round',
-      count(maxSharedBudgets),
+      count(maxReportedCounters),
       none,
       'the others wait for a later round, with an equal share on each proxy; `easegress_proxy_limit_shares_truncated`',
     ],

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { usageCsv, type UsageRow } from '#operator/control/usage/usage-rows.ts';
-import { measures } from '#proxy/common/contract/reports/accounts.ts';
+import { measures } from '#proxy/common/contract/reports/budgets.ts';
 import { oneOf, readCommandLine } from '#proxy/common/process/flags.ts';
 import { aligned, printed } from './print.ts';
 import type { Terminal } from './terminal.ts';

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import { addressOf, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import type { AddressSlots } from './address-slots.ts';
-import { Arrival } from './arrival.ts';
+import { PendingConnection } from './pending-connection.ts';
 
 /** Longer than any pause of a thread. */
 const timeoutMs = 1_000;
@@ -14,8 +14,8 @@ const maxWaiting = 64;
 
 export interface AddressLimiterOwner {
   /** `rest`: data that was already read, or null. */
-  begin(arrival: Arrival, rest: Buffer | null): void;
-  turnAway(arrival: Arrival): void;
+  begin(pending: PendingConnection, rest: Buffer | null): void;
+  turnAway(pending: PendingConnection): void;
 }
 
 interface Wait {
@@ -30,7 +30,7 @@ export class AddressLimiter {
   private slots: AddressSlots;
   /** Counters of the port, if it has its own limit. */
   private own: AddressSlots | null = null;
-  private readonly waiting = new Map<Arrival, Wait>();
+  private readonly waiting = new Map<PendingConnection, Wait>();
   private readonly held = new Map<ServedConnection, () => void>();
 
   /** `scope` identifies the port in `shared`, which has the counters of all ports. */
@@ -52,14 +52,14 @@ export class AddressLimiter {
     this.slots = this.own;
   }
 
-  enter(arrival: Arrival, rest: Buffer | null): void {
-    if (this.take(arrival.socket)) {
-      this.owner.begin(arrival, rest);
+  enter(pending: PendingConnection, rest: Buffer | null): void {
+    if (this.take(pending.socket)) {
+      this.owner.begin(pending, rest);
     } else if (this.waiting.size < maxWaiting) {
-      arrival.socket.pause();
-      this.waiting.set(arrival, { rest, until: performance.now() + timeoutMs });
+      pending.socket.pause();
+      this.waiting.set(pending, { rest, until: performance.now() + timeoutMs });
     } else {
-      this.owner.turnAway(arrival);
+      this.owner.turnAway(pending);
     }
   }
 
@@ -70,20 +70,20 @@ export class AddressLimiter {
 
   /** Called when the connection has been closed. */
   forget(connection: ServedConnection): void {
-    if (connection instanceof Arrival) this.waiting.delete(connection);
+    if (connection instanceof PendingConnection) this.waiting.delete(connection);
     this.held.get(connection)?.();
     this.held.delete(connection);
   }
 
   /** Checks waiting connections again, because other threads may have closed some. */
   sweep(now: number): void {
-    for (const [arrival, { rest, until }] of this.waiting) {
-      if (this.take(arrival.socket)) {
-        this.waiting.delete(arrival);
-        this.owner.begin(arrival, rest);
+    for (const [pending, { rest, until }] of this.waiting) {
+      if (this.take(pending.socket)) {
+        this.waiting.delete(pending);
+        this.owner.begin(pending, rest);
       } else if (now > until) {
-        this.waiting.delete(arrival);
-        this.owner.turnAway(arrival);
+        this.waiting.delete(pending);
+        this.owner.turnAway(pending);
       }
     }
   }

@@ -18,7 +18,7 @@ import { AddressSlots } from './address-slots.ts';
 import { ClientSlots } from './client-slots.ts';
 import { releaseSlot, takeSlot } from './connection-slots.ts';
 import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
-import { Arrival, type ArrivalOwner } from './arrival.ts';
+import { PendingConnection, type PendingConnectionOwner } from './pending-connection.ts';
 import type { ListenerOptions } from './listener-options.ts';
 import type { Relayed } from './proxy-header.ts';
 
@@ -31,7 +31,7 @@ export interface ListenerCounters {
   turnedAway: number;
 }
 
-export interface AdmissionOwner extends ArrivalOwner, Pick<AddressLimiterOwner, 'begin'> {
+export interface AdmissionOwner extends PendingConnectionOwner, Pick<AddressLimiterOwner, 'begin'> {
   readonly context: ServerContext;
   /** The connections that count against the limit of the port. */
   readonly open: Set<ServedConnection>;
@@ -43,7 +43,7 @@ const anyClients = new ClientSlots(0);
 export class Admission implements AddressLimiterOwner {
   readonly counters: ListenerCounters = { accepted: 0, open: 0, waiting: 0, turnedAway: 0 };
   /** Connections above the limit of the port, oldest first. */
-  readonly waiting = new Set<Arrival>();
+  readonly waiting = new Set<PendingConnection>();
   private readonly options: ListenerOptions;
   private readonly owner: AdmissionOwner;
   /** Ports with TLS or another protocol than HTTP let all connections wait until start(). */
@@ -99,7 +99,7 @@ export class Admission implements AddressLimiterOwner {
   release(connection: ServedConnection): void {
     this.counters.open--;
     this.clients.leave();
-    if (this.waiting.delete(connection as Arrival)) {
+    if (this.waiting.delete(connection as PendingConnection)) {
       this.counters.waiting--;
     } else {
       this.owner.open.delete(connection);
@@ -115,11 +115,11 @@ export class Admission implements AddressLimiterOwner {
     if (!this.clients.take()) return this.refuse(socket, 'descriptors');
     if (this.ready && takeSlot(this.options, this.maxConnections)) {
       this.counters.open++;
-      this.admit(new Arrival(socket, this.owner));
+      this.admit(new PendingConnection(socket, this.owner));
     } else if (this.waiting.size < this.options.limits.maxWaiting) {
       this.counters.open++;
       this.counters.waiting++;
-      this.waiting.add(new Arrival(socket, this.owner));
+      this.waiting.add(new PendingConnection(socket, this.owner));
       this.stats[statIndex.waiting] = this.counters.waiting;
     } else {
       this.clients.leave();
@@ -165,33 +165,33 @@ export class Admission implements AddressLimiterOwner {
     this.stats[word] = (this.stats[word] as number) + 1;
   }
 
-  private admit(arrival: Arrival): void {
-    this.owner.open.add(arrival);
-    if (this.relays.size > 0 && this.relays.has(addressOf(arrival.socket))) {
-      arrival.awaitRelayed(this.owner.context.limits.headerTimeout);
+  private admit(pending: PendingConnection): void {
+    this.owner.open.add(pending);
+    if (this.relays.size > 0 && this.relays.has(addressOf(pending.socket))) {
+      pending.awaitRelayed(this.owner.context.limits.headerTimeout);
     } else {
-      this.addresses.enter(arrival, null);
+      this.addresses.enter(pending, null);
     }
   }
 
-  onRelayed(arrival: Arrival, relayed: Relayed | null, rest: Buffer): void {
-    if (relayed !== null) setClientAddress(arrival.socket, relayed);
+  onRelayed(pending: PendingConnection, relayed: Relayed | null, rest: Buffer): void {
+    if (relayed !== null) setClientAddress(pending.socket, relayed);
     // Health checks of a load balancer do not count as a client.
-    if (relayed === null) this.begin(arrival, rest);
-    else this.addresses.enter(arrival, rest);
+    if (relayed === null) this.begin(pending, rest);
+    else this.addresses.enter(pending, rest);
   }
 
   /** The client address has reached its limit. */
-  turnAway(arrival: Arrival): void {
-    this.refuse(arrival.socket, 'address');
+  turnAway(pending: PendingConnection): void {
+    this.refuse(pending.socket, 'address');
   }
 
   private admitWaiting(): void {
-    for (const arrival of this.waiting) {
+    for (const pending of this.waiting) {
       if (!takeSlot(this.options, this.maxConnections)) return;
-      this.waiting.delete(arrival);
+      this.waiting.delete(pending);
       this.counters.waiting--;
-      this.admit(arrival);
+      this.admit(pending);
     }
   }
 
@@ -200,7 +200,7 @@ export class Admission implements AddressLimiterOwner {
     return this.trustedPeers.has(address) || this.relays.has(address) ? '' : clientNetwork(address);
   }
 
-  begin(arrival: Arrival, rest: Buffer | null): void {
-    this.owner.begin(arrival, rest);
+  begin(pending: PendingConnection, rest: Buffer | null): void {
+    this.owner.begin(pending, rest);
   }
 }

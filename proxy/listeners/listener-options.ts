@@ -11,15 +11,15 @@ import type { RawService } from './raw-connection.ts';
 import type { TlsDeps } from './tls/tls-acceptor.ts';
 import type { DispatcherOwner, HostTlsSource } from './tls/tls-dispatcher.ts';
 import type { Transport, TransportOwner } from './transport.ts';
-import type { Arrival, ArrivalOwner } from './arrival.ts';
+import type { PendingConnection, PendingConnectionOwner } from './pending-connection.ts';
 
 /** The ways in which a listener can serve a new connection. */
-export type ArrivalTaker = Pick<ArrivalOwner, 'onStarted' | 'onTls'> &
+export type ConnectionHandlers = Pick<PendingConnectionOwner, 'onStarted' | 'onTls'> &
   Pick<DispatcherOwner, 'onStream' | 'willTerminate'>;
 
 export interface ListenerOptions {
   /** Decides instead of the listener how each admitted connection is served. */
-  readonly intercept?: ((arrival: Arrival, listener: ArrivalTaker) => void) | undefined;
+  readonly intercept?: ((pending: PendingConnection, listener: ConnectionHandlers) => void) | undefined;
   readonly content: ListenerContent;
   readonly handler: ExchangeHandler;
   readonly limits: ConnectionLimits;

@@ -13,7 +13,7 @@ import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/cloc
 import { copyClientAddress, type ServedConnection, type ServerContext } from '#proxy/protocols/http/server-context.ts';
 import { readCheaply } from '#proxy/protocols/http/socket-events.ts';
 import { Admission, type AdmissionOwner, type ListenerCounters } from './admission.ts';
-import { Arrival } from './arrival.ts';
+import { PendingConnection } from './pending-connection.ts';
 import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
 import { MemorySweep } from './memory-sweep.ts';
@@ -66,7 +66,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   private isTcp = false;
   private readonly mesh: MeshAcceptor;
   /** Raw sockets during their TLS handshake. */
-  private readonly handshakes = new Map<Socket, Arrival>();
+  private readonly handshakes = new Map<Socket, PendingConnection>();
   /** The TLS routes of sockets that are relayed as plain TCP after their handshake. */
   private readonly terminating = new WeakMap<Socket, StreamRoute>();
   private accepting = true;
@@ -215,26 +215,26 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     this.admission.sweep(now);
   }
 
-  onStarted(arrival: Arrival, protocol: ProtocolName, first: Buffer): void {
-    if (this.mesh.refusesCleartext(arrival)) return;
-    this.open.delete(arrival);
-    this.serve(arrival.socket, protocol).receive(first);
+  onStarted(pending: PendingConnection, protocol: ProtocolName, first: Buffer): void {
+    if (this.mesh.refusesCleartext(pending)) return;
+    this.open.delete(pending);
+    this.serve(pending.socket, protocol).receive(first);
   }
 
-  onTls(arrival: Arrival, hello: Buffer): void {
-    this.handshakes.set(arrival.socket, arrival);
-    this.mesh.accept(arrival, hello);
+  onTls(pending: PendingConnection, hello: Buffer): void {
+    this.handshakes.set(pending.socket, pending);
+    this.mesh.accept(pending, hello);
   }
 
   onSecure(raw: Socket, socket: TLSSocket): void {
-    const arrival = this.handshakes.get(raw);
-    if (arrival === undefined) {
+    const pending = this.handshakes.get(raw);
+    if (pending === undefined) {
       socket.destroy();
       return;
     }
     this.handshakes.delete(raw);
-    arrival.handedOver();
-    this.open.delete(arrival);
+    pending.handedOver();
+    this.open.delete(pending);
     copyClientAddress(socket, raw);
     const route = this.terminating.get(raw);
     if (route !== undefined) return this.relay(socket.pause(), route);
@@ -245,11 +245,11 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     if (connection.peer?.tls?.clientPolicy !== undefined) this.closeIfOutdated(connection);
   }
 
-  onStream(arrival: Arrival, route: StreamRoute, rest: Buffer | null): void {
-    arrival.secure(rest);
-    this.handshakes.delete(arrival.socket);
-    this.open.delete(arrival);
-    this.relay(arrival.socket, route);
+  onStream(pending: PendingConnection, route: StreamRoute, rest: Buffer | null): void {
+    pending.secure(rest);
+    this.handshakes.delete(pending.socket);
+    this.open.delete(pending);
+    this.relay(pending.socket, route);
   }
 
   willTerminate(raw: Socket, route: StreamRoute): void {
@@ -271,7 +271,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
 
   onClosed(connection: ServedConnection): void {
     connection.memory?.close();
-    if (connection instanceof Arrival) this.handshakes.delete(connection.socket);
+    if (connection instanceof PendingConnection) this.handshakes.delete(connection.socket);
     this.admission.release(connection);
     if (this.counters.open === 0) this.onEmpty?.();
     this.stopClock();
@@ -283,8 +283,8 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     return connection;
   }
 
-  onRelayed(arrival: Arrival, relayed: Relayed | null, rest: Buffer): void {
-    this.admission.onRelayed(arrival, relayed, rest);
+  onRelayed(pending: PendingConnection, relayed: Relayed | null, rest: Buffer): void {
+    this.admission.onRelayed(pending, relayed, rest);
   }
 
   onUnrelayed(): void {
@@ -292,31 +292,31 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   }
 
   /** Starts to serve an admitted connection. `rest`: data that was already read, or null. */
-  begin(arrival: Arrival, rest: Buffer | null): void {
-    if (this.options.intercept !== undefined) return this.options.intercept(arrival, this);
+  begin(pending: PendingConnection, rest: Buffer | null): void {
+    if (this.options.intercept !== undefined) return this.options.intercept(pending, this);
     const { acceptor } = this;
     const route = this.isTcp ? (this.options.hostTls?.streamOf('') ?? null) : null;
-    if (route !== null) return this.onStream(arrival, route, rest);
+    if (route !== null) return this.onStream(pending, route, rest);
     if (acceptor === null && this.service !== undefined) {
-      arrival.secure(rest);
-      this.open.delete(arrival);
-      this.open.add(new RawConnection(arrival.socket, this.context, this.service));
+      pending.secure(rest);
+      this.open.delete(pending);
+      this.open.add(new RawConnection(pending.socket, this.context, this.service));
       return;
     }
     if (acceptor === null) {
-      arrival.admit(this.context.keepAliveTimeout);
-      if (rest !== null && rest.length > 0) arrival.receive(rest);
+      pending.admit(this.context.keepAliveTimeout);
+      if (rest !== null && rest.length > 0) pending.receive(rest);
       return;
     }
-    this.handshakes.set(arrival.socket, arrival);
-    acceptor.accept(arrival, rest);
+    this.handshakes.set(pending.socket, pending);
+    acceptor.accept(pending, rest);
   }
 
   private stopAccepting(): void {
     this.accepting = false;
     this.sockets.close();
     this.transport?.stop();
-    for (const arrival of this.admission.waiting) arrival.close();
+    for (const pending of this.admission.waiting) pending.close();
     this.stopClock();
   }
 
@@ -338,7 +338,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
 
   private destroyAll(): Cut {
     const cut = { ...nothingCut(), connections: this.counters.open };
-    for (const arrival of this.admission.waiting) arrival.destroy();
+    for (const pending of this.admission.waiting) pending.destroy();
     for (const connection of this.open) {
       connection.countCut(cut);
       connection.destroy();

@@ -1,4 +1,5 @@
-// Protocols that ports support. A new protocol needs an entry here, with its ALPN name, and its first bytes in arrival.ts.
+// Protocols that ports support. A new protocol needs an entry here, with its ALPN name, and its first bytes in
+// pending-connection.ts.
 
 import type { Socket } from 'node:net';
 import type { ServedConnection, ServerContext } from '#proxy/protocols/http/server-context.ts';

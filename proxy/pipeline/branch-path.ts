@@ -2,7 +2,7 @@
 
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
-import { hasParentSegment, leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { hasParentSegment, prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { escapeUrl, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import type { Context } from './context.ts';
 
@@ -21,11 +21,11 @@ export function compileBranchPath(template: string): (ctx: Context) => void {
       const index = regexp?.groupNames[piece] ?? Number(piece);
       if (!(index in groups))
         throw new Error(`the path ${template} needs the group ${piece}; add it to \`pathRegexp\` of the route`);
-      if (groups[index] === '.') throw new PathError(leavesPrefix);
+      if (groups[index] === '.') throw new PathError(prefixEscapeMessage);
       return encodeURIComponent((groups[index] ?? '').toWellFormed());
     });
     const target = filled.join('');
-    if (hasParentSegment(rawPathOf(target))) throw new PathError(leavesPrefix);
+    if (hasParentSegment(rawPathOf(target))) throw new PathError(prefixEscapeMessage);
     request.target = hasQuery ? target.replace(/\?$/, '') : target + rawQueryOf(request.target);
   };
 }

@@ -1,9 +1,9 @@
 // The consumers and plans that a filter can look up. A directory changes in place, one unit at a time.
 
 import { hash } from 'node:crypto';
-import { accountOf, type Measure } from '#proxy/common/contract/reports/accounts.ts';
+import { budgetIdOf, type Measure } from '#proxy/common/contract/reports/budgets.ts';
 import type { ConsumerContent, ConsumersContent, PlanContent } from '#proxy/common/contract/units/consumers-unit.ts';
-import { type AccountKey, accountKey } from '#proxy/upstream/limits/account-table.ts';
+import { type BudgetKey, budgetKey } from '#proxy/limits/usage/budget-table.ts';
 
 export class Consumer {
   readonly content: ConsumerContent;
@@ -11,15 +11,15 @@ export class Consumer {
   /** Its ID in the table of rate limits, and the period for which that was computed. */
   rateId = 0;
   ratePeriodMs = 0;
-  private readonly accounts: Partial<Record<Measure, AccountKey>> = {};
+  private readonly budgetKeys: Partial<Record<Measure, BudgetKey>> = {};
 
   constructor(content: ConsumerContent, directory: ConsumerDirectory) {
     this.content = content;
     this.directory = directory;
   }
 
-  account(measure: Measure): AccountKey {
-    return (this.accounts[measure] ??= accountKey(accountOf(this.directory.owner, this.content.name, measure)));
+  budgetKey(measure: Measure): BudgetKey {
+    return (this.budgetKeys[measure] ??= budgetKey(budgetIdOf(this.directory.owner, this.content.name, measure)));
   }
 }
 

@@ -15,7 +15,7 @@ import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Regexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { Forwarder, ForwarderSettings, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
-import type { Arrival } from './arrival.ts';
+import type { OriginalRequest } from './original-request.ts';
 import type { Background } from './background.ts';
 import type { DataThread } from './data-thread.ts';
 import type { Packet } from './packet.ts';
@@ -126,7 +126,7 @@ export interface RequestContext {
    */
   encodeGrpc: ((headers: HeaderList, body: Body | null) => Body | null) | null;
   /** Null unless a filter on the route `caches`. */
-  readonly arrival: Arrival | null;
+  readonly originalRequest: OriginalRequest | null;
   /** A `CacheOffer` for the pools that the client's request reaches later. The pipeline only carries it. */
   cacheOffer: object | null;
   /** The client's address after trusted forwarding headers. */
@@ -189,7 +189,7 @@ export interface RequestContext {
 }
 
 /** Records the `metrics` of a filter kind. */
-export interface Meter {
+export interface FilterMetricsRecorder {
   /** Status 0 = no response. */
   request(status: number, durationMs: number): void;
   /** `index` is a position in `failures` followed by `counters`. */
@@ -244,7 +244,7 @@ export interface FilterScope {
   /** Returns a counter for an event that the schema cannot list. Null if the filter has too many. */
   counter(event: string): ((amount?: number) => void) | null;
   /** `value` is the value of the field that the schema's `metrics` names. Only while `create` runs. */
-  meter(value: string): Meter;
+  meter(value: string): FilterMetricsRecorder;
   /** Only while `create` runs. */
   thread(): DataThread;
   /** Counters shared by all data threads of this proxy, under a key that is stable across unit versions. */
@@ -295,7 +295,7 @@ export interface FilterInstance<R extends string = string> extends HasStates {
   readonly connects?: true;
   /** Replaces the default of `clientMaxBodySize` for routes to its pipeline. */
   readonly maxBodySize?: number;
-  /** It caches responses, and needs `ctx.arrival`. */
+  /** It caches responses, and needs `ctx.originalRequest`. */
   readonly caches?: boolean;
   /** It `answers` CORS preflights or `edits` their response. No other filter runs if OPTIONS has no route. */
   readonly preflights?: 'answers' | 'edits';

@@ -5,7 +5,7 @@
 // Context if two branches that run at the same time need different values.
 
 import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
-import type { Arrival } from './arrival.ts';
+import type { OriginalRequest } from './original-request.ts';
 import type { Consumer } from './consumer-directory.ts';
 import type { PipelineRequest, RequestContext, RoutePath } from './filter.ts';
 import type { Packet } from './packet.ts';
@@ -32,7 +32,7 @@ export class SharedState {
   /** See `FilterInstance.preflights`. */
   isPreflightOnly = false;
   maxBodySize = -1;
-  arrival: Arrival | null = null;
+  originalRequest: OriginalRequest | null = null;
   waited = 0;
   trace: RequestTrace | null = null;
   /** Set by the MQTT broker's hooks. */
@@ -100,8 +100,8 @@ export abstract class SharedStateAccessors {
     return this.shared.maxBodySize;
   }
 
-  get arrival(): Arrival | null {
-    return this.shared.arrival;
+  get originalRequest(): OriginalRequest | null {
+    return this.shared.originalRequest;
   }
 
   get waited(): number {

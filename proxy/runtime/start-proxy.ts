@@ -30,7 +30,7 @@ import { backendText } from '#proxy/runtime/main/metrics/backend-metrics.ts';
 import { registerNginxMetrics } from '#proxy/runtime/main/metrics/nginx-metrics.ts';
 import { registerEasegressMetrics } from '#proxy/runtime/main/metrics/easegress-metrics.ts';
 import { registerLimitMetrics } from '#proxy/runtime/main/fleet/fleet-limits.ts';
-import { shareAccounts } from '#proxy/runtime/main/fleet/fleet-accounts.ts';
+import { shareBudgets } from '#proxy/runtime/main/fleet/fleet-budgets.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/main/metrics/runtime-metrics.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startServing } from '#proxy/runtime/main/serving.ts';
@@ -140,8 +140,8 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
   registerTlsMetrics(metrics, serving.series);
   registerSpanMetrics(metrics, serving.series);
-  registerLimitMetrics(metrics, runtime.memory.budgets);
-  const handOverUsage = shareAccounts(runtime.fleet, runtime.memory.accounts, metrics);
+  registerLimitMetrics(metrics, runtime.memory.fleetCounters);
+  const handOverUsage = shareBudgets(runtime.fleet, runtime.memory.budgets, metrics);
   registerDemandMetrics(metrics, serving.parts);
   answerAboutRequests(runtime, metrics);
   run.use(manageCache(serving, { log, metrics }));
@@ -158,7 +158,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   await options.pages?.(admin, metrics);
   const source = run.use(options.source?.(settings, log) ?? sourceOf(settings, log, added));
   if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));
-  if (settings.units !== '') for (const table of runtime.memory.accounts.values()) table.countAlone();
+  if (settings.units !== '') for (const table of runtime.memory.budgets.values()) table.countAlone();
   await source.start(options.sink?.(runtime) ?? runtime);
   log.info({ proxy: settings.name, admin: admin.port, threads: settings.threads, build }, 'proxy has started');
 

@@ -6,7 +6,7 @@ import { Agent, get } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RateLimit } from '#proxy/upstream/limits/rate-limit.ts';
+import { RateLimit } from '#proxy/limits/rate/rate-limit.ts';
 import { debugPage, Fleet, type Member } from '#test/support/gateway/fleet.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';

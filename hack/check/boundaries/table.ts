@@ -30,6 +30,7 @@ export const levels: Readonly<Record<string, number>> = {
   'proxy/listeners': 3,
   'proxy/router': 3,
   'proxy/upstream': 3,
+  'proxy/limits': 2.5,
   'proxy/protocols': 2,
   'proxy/common': 1,
 };

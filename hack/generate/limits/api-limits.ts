@@ -1,7 +1,7 @@
 // The rows of the limits page for consumers, OpenAPI documents and the firewall.
 
 import { maxConsumers } from '#operator/features/consumers/compile/directory.ts';
-import { ledgers } from '#proxy/common/contract/reports/accounts.ts';
+import { ledgers } from '#proxy/common/contract/reports/budgets.ts';
 import { apiProblemLimits } from '#proxy/common/contract/reports/api-problems.ts';
 import { wafLimits } from '#proxy/common/contract/reports/firewall.ts';
 import { count, size } from '../amounts.ts';

@@ -4,7 +4,7 @@ import { maxHeldBytes } from '#proxy/toolkit/kafka/batches.ts';
 import { maxHashCosts } from '#proxy/common/contract/mosquitto-files.ts';
 import { maxWaitingChecks } from '#proxy/features/mqtt/access/passwords.ts';
 import { defaultBrokerSettings as defaults, fixedLimits as fixed } from '#proxy/features/mqtt/broker-settings.ts';
-import { maxRunMs, maxWaitingBytes, runBytes } from '#proxy/features/mqtt/packet-pipelines.ts';
+import { maxRunMs, maxWaitingBytes, runOverheadBytes } from '#proxy/features/mqtt/packet-pipelines.ts';
 
 type Format = (value: number) => string;
 
@@ -29,7 +29,7 @@ export function mqttConnectionRows(count: Format, size: Format): (readonly [stri
       '[the packet is refused](../guides/mqtt.md#verdicts)',
     ],
     [
-      `packets of one type that wait in their pipeline; each counts ${size(runBytes)} more than its topic and payload`,
+      `packets of one type that wait in their pipeline; each counts ${size(runOverheadBytes)} more than its topic and payload`,
       size(maxWaitingBytes),
       'none',
       '[further packets are refused](../guides/mqtt.md#verdicts)',

@@ -7,7 +7,7 @@ import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Relay } from '#operator/fleet/publish/fleet-parts.ts';
 import { fastIntervalMs } from '#proxy/common/contract/reports/fleet-topics.ts';
-import { ledgerReport, type LedgerTopic } from '#proxy/common/contract/reports/accounts.ts';
+import { ledgerReport, type LedgerTopic } from '#proxy/common/contract/reports/budgets.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { Ledger, type LedgerDeps } from './ledger.ts';
 import { type Storage, storageOf, type StoragePlace } from './storage.ts';

@@ -3,31 +3,31 @@
 import { expect, it } from 'vitest';
 import { maxMessageBytes, maxReportBytes } from '#proxy/common/contract/messages.ts';
 import {
-  accountOf,
+  budgetIdOf,
   ledgers,
   type LedgerTopic,
-  type AccountLimits,
+  type BudgetLimits,
   type LedgerReport,
-} from '#proxy/common/contract/reports/accounts.ts';
-import { AccountExchange } from '#proxy/upstream/limits/account-exchange.ts';
-import { accountKey, AccountTable, type Settle } from '#proxy/upstream/limits/account-table.ts';
+} from '#proxy/common/contract/reports/budgets.ts';
+import { BudgetExchange } from '#proxy/limits/usage/budget-exchange.ts';
+import { budgetKey, BudgetTable, type Settle } from '#proxy/limits/usage/budget-table.ts';
 import { fc } from '#test/support/property.ts';
 import { Ledger } from './ledger.ts';
 
-const shop = accountOf('default/models', 'shop');
+const shop = budgetIdOf('default/models', 'shop');
 const daily = { day: 100 };
 
 function startProxy(topic: LedgerTopic, now: () => number) {
-  const table = new AccountTable(topic, (_, words) => new Int32Array(new SharedArrayBuffer(4 * words)), now);
+  const table = new BudgetTable(topic, (_, words) => new Int32Array(new SharedArrayBuffer(4 * words)), now);
   table.want();
-  const spend = (tokens: number, limits: AccountLimits = {}, account = shop) => {
-    const outcome = table.reserve(accountKey(account), limits, 1);
+  const spend = (tokens: number, limits: BudgetLimits = {}, budget = shop) => {
+    const outcome = table.reserve(budgetKey(budget), limits, 1);
     if (typeof outcome !== 'function')
       return typeof outcome === 'string' ? outcome : `${outcome.period.name} ${outcome.resetMs ?? 'reserved'}`;
     outcome(tokens);
     return 'ok';
   };
-  return { table, spend, exchange: new AccountExchange(table) };
+  return { table, spend, exchange: new BudgetExchange(table) };
 }
 
 class Fleet {
@@ -110,7 +110,7 @@ it.each(['tokens', 'usage'] as const)(
         if (what === 'crash') fleet.crash();
         if (what === 'save') fleet.save();
       }
-      expect(fleet.rounds(4).ledger.accounts.get(shop)?.use[1] ?? 0).toBe(total);
+      expect(fleet.rounds(4).ledger.budgets.get(shop)?.use[1] ?? 0).toBe(total);
       for (const { spend } of [fleet.a, fleet.b])
         expect([total, total + 1].map((day) => spend(0, { day }))).toEqual(['day 90000', 'ok']);
     });
@@ -121,7 +121,7 @@ it.each(['tokens', 'usage'] as const)(
 it('counts a reservation once on each proxy, until a minute after its proxy fell silent', () => {
   const fleet = new Fleet().rounds();
   const { a, b } = fleet;
-  a.table.reserve(accountKey(shop), daily, 60);
+  a.table.reserve(budgetKey(shop), daily, 60);
   expect([fleet.rounds().a.spend(0, daily), b.spend(40, daily)]).toEqual(['ok', 'ok']);
   fleet.time += 59_000;
   expect(fleet.rounds(3, [b]).b.spend(0, daily)).toBe('day reserved');
@@ -131,9 +131,9 @@ it('counts a reservation once on each proxy, until a minute after its proxy fell
 
 it('drops reservations when a thread crashes, and still charges the requests of the others', () => {
   const { a } = new Fleet().rounds();
-  const settle = a.table.reserve(accountKey(shop), daily, 500) as Settle;
+  const settle = a.table.reserve(budgetKey(shop), daily, 500) as Settle;
   a.table.dropReservations();
-  expect(a.table.reserve(accountKey(shop), daily, 50)).toBeTypeOf('function');
+  expect(a.table.reserve(budgetKey(shop), daily, 50)).toBeTypeOf('function');
   settle(50);
   expect(a.spend(0, daily)).toBe('day reserved');
 });
@@ -148,9 +148,9 @@ it('does not treat missing totals as zero usage', () => {
   expect(fleet.rounds(3, [fleet.a]).a.spend(0, { day: 80 })).toBe('day 85000');
 });
 
-it('keeps as many accounts as it promises, and refuses more until one is removed', () => {
+it('keeps as many budgets as it promises, and refuses more until one is removed', () => {
   const fleet = new Fleet().rounds();
-  const ids = Array.from({ length: ledgers.tokens.pageSize }, (_, n) => accountOf('default/models', `team-${n}`));
+  const ids = Array.from({ length: ledgers.tokens.pageSize }, (_, n) => budgetIdOf('default/models', `team-${n}`));
   for (const id of ids) fleet.a.spend(Number.MAX_SAFE_INTEGER, daily, id);
   expect(fleet.rounds(14).b.spend(1)).toBe('full');
   expect(fleet.ledger.snapshot()?.texts[0]?.[1].length).toBeLessThan(maxMessageBytes / 2);
@@ -164,19 +164,19 @@ it('keeps counting known Consumers when all pages are full, and has no room for 
   const fleet = new Fleet('usage');
   const { pages, pageSize } = ledgers.usage;
   for (let page = 0; page < pages; page++) {
-    const ids = Array.from({ length: pageSize }, (_, n) => accountOf(`team-${page}`, `c${n}`));
-    const accounts = Object.fromEntries(ids.map((id) => [id, [fleet.time, 99, 99, 0]]));
-    fleet.stored.push(JSON.stringify({ version: 1, accounts, counted: {} }));
+    const ids = Array.from({ length: pageSize }, (_, n) => budgetIdOf(`team-${page}`, `c${n}`));
+    const budgets = Object.fromEntries(ids.map((id) => [id, [fleet.time, 99, 99, 0]]));
+    fleet.stored.push(JSON.stringify({ version: 1, accounts: budgets, counted: {} }));
   }
   const { spend } = fleet.crash().rounds(pages + 1, [fleet.a]).a;
-  const known = accountOf('team-19', 'c0');
+  const known = budgetIdOf('team-19', 'c0');
   expect([shop, known, known].map((id) => spend(1, daily, id))).toEqual(['full', 'ok', 'day 90000']);
 }, 60_000);
 
 it('reads version 1, and nothing else', () => {
   const text = `{"version":1,"accounts":{"${shop}":[4,3,2,1]},"counted":{"a":7}}`;
   expect(shop).toBe('206d43bbdf38ce2f99895306');
-  expect(new Ledger('tokens', [text], new Fleet()).accounts.get(shop)?.use).toEqual([4, 3, 2, 1]);
+  expect(new Ledger('tokens', [text], new Fleet()).budgets.get(shop)?.use).toEqual([4, 3, 2, 1]);
   for (const other of [text.replace('1', '2'), text.slice(0, -1)])
     expect(() => new Ledger('tokens', [other], new Fleet())).toThrow('version 1');
 });
@@ -186,7 +186,7 @@ it('enforces and keeps all that release 0.3.0 has stored', () => {
   const text =
     '{"version":1,"accounts":{"5b799da8d6e67df3b47740c0":[1835395090000,5000000000,40,0],' +
     '"206d43bbdf38ce2f99895306":[1835395090000,900,100,10]},"counted":{"proxy-a":7}}';
-  const search = accountOf('team/llm', 'search');
+  const search = budgetIdOf('team/llm', 'search');
   const fleet = new Fleet();
   fleet.stored.push(text);
   const { a } = fleet.crash().rounds();
@@ -216,9 +216,9 @@ it('keeps a month through its 31st day, and then for one more month', () => {
   }
 });
 
-it('counts 10,000 accounts once if a save breaks off, and gives a new proxy all of them before it admits any', () => {
+it('counts 10,000 budgets once if a save breaks off, and gives a new proxy all of them before it admits any', () => {
   const fleet = new Fleet('usage').rounds();
-  const ids = Array.from({ length: 10_000 }, (_, n) => accountOf('default', `c${n}`, 'requests'));
+  const ids = Array.from({ length: 10_000 }, (_, n) => budgetIdOf('default', `c${n}`, 'requests'));
   for (const id of ids) fleet.a.spend(1e9, {}, id);
   fleet.rounds(21, [fleet.a]).save(1).crash().rounds(24, [fleet.a]).save().crash();
   expect(new Set(ids.map((id) => fleet.ledger.useOf(id).use[1]))).toEqual(new Set([1e9]));
@@ -233,7 +233,7 @@ it('counts 10,000 accounts once if a save breaks off, and gives a new proxy all 
 it('exceeds a quota by less than a second of traffic over three proxies, while thousands of others are active', () => {
   const fleet = new Fleet('usage');
   const proxies = [fleet.a, fleet.b, startProxy('usage', fleet.now)];
-  const others = Array.from({ length: 4000 }, (_, n) => accountOf('default', `c${n}`, 'requests'));
+  const others = Array.from({ length: 4000 }, (_, n) => budgetIdOf('default', `c${n}`, 'requests'));
   let admitted = 0;
   for (const { spend } of proxies) for (const id of others) spend(1, {}, id);
   // A round is 200 ms, so a second has 150 requests.

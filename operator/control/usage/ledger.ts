@@ -1,16 +1,16 @@
-// The leader's totals of quotas and budgets (proxy/common/contract/reports/accounts.ts), and their stored form.
+// The leader's totals of quotas and budgets (proxy/common/contract/reports/budgets.ts), and their stored form.
 //
-// Proxies (senders) report their usage in numbered batches. Accounts are divided into pages, which are stored
+// Proxies (senders) report their usage in numbered batches. Budgets are divided into pages, which are stored
 // separately. Page 0 is written last, and records which batches are completely saved. Every other page records the
 // batches that it includes, so that none is counted twice after an interrupted save.
 
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import {
-  type AccountEntries,
-  accountId,
-  type AccountUse,
-  accountUse,
+  type BudgetEntries,
+  budgetIdShape,
+  type BudgetUse,
+  budgetUse,
   endOfMonth,
   type LedgerReport,
   type LedgerResult,
@@ -20,7 +20,7 @@ import {
   noUse,
   reservationGraceMs,
   useAt,
-} from '#proxy/common/contract/reports/accounts.ts';
+} from '#proxy/common/contract/reports/budgets.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 
 /** The ledger remembers the proxies that have reported most recently. */
@@ -30,25 +30,26 @@ const paging = { rounds: 4, changesPerRound: 1_500 };
 
 const storedShape = z.object({
   version: z.literal(1),
-  accounts: z.record(accountId, accountUse),
+  /** The use of each budget. The name of this field is part of the stored format. */
+  accounts: z.record(budgetIdShape, budgetUse),
   counted: z.record(z.string(), z.number()),
-  /** `previous` and `consumer` of each account, in the order of their sorted IDs. Release 0.3 drops this field. */
+  /** `previous` and `consumer` of each budget, in the order of their sorted IDs. Release 0.3 drops this field. */
   details: z.array(z.tuple([z.number(), z.string()])).default([]),
 });
 
 interface Page {
-  readonly accounts: Map<string, Account>;
+  readonly budgets: Map<string, Budget>;
   /** By sender: the last batch that the page included when it was read. */
   readonly counted: ReadonlyMap<string, number>;
   changes: number;
   savedChanges: number;
 }
 
-interface Account {
+interface Budget {
   readonly page: Page;
-  /** Whether the account was read from storage, so that `counted` of its page applies. */
+  /** Whether the budget was read from storage, so that `counted` of its page applies. */
   readonly wasStored: boolean;
-  use: AccountUse;
+  use: BudgetUse;
   /** The total of the month before the one that `use` counts. */
   previous: number;
   /** `namespace/name`, so that a deleted Consumer can still be billed. `` for the consumers of a controller. */
@@ -60,7 +61,7 @@ interface Account {
 export interface LedgerDeps {
   /** Unix milliseconds. */
   readonly now: () => number;
-  /** The `consumer` of an account. Undefined if no object has this account. */
+  /** The `consumer` of a budget. Undefined if no object has this budget. */
   readonly consumerOf: (id: string) => string | undefined;
 }
 
@@ -70,16 +71,16 @@ const newSender = (counted = 0) => ({
   lastReportAt: -Infinity,
   round: 0,
   page: undefined as number | undefined,
-  last: {} as AccountEntries,
+  last: {} as BudgetEntries,
 });
 
 export class Ledger {
-  readonly accounts = new Map<string, Account>();
+  readonly budgets = new Map<string, Budget>();
   private readonly pages: readonly Page[];
   private readonly pageSize: number;
   private readonly senders = new Map<string, ReturnType<typeof newSender>>();
-  /** Accounts whose changes have not been sent to the proxies yet, oldest first. */
-  private readonly unannounced = new Set<Account>();
+  /** Budgets whose changes have not been sent to the proxies yet, oldest first. */
+  private readonly unannounced = new Set<Budget>();
   private readonly deps: LedgerDeps;
   private term = randomUUID();
   private round = 1;
@@ -93,8 +94,8 @@ export class Ledger {
   }
 
   /** The use in the current periods, and in the last month. */
-  useOf(id: string): { readonly use: AccountUse; readonly lastMonth: number } {
-    const { use = noUse, previous = 0 } = this.accounts.get(id) ?? {};
+  useOf(id: string): { readonly use: BudgetUse; readonly lastMonth: number } {
+    const { use = noUse, previous = 0 } = this.budgets.get(id) ?? {};
     const time = this.deps.now();
     return { use: useAt(time, use), lastMonth: lastMonthAt(time, use, previous) };
   }
@@ -113,8 +114,8 @@ export class Ledger {
       if (number <= sender.counted) continue;
       this.release(sender);
       for (const [id, [use, reserved]] of Object.entries(entries)) {
-        const account = this.accounts.get(id);
-        const isIncluded = account?.wasStored === true && number <= (account.page.counted.get(name) ?? 0);
+        const budget = this.budgets.get(id);
+        const isIncluded = budget?.wasStored === true && number <= (budget.page.counted.get(name) ?? 0);
         this.add(id, isIncluded ? noUse : use, reserved);
       }
       sender.counted = number;
@@ -136,16 +137,16 @@ export class Ledger {
       if (isPaged && sender.page !== undefined) wanted.add(sender.page);
     }
     if (isPaged) since = Math.max(since, this.round - paging.rounds);
-    for (const account of [...this.unannounced].slice(0, isPaged ? paging.changesPerRound : this.pageSize)) {
-      this.unannounced.delete(account);
-      account.changedIn = this.round;
+    for (const budget of [...this.unannounced].slice(0, isPaged ? paging.changesPerRound : this.pageSize)) {
+      this.unannounced.delete(budget);
+      budget.changedIn = this.round;
     }
     // Proxies that need different pages get them in turns.
     const page = [...wanted].toSorted((a, b) => a - b)[this.round % wanted.size];
     const whole = this.pages[isPaged ? (page ?? -1) : since === 0 ? 0 : -1];
-    const totals: AccountEntries = {};
-    for (const [id, account] of this.accounts)
-      if (account.changedIn > since || account.page === whole) totals[id] = [account.use, account.reserved];
+    const totals: BudgetEntries = {};
+    for (const [id, budget] of this.budgets)
+      if (budget.changedIn > since || budget.page === whole) totals[id] = [budget.use, budget.reserved];
     return {
       term: this.term,
       round: this.round++,
@@ -153,20 +154,20 @@ export class Ledger {
       totals,
       time,
       senders,
-      isFull: this.accounts.size >= this.pages.length * this.pageSize,
-      ...(isPaged && { pages: this.pages.findLastIndex(({ accounts }) => accounts.size > 0) + 1 }),
+      isFull: this.budgets.size >= this.pages.length * this.pageSize,
+      ...(isPaged && { pages: this.pages.findLastIndex(({ budgets }) => budgets.size > 0) + 1 }),
       ...(page !== undefined && { page }),
     };
   }
 
   /**
-   * Once the ledger is 90% full, evicts unused accounts, and the deleted consumers of the namespace that has the most.
+   * Once the ledger is 90% full, evicts unused budgets, and the deleted consumers of the namespace that has the most.
    * Until then a deleted consumer keeps its totals, so that a faulty edit resets nothing.
    */
   makeRoom(): void {
-    const { size } = this.accounts;
+    const { size } = this.budgets;
     if (size < 0.9 * this.pages.length * this.pageSize) return;
-    const idle = [...this.accounts].filter(([, { reserved }]) => reserved === 0);
+    const idle = [...this.budgets].filter(([, { reserved }]) => reserved === 0);
     const removed = idle.filter(([id]) => this.deps.consumerOf(id) === undefined);
     const byNamespace = Map.groupBy(removed, ([, { consumer }]) => consumer.split('/')[0]);
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
@@ -175,12 +176,12 @@ export class Ledger {
       return use[1] === 0 && (lastMonth === 0 || consumer === '');
     });
     for (const [id, { page }] of [...largest, ...unused]) {
-      this.accounts.delete(id);
-      page.accounts.delete(id);
+      this.budgets.delete(id);
+      page.budgets.delete(id);
       page.changes++;
     }
     // A new term makes the proxies fetch all totals again.
-    if (this.accounts.size < size) this.term = randomUUID();
+    if (this.budgets.size < size) this.term = randomUUID();
   }
 
   /** The pages to store, in this order. Null if everything is saved. Call `saved` once all are stored. */
@@ -208,7 +209,7 @@ export class Ledger {
     if (stored === undefined)
       throw new Error(`page ${index} is damaged, or not of version 1; restore it, or delete it to count from zero`);
     const page: Page = {
-      accounts: new Map(),
+      budgets: new Map(),
       counted: new Map(Object.entries(stored.counted)),
       changes: 0,
       savedChanges: 0,
@@ -220,24 +221,24 @@ export class Ledger {
     return page;
   }
 
-  private insert(id: string, account: Account): Account {
-    this.accounts.get(id)?.page.accounts.delete(id);
-    this.accounts.set(id, account);
-    account.page.accounts.set(id, account);
-    return account;
+  private insert(id: string, budget: Budget): Budget {
+    this.budgets.get(id)?.page.budgets.delete(id);
+    this.budgets.set(id, budget);
+    budget.page.budgets.set(id, budget);
+    return budget;
   }
 
-  private release(sender: { last: AccountEntries }): void {
+  private release(sender: { last: BudgetEntries }): void {
     for (const [id, [, reserved]] of Object.entries(sender.last)) if (reserved > 0) this.add(id, noUse, -reserved);
     sender.last = {};
   }
 
-  private add(id: string, use: AccountUse, reserved: number): void {
-    let account = this.accounts.get(id);
-    if (account === undefined) {
-      const page = this.pages.find(({ accounts }) => accounts.size < this.pageSize);
+  private add(id: string, use: BudgetUse, reserved: number): void {
+    let budget = this.budgets.get(id);
+    if (budget === undefined) {
+      const page = this.pages.find(({ budgets }) => budgets.size < this.pageSize);
       if (page === undefined) return;
-      account = this.insert(id, {
+      budget = this.insert(id, {
         page,
         wasStored: false,
         use: noUse,
@@ -248,31 +249,31 @@ export class Ledger {
       });
     }
     // A new leader's clock may be behind, and must not move this month's use into the last.
-    const time = Math.max(this.deps.now(), Math.min(account.use[0], this.deps.now() + reservationGraceMs));
-    account.consumer ||= this.deps.consumerOf(id) ?? '';
-    account.previous = lastMonthAt(time, account.use, account.previous) + lastMonthAt(time, use, 0);
-    account.use = useAt(time, account.use, use);
-    account.reserved = Math.max(0, account.reserved + reserved);
-    account.page.changes++;
-    this.unannounced.add(account);
+    const time = Math.max(this.deps.now(), Math.min(budget.use[0], this.deps.now() + reservationGraceMs));
+    budget.consumer ||= this.deps.consumerOf(id) ?? '';
+    budget.previous = lastMonthAt(time, budget.use, budget.previous) + lastMonthAt(time, use, 0);
+    budget.use = useAt(time, budget.use, use);
+    budget.reserved = Math.max(0, budget.reserved + reserved);
+    budget.page.changes++;
+    this.unannounced.add(budget);
   }
 }
 
-function lastMonthAt(time: number, [usedAt, month]: AccountUse, previous: number): number {
+function lastMonthAt(time: number, [usedAt, month]: BudgetUse, previous: number): number {
   const end = endOfMonth(usedAt);
   if (time < end) return previous;
   return time < endOfMonth(end) ? month : 0;
 }
 
 function formatPage(page: Page, counted: ReadonlyMap<string, number>): string {
-  const accounts = [...page.accounts].toSorted(byId);
+  const budgets = [...page.budgets].toSorted(byId);
   const included = new Map([...page.counted].filter(([name]) => !counted.has(name)));
   for (const [name, number] of counted) included.set(name, Math.max(number, page.counted.get(name) ?? 0));
   return JSON.stringify({
     version: 1,
-    accounts: Object.fromEntries(accounts.map(([id, { use }]) => [id, use])),
+    accounts: Object.fromEntries(budgets.map(([id, { use }]) => [id, use])),
     counted: Object.fromEntries([...included].slice(-maxSenders)),
-    details: accounts.map(([, { previous, consumer }]) => [previous, consumer]),
+    details: budgets.map(([, { previous, consumer }]) => [previous, consumer]),
   });
 }
 

@@ -1,23 +1,18 @@
-import {
-  type AccountLimits,
-  accountOf,
-  type Measure,
-  unitsPerDollar,
-} from '#proxy/common/contract/reports/accounts.ts';
+import { type BudgetLimits, budgetIdOf, type Measure, unitsPerDollar } from '#proxy/common/contract/reports/budgets.ts';
 import type { Ledger } from './ledger.ts';
 import type { UsageRow } from './usage-rows.ts';
 
 type Who = Pick<UsageRow, 'namespace' | 'consumer' | 'controller' | 'plan'>;
 
-/** The row of one account. Undefined if it has neither use nor `limits`. */
+/** The row of one budget. Undefined if it has neither use nor `limits`. */
 export function readUsage(
   ledger: Ledger,
   who: Who,
   measure: Measure,
-  limits: AccountLimits | undefined,
+  limits: BudgetLimits | undefined,
 ): UsageRow | undefined {
   const owner = who.controller === '' ? who.namespace : `${who.namespace}/${who.controller}`;
-  const { use, lastMonth } = ledger.useOf(accountOf(owner, who.consumer, measure));
+  const { use, lastMonth } = ledger.useOf(budgetIdOf(owner, who.consumer, measure));
   const [, month, day] = use;
   if (limits === undefined && month + lastMonth === 0) return undefined;
   const unit = measure === 'usd' ? unitsPerDollar : 1;

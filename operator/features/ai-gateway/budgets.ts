@@ -5,12 +5,12 @@ import { LedgerService } from '#operator/control/usage/ledger-service.ts';
 import { readUsage } from '#operator/control/usage/read-usage.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
 import {
-  type AccountLimits,
-  accountOf,
+  type BudgetLimits,
+  budgetIdOf,
   type Period,
   periods,
   unitsPerDollar,
-} from '#proxy/common/contract/reports/accounts.ts';
+} from '#proxy/common/contract/reports/budgets.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { BudgetFacts } from './compile/controllers.ts';
 
@@ -19,13 +19,13 @@ interface Budget {
   readonly controller: string;
   readonly consumer: string;
   readonly measure: 'tokens' | 'usd';
-  readonly limits: AccountLimits;
+  readonly limits: BudgetLimits;
 }
 
 const prefix = 'AIGatewayController/';
 
 export function startBudgets(context: StartContext): Running {
-  /** By the ID of the ledger's account. */
+  /** By the ID of the ledger's budget. */
   const budgets = new Map<string, Budget>();
   const consumerOf = (id: string) => (budgets.has(id) ? '' : undefined);
   const service = context.run.use(
@@ -61,7 +61,7 @@ function replaceBudgets(all: Map<string, Budget>, controller: string, { budgets 
     for (const measure of ['tokens', 'usd'] as const) {
       const limits = byMeasure[measure];
       if (limits !== undefined)
-        all.set(accountOf(controller, consumer, measure), { controller, consumer, measure, limits });
+        all.set(budgetIdOf(controller, consumer, measure), { controller, consumer, measure, limits });
     }
   }
 }
@@ -84,7 +84,7 @@ function registerMetrics(metrics: Metrics, service: LedgerService, budgets: Read
   gauge('easegress_ai_budget_used_usd', 'US dollars used in this period.', used);
   gauge('easegress_ai_budget_limit_usd', 'US dollars allowed in a period.', limit);
   metrics.gauge({ name: 'easegress_ai_budget_consumers', help: 'Consumers whose totals the leader keeps.' }, () =>
-    service.ledger === null ? [] : [[{}, service.ledger.accounts.size]],
+    service.ledger === null ? [] : [[{}, service.ledger.budgets.size]],
   );
   metrics.counter(
     { name: 'easegress_ai_budget_storage_errors_total', help: 'Failures to read or save totals.' },

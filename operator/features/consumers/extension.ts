@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import type { Extension } from '#operator/extension.ts';
 import { readerOf, statusWriterOf } from '#operator/kubernetes/access.ts';
-import { ledgers } from '#proxy/common/contract/reports/accounts.ts';
+import { ledgers } from '#proxy/common/contract/reports/budgets.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import { compileConsumers } from './compile/directory.ts';
 import { consumerKind, type ConsumerSpec, planKind, type PlanSpec } from './resources/kinds.ts';

@@ -3,7 +3,7 @@
 import { LedgerService } from '#operator/control/usage/ledger-service.ts';
 import { readUsage } from '#operator/control/usage/read-usage.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
-import { accountOf, measures } from '#proxy/common/contract/reports/accounts.ts';
+import { budgetIdOf, measures } from '#proxy/common/contract/reports/budgets.ts';
 import type { ConsumerFacts } from './compile/directory.ts';
 
 const prefix = 'Consumer/';
@@ -12,7 +12,7 @@ const prefix = 'Consumer/';
 export function startUsage(context: StartContext, names: readonly string[]): Running {
   /** By `namespace/name`. */
   const consumers = new Map<string, ConsumerFacts>();
-  /** `namespace/name` by account. */
+  /** `namespace/name` by budget. */
   const owners = new Map<string, string>();
   const service = context.run.use(
     new LedgerService({ ...context, topic: 'usage', title: 'Consumers', names, consumerOf: (id) => owners.get(id) }),
@@ -23,11 +23,11 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
         if (!objectKey.startsWith(prefix)) continue;
         const key = objectKey.slice(prefix.length);
         if (facts === null) {
-          for (const id of accountsOf(key)) owners.delete(id);
+          for (const id of budgetIdsOf(key)) owners.delete(id);
           consumers.delete(key);
           continue;
         }
-        if (!consumers.has(key)) for (const id of accountsOf(key)) owners.set(id, key);
+        if (!consumers.has(key)) for (const id of budgetIdsOf(key)) owners.set(id, key);
         // Type-safe because the cell of the Consumer makes the facts with this key.
         consumers.set(key, facts as ConsumerFacts);
       }
@@ -35,7 +35,7 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
     async usage() {
       const ledger = await service.read();
       // The ledger also knows the Consumers that were deleted.
-      const all = new Set([...consumers.keys(), ...Array.from(ledger.accounts.values(), ({ consumer }) => consumer)]);
+      const all = new Set([...consumers.keys(), ...Array.from(ledger.budgets.values(), ({ consumer }) => consumer)]);
       return [...all].flatMap((key) => {
         const [namespace = '', consumer = ''] = key.split('/');
         const facts = consumers.get(key);
@@ -46,7 +46,7 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
     open({ fleet, metrics }) {
       if (fleet !== null) service.shareBy(fleet.sharing);
       metrics.gauge({ name: 'easegress_usage_accounts', help: 'Totals of Consumers that the leader keeps.' }, () =>
-        service.ledger === null ? [] : [[{}, service.ledger.accounts.size]],
+        service.ledger === null ? [] : [[{}, service.ledger.budgets.size]],
       );
       metrics.counter(
         { name: 'easegress_usage_storage_errors_total', help: 'Failures to read or save totals of Consumers.' },
@@ -56,7 +56,7 @@ export function startUsage(context: StartContext, names: readonly string[]): Run
   };
 }
 
-function accountsOf(key: string): string[] {
+function budgetIdsOf(key: string): string[] {
   const [namespace = '', name = ''] = key.split('/');
-  return measures.map((measure) => accountOf(namespace, name, measure));
+  return measures.map((measure) => budgetIdOf(namespace, name, measure));
 }

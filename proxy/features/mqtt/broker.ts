@@ -7,7 +7,7 @@ import type { Broker, BrokerCounters, BrokerSettings, Client, Incident, PacketHo
 import { Connection } from './connection/connection.ts';
 import { ask, type BrokerContext, reportRefusal } from './connection/context.ts';
 import { RateWindow } from './connection/rate-window.ts';
-import { FairQueue } from './connection/fair-queue.ts';
+import { TurnScheduler } from './connection/turn-scheduler.ts';
 import type { Message, Store, StoreOptions } from './store/store.ts';
 import { isTopicName } from '#proxy/common/primitives/mqtt-topics.ts';
 import { code } from './wire/codes.ts';
@@ -33,7 +33,7 @@ export function createBroker(options: BrokerOptions): Broker {
     opening: 0,
     bufferedBytes: 0,
     counters: newCounters(),
-    fairQueue: new FairQueue(),
+    fairQueue: new TurnScheduler(),
     encoder: new PublishEncoder(),
     connectRate: new RateWindow(),
     links: new Map(),

@@ -25,7 +25,7 @@ export const maxRunMs = 30_000;
 /** Per packet type and broker. The limits of a connection are not enough, because a run can outlive it. */
 export const maxWaitingBytes = 128 * 1024 * 1024;
 /** An estimate of what a run needs besides the payload. */
-export const runBytes = 4096;
+export const runOverheadBytes = 4096;
 /** Bytes of a response that are read so that its connection can be reused. */
 const maxDiscardedBytes = 64 * 1024;
 const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${maxRunMs / 1000} s`);
@@ -92,7 +92,7 @@ class PacketPipeline {
     });
     if (ends.length > 0) return this.finish(ctx, { pipeline, client }, ends[0]);
     const timer = setTimeout(() => ctx.abort(late), maxRunMs).unref();
-    const bytes = runBytes + (facts.topic?.length ?? 0) + (facts.message?.payload.length ?? 0);
+    const bytes = runOverheadBytes + (facts.topic?.length ?? 0) + (facts.message?.payload.length ?? 0);
     this.waitingBytes += bytes;
     return new Promise((resolve) => {
       wake = () => {

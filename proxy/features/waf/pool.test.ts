@@ -4,7 +4,7 @@ import { wafLimits } from '#proxy/common/contract/reports/firewall.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import type { Job } from '#proxy/filters/waf/engine/messages.ts';
 import { EnginePool } from './pool.ts';
-import { FairQueue } from './queue.ts';
+import { FirewallJobQueue } from './queue.ts';
 
 const job = (tenant: string, more: Partial<Job> = {}): Job => ({
   tenant,
@@ -58,7 +58,7 @@ it('replaces threads that crash or use too much memory, and suspends only the ru
 });
 
 it('drops detection jobs first, then those of the busiest namespace, and serves a quiet namespace next', () => {
-  const queue = new FairQueue();
+  const queue = new FirewallJobQueue();
   const [detecting, quiet] = [job('blog', { blocks: false }), job('shop')];
   const flood = Array.from({ length: wafLimits.queuedRequests }, (_, n) => job('flood', { filter: `flood/${n}` }));
   expect([detecting, ...flood, quiet].flatMap((one) => queue.add(one)).map(({ tenant }) => tenant)).toEqual([
@@ -71,14 +71,14 @@ it('drops detection jobs first, then those of the busiest namespace, and serves 
 });
 
 it('inspects requests in blocking mode before it loads further rules', () => {
-  const queue = new FairQueue();
+  const queue = new FirewallJobQueue();
   const { request: _, ...preload } = job('new');
   for (const one of [job('blog', { blocks: false }), preload, job('shop')]) queue.add(one);
   expect([queue.take(), queue.take(), queue.take()].map((one) => one?.tenant)).toEqual(['shop', 'new', 'blog']);
 });
 
 it("inspects a namespace's small requests before those with many bytes or many values", () => {
-  const queue = new FairQueue();
+  const queue = new FirewallJobQueue();
   const jobs = ['a'.repeat(20_000), '1,'.repeat(100), 'a'.repeat(5000)].map((text) =>
     job('shop', { request: Buffer.from(text) }),
   );

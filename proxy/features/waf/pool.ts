@@ -14,7 +14,7 @@ import { runLater } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Job, JobResult } from '#proxy/filters/waf/engine/messages.ts';
 import type { FromFirewallThread, ToFirewallThread } from '#proxy/filters/waf/engine/thread.ts';
-import { FairQueue, isLarge } from './queue.ts';
+import { FirewallJobQueue, isLarge } from './queue.ts';
 
 interface PoolOptions {
   readonly threads: number;
@@ -35,7 +35,7 @@ interface Thread {
 const loadFactor = 6;
 
 export class EnginePool implements AsyncDisposable {
-  readonly queue = new FairQueue();
+  readonly queue = new FirewallJobQueue();
   loads = 0;
   restarts = 0;
   private readonly options: PoolOptions;

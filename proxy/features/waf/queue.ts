@@ -10,7 +10,7 @@ import type { Job } from '#proxy/filters/waf/engine/messages.ts';
 /** After this much work, all recorded times are halved. */
 const halfLifeMs = 5000;
 
-export class FairQueue {
+export class FirewallJobQueue {
   /** One FIFO queue for each filter, priority and size. Empty queues are removed. */
   private readonly queues = new Map<string, Job[]>();
   /** Recent engine time and queued bytes. Both maps have keys for namespaces and for filter IDs. */

@@ -2,12 +2,12 @@
 // and settles the real amounts when it ends. The counters are in the proxy's shared memory, so they survive edits of
 // the filter.
 
-import { unitsPerDollar } from '#proxy/common/contract/reports/accounts.ts';
+import { unitsPerDollar } from '#proxy/common/contract/reports/budgets.ts';
 import type { Consumer } from '#proxy/pipeline/consumer-directory.ts';
 import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
-import { openAccounts, PlanLimits } from '#proxy/toolkit/consumers/plan-limits.ts';
+import { openBudgetTable, PlanLimits } from '#proxy/toolkit/consumers/plan-limits.ts';
 import { refusals } from '#proxy/toolkit/consumers/refusals.ts';
-import type { AccountTable, Settle } from '#proxy/upstream/limits/account-table.ts';
+import type { BudgetTable, Settle } from '#proxy/limits/usage/budget-table.ts';
 import { toApiError } from './consumers.ts';
 import { ApiError } from './formats/apis.ts';
 import { Tokens } from './formats/tokens.ts';
@@ -51,14 +51,14 @@ export class Budgets {
   private readonly controller: string;
   private readonly costOf: CostOf;
   /** The counters for the controller's own `consumers`; null if none of them has a budget. */
-  private readonly listed: AccountTable | null;
+  private readonly listed: BudgetTable | null;
   /** The counters and plans for objects of the kind Consumer; null without `consumerSelector`. */
   private readonly plans: PlanLimits | null;
 
   constructor({ controller, consumers = [], consumerSelector }: AiGatewaySpec, scope: FilterScope, costOf: CostOf) {
     this.controller = controller;
     this.costOf = costOf;
-    this.listed = consumers.some(({ budget }) => budget !== undefined) ? openAccounts('tokens', scope) : null;
+    this.listed = consumers.some(({ budget }) => budget !== undefined) ? openBudgetTable('tokens', scope) : null;
     this.plans = consumerSelector === undefined ? null : new PlanLimits(scope, true);
   }
 
@@ -75,7 +75,7 @@ export class Budgets {
     const { requestedModel, estimate } = call;
     const { tokens, usd } = consumer.content;
     const plans = consumer.directory.owner === this.controller ? null : this.plans;
-    const table = plans?.accounts ?? (tokens === undefined ? null : this.listed);
+    const table = plans?.budgets ?? (tokens === undefined ? null : this.listed);
     if (table === null) return null;
     const costs = usd === undefined ? [] : call.targets.map((target) => this.costOf(target, requestedModel, estimate));
     const targets = call.targets.filter((_, index) => costs[index] !== null);
@@ -108,13 +108,13 @@ export class Budgets {
 
 /** Returns the function that settles the reservation, or the refusal. Null if the usage cannot be counted but has no limit. */
 function reserveIn(
-  table: AccountTable,
+  table: BudgetTable,
   consumer: Consumer,
   measure: 'tokens' | 'usd',
   amount: number,
 ): Settle | ApiError | null {
   const { name, [measure]: limits } = consumer.content;
-  const outcome = table.reserve(consumer.account(measure), limits ?? {}, amount);
+  const outcome = table.reserve(consumer.budgetKey(measure), limits ?? {}, amount);
   if (typeof outcome === 'function') return outcome;
   if (limits === undefined) return null;
   if (typeof outcome === 'string') return outcome === 'full' ? tooManyBudgets : unknownBudget;

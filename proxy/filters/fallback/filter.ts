@@ -3,7 +3,7 @@
 import { defineFilter } from '#proxy/pipeline/filter.ts';
 import { replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { headerPairs, setHeaders } from '#proxy/toolkit/fields/header-edit.ts';
-import { stateType } from '#proxy/toolkit/fields/text-type.ts';
+import { setDefaultContentType } from '#proxy/toolkit/fields/text-type.ts';
 import { fallbackSchema } from './schema.ts';
 
 export const fallback = defineFilter({
@@ -21,7 +21,7 @@ export const fallback = defineFilter({
         response.status = mockCode;
         response.reason = '';
         setHeaders(response.headers, headers);
-        stateType(response.headers, body);
+        setDefaultContentType(response.headers, body);
         return 'fallback';
       },
     };

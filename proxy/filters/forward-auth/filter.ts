@@ -2,7 +2,7 @@
 // not read meanwhile.
 
 import { textOf } from '#proxy/common/primitives/mapping.ts';
-import { PathError, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { PathError, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { keepHeader, normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -161,7 +161,7 @@ function clientView(variables: Variables): Variables {
   if (sentTarget === variables.target && sentAuthority === variables.authority) return variables;
   const routed = rawPathOf(settledTarget ?? sentTarget);
   const current = rawPathOf(variables.target);
-  const path = settledPath(routed, (_, form) =>
+  const path = unambiguousPath(routed, (_, form) =>
     ambiguities.every((ambiguity) => !ambiguity.test(form) || ambiguity.test(current)),
   );
   // If a rewrite drops the `.` of `/t/./admin`, the server reads `/t/admin`, and the backend gets `/admin`.

@@ -1,7 +1,7 @@
 // One filter's version of a function's settings, and the selection of a revision.
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import type { FilterScope, Meter } from '#proxy/pipeline/filter.ts';
+import type { FilterScope, FilterMetricsRecorder } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { FunctionState } from './function-state.ts';
 import { cellOf, type Counted } from './metrics.ts';
@@ -23,7 +23,7 @@ export class Gate {
   readonly spec: ExpandedFunction;
   readonly scope: FilterScope;
   readonly state: FunctionState;
-  readonly meter: Meter;
+  readonly meter: FilterMetricsRecorder;
   readonly timeout: number;
   readonly revisions: readonly Revision[];
   /** Null if there are none. */

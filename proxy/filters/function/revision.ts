@@ -9,7 +9,7 @@ import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { Usage } from './demand.ts';
 import type { InstanceKey } from './slots.ts';
 import type { ThreadState } from './thread-state.ts';
-import type { FairQueue } from './fair-queue.ts';
+import type { SlotQueue } from './slot-queue.ts';
 
 const restMs = 50;
 const noServers: readonly string[] = [];
@@ -34,7 +34,7 @@ export interface Waiter {
 interface RevisionOwner {
   readonly namespace: string;
   readonly thread: ThreadState;
-  readonly room: { readonly fairQueue: FairQueue };
+  readonly room: { readonly fairQueue: SlotQueue };
 }
 
 /** Identifies the target revision of a request to Knative. */

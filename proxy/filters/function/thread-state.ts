@@ -1,7 +1,7 @@
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { DemandReports } from './demand.ts';
 import { InstanceSlots } from './slots.ts';
-import { SlotNotifier } from './fair-queue.ts';
+import { SlotNotifier } from './slot-queue.ts';
 
 export class ThreadState {
   readonly deps: ThreadDeps;

@@ -4,16 +4,16 @@
 import { Slots } from './slots.ts';
 import type { Revision, Waiter } from './revision.ts';
 import type { ThreadState } from './thread-state.ts';
-import { FairQueue, type Line } from './fair-queue.ts';
+import { SlotQueue, type Line } from './slot-queue.ts';
 
 export class WaitingRoom implements Line {
-  readonly fairQueue: FairQueue;
+  readonly fairQueue: SlotQueue;
   readonly slots: Slots;
   private readonly revisions = new Set<Revision>();
 
   constructor(title: string, thread: ThreadState) {
     this.slots = new Slots(`function ${title} waiting`, thread.deps);
-    this.fairQueue = new FairQueue(`function ${title} turns`, thread, this);
+    this.fairQueue = new SlotQueue(`function ${title} turns`, thread, this);
   }
 
   get isEmpty(): boolean {

@@ -10,7 +10,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { headerPairs } from '#proxy/toolkit/fields/header-edit.ts';
 import { matchPath } from '#proxy/toolkit/fields/path-match.ts';
 import { type StringTest, compileStringMatcher } from '#proxy/toolkit/fields/string-matcher.ts';
-import { stateType } from '#proxy/toolkit/fields/text-type.ts';
+import { setDefaultContentType } from '#proxy/toolkit/fields/text-type.ts';
 import { type MockSpec, mockSchema } from './schema.ts';
 
 export const mock = defineFilter({
@@ -47,7 +47,7 @@ function compileRule(rule: MockSpec['rules'][number], scope: FilterScope): Rule 
   const { match } = rule;
   const answerHeaders = HeaderList.of(...headerPairs(rule.headers));
   const body = scope.bytes(rule.body);
-  stateType(answerHeaders, body);
+  setDefaultContentType(answerHeaders, body);
   return {
     path: match.path ?? '',
     pathPrefix: match.pathPrefix ?? '',

@@ -1,11 +1,11 @@
 // RateLimiter: the first entry of `urls` that matches a request decides whether it continues immediately, waits for a
-// permit, or is rejected. The counting is in proxy/upstream/limits.
+// permit, or is rejected. The counting is in proxy/limits/rate.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { LimitHeaders, setRefusalHeaders } from '#proxy/upstream/limits/limit-headers.ts';
-import { refused } from '#proxy/upstream/limits/meter.ts';
+import { LimitHeaders, setRefusalHeaders } from '#proxy/limits/rate/limit-headers.ts';
+import { refused } from '#proxy/limits/rate/rate-algorithm.ts';
 import {
   type FilterInstance,
   type FilterScope,

@@ -3,7 +3,7 @@
 
 import { type PipelineRequest, defineFilter } from '#proxy/pipeline/filter.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
-import { aboveRoot, PathError, plainPathOf, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { aboveRoot, PathError, plainPathOf, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
 import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { escapePath, escapeUrl, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { redirect } from '#proxy/toolkit/fields/redirect.ts';
@@ -47,7 +47,9 @@ type Url = Pick<PipelineRequest, 'target' | 'scheme' | 'authority'>;
 function locationOfSpelling(request: PipelineRequest, locationOf: (request: Url) => string | null): string | null {
   const query = rawQueryOf(request.target);
   const locate = (path: string): string | null => locationOf({ ...request, target: path + query });
-  const path = settledPath(rawPathOf(request.target), (all) => all.every((one) => locate(escapePath(one)) === null));
+  const path = unambiguousPath(rawPathOf(request.target), (all) =>
+    all.every((one) => locate(escapePath(one)) === null),
+  );
   if (path === null) throw new PathError(aboveRoot);
   request.target = path + query;
   // Escapes of letters, digits and `-._~` are equivalent to the characters themselves (RFC 3986 2.3).

@@ -3,8 +3,13 @@
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { replaceRequestBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
-import { PathError, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
-import { joinedPath, leavesPrefix, replacedPath, withoutHost } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { PathError, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import {
+  joinedPath,
+  prefixEscapeMessage,
+  replacedPath,
+  withoutHost,
+} from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/common/primitives/paths/request-path.ts';
 import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
@@ -72,10 +77,10 @@ function editPath(ctx: RequestContext, request: PipelineRequest, { matches, appl
   let edited = apply(path);
   if (edited === null) {
     // `/old/../old/a` escapes the new prefix only as written, not once it is normalised.
-    const normal = settledPath(path, () => false);
+    const normal = unambiguousPath(path, () => false);
     edited = normal === null || matches?.(decodedPathOf(normal)) === false ? null : apply(normal);
   }
-  if (edited === null) throw new PathError(leavesPrefix);
+  if (edited === null) throw new PathError(prefixEscapeMessage);
   request.target = (ctx.matchesAsSent ? edited : withoutHost(edited, path)) + rawQueryOf(request.target);
 }
 

@@ -6,7 +6,7 @@ import { Fault } from '#proxy/toolkit/template/errors.ts';
 import type { Output } from '#proxy/toolkit/template/template.ts';
 import { bodyField, fieldsOf, headersField, textField } from '#proxy/toolkit/template/http/built-message.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
-import { stateType } from '#proxy/toolkit/fields/text-type.ts';
+import { setDefaultContentType } from '#proxy/toolkit/fields/text-type.ts';
 import { responseBuilderSchema } from './schema.ts';
 
 export const responseBuilder = defineFilter({
@@ -42,7 +42,7 @@ function build(output: Output): PipelineResponse {
   if (!/^[2-5]\d\d$/.test(status)) throw new Fault('`statusCode` must be between 200 and 599');
   const body = bodyField(fields);
   const headers = headersField(fields);
-  stateType(headers, body);
+  setDefaultContentType(headers, body);
   return {
     status: Number(status),
     reason: '',

@@ -4,7 +4,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith } from '#proxy/pipeline/answers.ts';
 import { declaredOver, LimitedBody, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
-import { hasParentSegment, joinedPath, leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { hasParentSegment, joinedPath, prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { forHeader, forJson, forMarkup, forPath, forUrl, toBytes } from '#proxy/toolkit/variables/bytes.ts';
 import { compileText, compileUrl } from '#proxy/toolkit/variables/text.ts';
@@ -83,7 +83,7 @@ function newQuery(text: string): Effect {
 function newTarget(text: string): Effect {
   const value = compileUrl(text);
   const written = forUrl(toBytes(text.replace(/[$?#].*/s, ''))).length;
-  const refuse = response({ status: 400, reason: leavesPrefix });
+  const refuse = response({ status: 400, reason: prefixEscapeMessage });
   return (run) => {
     const target = value(run.variables).replaceAll('#', '%23');
     const raw = rawPathOf(target);

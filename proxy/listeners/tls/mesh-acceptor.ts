@@ -8,7 +8,7 @@ import type { TLSSocket } from 'node:tls';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
 import { addressOf, tellMeshCaller, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
-import type { Arrival } from '../arrival.ts';
+import type { PendingConnection } from '../pending-connection.ts';
 import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
 
 const maxTimerMs = 2 ** 31 - 1;
@@ -34,19 +34,19 @@ export class MeshAcceptor {
   }
 
   /** `hello` is the data that was read. The connection is closed if there is no certificate to serve. */
-  accept(arrival: Arrival, hello: Buffer): void {
+  accept(pending: PendingConnection, hello: Buffer): void {
     const acceptor = this.mode === undefined ? null : this.current();
-    if (acceptor === null) return arrival.close();
-    arrival.secure(hello);
-    acceptor.accept(arrival.socket);
+    if (acceptor === null) return pending.close();
+    pending.secure(hello);
+    acceptor.accept(pending.socket);
   }
 
   /** Returns true if the mode forbids cleartext, and has then reset the connection. */
-  refusesCleartext(arrival: Arrival): boolean {
+  refusesCleartext(pending: PendingConnection): boolean {
     if (this.mode !== 'strict') return false;
     const detail = 'the mesh is strict, and the caller has not used TLS';
-    this.deps?.onFailed?.({ reason: 'no-certificate', detail, host: '', client: addressOf(arrival.socket) });
-    arrival.destroy();
+    this.deps?.onFailed?.({ reason: 'no-certificate', detail, host: '', client: addressOf(pending.socket) });
+    pending.destroy();
     return true;
   }
 

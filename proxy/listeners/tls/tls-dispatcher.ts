@@ -14,7 +14,7 @@ import type { Socket } from 'node:net';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { PeerTls } from '#proxy/protocols/exchange/exchange.ts';
-import type { Arrival } from '../arrival.ts';
+import type { PendingConnection } from '../pending-connection.ts';
 import type { StreamRoute } from '../stream-connection.ts';
 import { protocolsIn, serverNameIn } from './client-hello.ts';
 import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
@@ -31,7 +31,7 @@ export interface HostTlsSource {
 }
 
 export interface DispatcherOwner extends TlsOwner {
-  onStream(arrival: Arrival, route: StreamRoute, rest: Buffer | null): void;
+  onStream(pending: PendingConnection, route: StreamRoute, rest: Buffer | null): void;
   /** Called before the handshake. */
   willTerminate(raw: Socket, route: StreamRoute): void;
 }
@@ -57,40 +57,40 @@ export class TlsDispatcher {
   }
 
   /** `rest`: data that was already read, or null. */
-  accept(arrival: Arrival, rest: Buffer | null): void {
+  accept(pending: PendingConnection, rest: Buffer | null): void {
     const { hosts } = this;
     if (hosts?.any() !== true) {
-      arrival.secure(rest);
-      this.port.accept(arrival.socket);
+      pending.secure(rest);
+      this.port.accept(pending.socket);
       return;
     }
-    const arrived = this.port.awaitHello(arrival.socket);
-    arrival.peek(rest, (data) => {
+    const arrived = this.port.awaitHello(pending.socket);
+    pending.peek(rest, (data) => {
       const host = serverNameIn(data);
       if (host === null) return;
       arrived();
-      if (this.disposed) arrival.close();
-      else this.dispatch(arrival, hosts, host, data);
+      if (this.disposed) pending.close();
+      else this.dispatch(pending, hosts, host, data);
     });
   }
 
-  private dispatch(arrival: Arrival, hosts: HostTlsSource, host: string, hello: Buffer): void {
+  private dispatch(pending: PendingConnection, hosts: HostTlsSource, host: string, hello: Buffer): void {
     const challenge = hosts.challengeOf(host);
     if (challenge !== null && hello.includes(acmeProtocol)) {
-      arrival.secure(hello);
-      return this.port.present(arrival.socket, challenge, acmeProtocol);
+      pending.secure(hello);
+      return this.port.present(pending.socket, challenge, acmeProtocol);
     }
     const route = streamFor(hosts, host, this.verifiesClients);
-    if (route?.terminates === false) return this.owner.onStream(arrival, route, hello);
-    arrival.secure(hello);
+    if (route?.terminates === false) return this.owner.onStream(pending, route, hello);
+    pending.secure(hello);
     if (route?.terminates === true) {
-      this.owner.willTerminate(arrival.socket, route);
+      this.owner.willTerminate(pending.socket, route);
       // Decided here, because Node refuses a client that offers none of a server's protocols.
       const protocol = route.chooseProtocol?.(protocolsIn(hello));
-      return this.acceptorFor({}, protocol === undefined ? [] : [protocol]).accept(arrival.socket);
+      return this.acceptorFor({}, protocol === undefined ? [] : [protocol]).accept(pending.socket);
     }
     const settings = this.settingsOf(host);
-    (settings === undefined ? this.port : this.acceptorFor(settings)).accept(arrival.socket);
+    (settings === undefined ? this.port : this.acceptorFor(settings)).accept(pending.socket);
   }
 
   private settingsOf(host: string): HostTls | undefined {

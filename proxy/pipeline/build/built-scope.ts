@@ -9,7 +9,7 @@ import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
 import { type Background, BackgroundFetch, type BackgroundDeps, type Backgrounds } from '../background.ts';
 import type { DataThread } from '../data-thread.ts';
-import type { FilterScope, Meter } from '../filter.ts';
+import type { FilterScope, FilterMetricsRecorder } from '../filter.ts';
 import type { UpstreamsByPath } from '../held-filter.ts';
 import { cellOf } from '../own-events.ts';
 import { RareWarning } from '../rare-warning.ts';
@@ -27,7 +27,7 @@ export interface ScopeDeps extends BackgroundDeps {
   readonly counter?: (series: string) => (event: number, amount?: number) => void;
   /** Registers the name of an event that the filter's schema does not list. */
   readonly nameEvent?: (series: string, event: number, name: string) => void;
-  readonly meter?: (series: string) => Meter;
+  readonly meter?: (series: string) => FilterMetricsRecorder;
   readonly thread?: DataThread;
   readonly outbound: Outbound;
   /** See FilterScope. */
@@ -201,7 +201,7 @@ export class BuiltScope implements FilterScope {
     return store;
   }
 
-  meter(value: string): Meter {
+  meter(value: string): FilterMetricsRecorder {
     return this.deps?.meter?.(meterSeries(this.kind, `${this.tenant}/${value}`)) ?? { request() {}, add() {} };
   }
 

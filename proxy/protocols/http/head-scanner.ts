@@ -6,7 +6,7 @@
 //   status line ───────────────────────────────▲  ▲────────────────────────────────────┘  └─▶ end
 
 import { classes, COLON, CR, HTAB, isTarget, isToken, isValue, LF, SP } from './chars.ts';
-import { type ParserLimits, targetTooLong, tooManyBytes, tooManyFields } from './limits.ts';
+import { type ParserLimits, targetTooLongMessage, tooManyBytesMessage, tooManyFieldsMessage } from './limits.ts';
 
 const state = {
   start: 0,
@@ -174,7 +174,7 @@ export class HeadScanner {
   }
 
   private refuseSize(): Scan {
-    return this.fail(431, tooManyBytes(this.limits));
+    return this.fail(431, tooManyBytesMessage(this.limits));
   }
 
   private fail(status: number, text: string): Scan {
@@ -226,7 +226,7 @@ export class HeadScanner {
           if (byte === SP || byte === HTAB) return this.fail(400, 'folded line');
           if (((classes[byte] as number) & isToken) === 0) return this.fail(400, 'invalid field name');
           if (span === room) {
-            if (span === lastSpan) return this.fail(431, tooManyFields(this.limits));
+            if (span === lastSpan) return this.fail(431, tooManyFieldsMessage(this.limits));
             spans = this.widen();
             room = Math.min(spans.length, lastSpan);
           }
@@ -313,7 +313,7 @@ export class HeadScanner {
           while (i < end && ((buf[i] as number) > 0x7f || ((classes[buf[i] as number] as number) & isTarget) !== 0))
             i++;
         }
-        if (i - start > this.limits.maxTargetBytes) return this.refuse(414, targetTooLong(this.limits));
+        if (i - start > this.limits.maxTargetBytes) return this.refuse(414, targetTooLongMessage(this.limits));
         if (i === end) return i;
         if (buf[i] !== SP || i === start) return this.refuse(400, 'invalid request target');
         spans[2] = i - base;

@@ -4,14 +4,14 @@
 import type { Socket } from 'node:net';
 
 /** A Body that may offer recycle(). */
-export interface Lender {
+export interface BufferRecycler {
   readonly recycle?: ((data: Buffer) => void) | undefined;
 }
 
 export class LentMemory {
   private readonly socket: Socket;
   private parts: Buffer[] = [];
-  private lenders: Lender[] = [];
+  private lenders: BufferRecycler[] = [];
   /** Number of buffers that were passed to the socket. */
   private written = 0;
   private onTaken: (() => void) | undefined;
@@ -20,7 +20,7 @@ export class LentMemory {
     this.socket = socket;
   }
 
-  add(part: Buffer, lender: Lender): void {
+  add(part: Buffer, lender: BufferRecycler): void {
     this.parts.push(part);
     this.lenders.push(lender);
   }

@@ -67,19 +67,19 @@ export function answerHeadLimits(maxFields: number): ParserLimits {
 export const parserLimits: ParserLimits = requestHeadLimits(100);
 export const answerLimits: ParserLimits = answerHeadLimits(1000);
 
-export function tooManyFields({ maxFields, setting }: ParserLimits): string {
+export function tooManyFieldsMessage({ maxFields, setting }: ParserLimits): string {
   return `more than ${maxFields} header fields; raise ${setting} to allow more`;
 }
 
-export function tooManyBytes({ maxHeaderBytes, setting }: ParserLimits): string {
+export function tooManyBytesMessage({ maxHeaderBytes, setting }: ParserLimits): string {
   return `header fields with more than ${maxHeaderBytes} bytes in total; raise ${setting}, which allows ${bytesPerField} bytes per field`;
 }
 
-export function targetTooLong({ maxTargetBytes, setting }: ParserLimits): string {
+export function targetTooLongMessage({ maxTargetBytes, setting }: ParserLimits): string {
   return `request target with more than ${maxTargetBytes} bytes; raise ${setting}, which allows ${targetBytesPerField} bytes per field`;
 }
 
-export function tooManyCrumbs({ maxCrumbs, setting }: ParserLimits): string {
+export function tooManyCookiesMessage({ maxCrumbs, setting }: ParserLimits): string {
   return `more than ${maxCrumbs} cookie fields; raise ${setting}, which allows ${crumbsPerField} per field`;
 }
 

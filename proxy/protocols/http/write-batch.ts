@@ -4,7 +4,7 @@
 
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { type Lender, LentMemory } from './lent-memory.ts';
+import { type BufferRecycler, LentMemory } from './lent-memory.ts';
 
 export interface WriteOwner {
   /** Called when `full` is false again, if it was true when read. */
@@ -57,7 +57,7 @@ export class WriteBatch {
   }
 
   /** Queues data in a buffer that is returned to `lender`, if it has recycle(). */
-  addLent(part: Buffer, lender: Lender | null): void {
+  addLent(part: Buffer, lender: BufferRecycler | null): void {
     if (lender !== null && lender.recycle !== undefined) {
       this.lent ??= new LentMemory(this.socket);
       this.lent.add(part, lender);

@@ -21,7 +21,7 @@ import { readFields, readTrailers, saysUpgrade } from '#proxy/protocols/http/fie
 import { HeadScanner, scan, section } from '#proxy/protocols/http/head-scanner.ts';
 import { MalformedSection, repairSection } from './malformed-section.ts';
 import { readTarget } from './target.ts';
-import { type ParserLimits, targetTooLong, tooManyBytes } from '#proxy/protocols/http/limits.ts';
+import { type ParserLimits, targetTooLongMessage, tooManyBytesMessage } from '#proxy/protocols/http/limits.ts';
 
 export type Role = 'request' | 'response';
 
@@ -232,7 +232,9 @@ export class MessageParser {
     this.offset = malformed.add(data, offset, limits.maxHeaderBytes);
     if (malformed.isOtherProtocol) return this.fail(400, failText);
     if (!malformed.isComplete)
-      return malformed.text.length < limits.maxHeaderBytes ? parseEvent.more : this.fail(431, tooManyBytes(limits));
+      return malformed.text.length < limits.maxHeaderBytes
+        ? parseEvent.more
+        : this.fail(431, tooManyBytesMessage(limits));
     this.malformed = null;
     if (!this.scanRepaired(malformed.text, malformed.isHead, failText)) return parseEvent.failed;
     if (!malformed.isHead) return this.endChunked();
@@ -279,7 +281,7 @@ export class MessageParser {
       this.keepAlive = false;
     }
     const { limits } = this.scanner;
-    if (this.target.length > limits.maxTargetBytes) return this.refuse(414, targetTooLong(limits));
+    if (this.target.length > limits.maxTargetBytes) return this.refuse(414, targetTooLongMessage(limits));
     if (framing.chunked && this.minor === 0) return this.refuse(400, 'Transfer-Encoding in HTTP/1.0');
     this.enterBody(framing.chunked, framing.contentLength, false);
     return true;

@@ -3,7 +3,7 @@
 // must respect back-pressure (`blocked`).
 
 import type { Socket } from 'node:net';
-import { type Lender, LentMemory } from '#proxy/protocols/http/lent-memory.ts';
+import { type BufferRecycler, LentMemory } from '#proxy/protocols/http/lent-memory.ts';
 import { frameHeaderBytes } from './frames.ts';
 
 export interface WriterOwner {
@@ -118,7 +118,7 @@ export class FrameWriter {
   }
 
   /** Called when all of `chunk` is queued or copied. */
-  giveBack(chunk: Buffer, lender: Lender | null): void {
+  giveBack(chunk: Buffer, lender: BufferRecycler | null): void {
     if (lender === null || lender.recycle === undefined) return;
     this.lent ??= new LentMemory(this.socket);
     this.lent.add(chunk, lender);

@@ -2,7 +2,7 @@
 // and settings. The connection decides how to handle errors.
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { tooManyBytes } from '#proxy/protocols/http/limits.ts';
+import { tooManyBytesMessage } from '#proxy/protocols/http/limits.ts';
 import type { Connection } from './connection.ts';
 import { blockOf, FieldBlock } from './fields/field-block.ts';
 import { frameEvent, FrameReader, uint31, uint32 } from './frame-reader.ts';
@@ -257,7 +257,7 @@ class Receiver {
     const { connection } = this;
     const id = this.reader.stream;
     const limits = connection.streams.get(id)?.headLimits ?? connection.limits;
-    const text = this.collector.inPieces ? 'header fields in too many frames' : tooManyBytes(limits);
+    const text = this.collector.inPieces ? 'header fields in too many frames' : tooManyBytesMessage(limits);
     if (!connection.role.server) return connection.fail(errorCode.enhanceYourCalm, text);
     if ((id & 1) === 1 && id > connection.lastPeer && id <= connection.lastTaken) {
       connection.lastPeer = id;

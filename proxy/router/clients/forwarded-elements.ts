@@ -2,7 +2,7 @@
 // where its untrusted part ends. The caller decides which elements to trust.
 
 import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
-import { nodeAddress } from './stated-address.ts';
+import { parseForwardedNode } from './forwarded-address.ts';
 
 export interface ForwardedElement {
   /** Address in `for`, without its port. Empty if it is unknown, obfuscated or missing. */
@@ -74,7 +74,7 @@ function readPair(cursor: Cursor, element: ForwardedElement): boolean {
   if (text[cursor.at++] !== '=') return false;
   const value = text[cursor.at] === '"' ? readQuoted(cursor) : readToken(cursor);
   if (value === null || value === '') return false;
-  if (name === 'for') element.address = nodeAddress(value);
+  if (name === 'for') element.address = parseForwardedNode(value);
   if (name === 'proto') element.proto = value.toLowerCase();
   else if (name === 'host') element.host = value;
   else element.pairs += (element.pairs === '' ? '' : ';') + text.slice(start, cursor.at);

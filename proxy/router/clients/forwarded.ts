@@ -13,7 +13,7 @@ import { type CidrSet, ipVersion, unmapped } from '#proxy/common/primitives/net/
 import { validAuthority } from '#proxy/protocols/http/authority.ts';
 import { validToken } from '#proxy/protocols/http/chars.ts';
 import { clientElement, type ForwardedElement, maxElements, readForwarded } from './forwarded-elements.ts';
-import { nodeAddress, statedAddress } from './stated-address.ts';
+import { parseForwardedNode, parseForwardedAddress } from './forwarded-address.ts';
 
 /** One hop of a request: the peer that sent it and what it asked for. */
 export interface Hop {
@@ -98,7 +98,7 @@ function statedChain(headers: HeaderList, elements: readonly ForwardedElement[])
   const bare = withoutPorts(client);
   if (bare !== client) headers.set('X-Real-Ip', bare);
   const alone = !headers.has('x-forwarded-for') && !headers.has('forwarded');
-  return alone && statedAddress(client.trim()) !== '' ? client.trim() : chain;
+  return alone && parseForwardedAddress(client.trim()) !== '' ? client.trim() : chain;
 }
 
 /** Adds the fields that the peer has not sent. The port is that of the original request as the peer reports it. */
@@ -139,7 +139,7 @@ function isScheme(text: string | undefined): text is Scheme {
 function hasSameAddresses(elements: readonly ForwardedElement[], chain: string): boolean {
   const entries = chain.split(',');
   if (entries.length !== elements.length) return false;
-  return entries.every((entry, at) => unmapped(statedAddress(entry.trim())) === elements[at]?.address);
+  return entries.every((entry, at) => unmapped(parseForwardedAddress(entry.trim())) === elements[at]?.address);
 }
 
 function pairsOf(elements: readonly ForwardedElement[]): string[] {
@@ -178,7 +178,7 @@ function withoutPorts(chain: string): string {
   if (!chain.includes(':')) return chain;
   return chain
     .split(',')
-    .map((entry) => statedAddress(entry.trim()) || entry.trim())
+    .map((entry) => parseForwardedAddress(entry.trim()) || entry.trim())
     .join(', ');
 }
 
@@ -196,7 +196,7 @@ function elementsOf(chain: string): string[] {
 function node(entry: string): string {
   // RFC 7239 allows no IPv6 zone here, and its text could end the quotes.
   const zone = entry.indexOf('%');
-  if (ipVersion(entry) === 0) return zone !== -1 || nodeAddress(entry) === '' ? 'unknown' : `"${entry}"`;
+  if (ipVersion(entry) === 0) return zone !== -1 || parseForwardedNode(entry) === '' ? 'unknown' : `"${entry}"`;
   if (!entry.includes(':')) return entry;
   return `"[${zone === -1 ? entry : entry.slice(0, zone)}]"`;
 }

@@ -4,7 +4,7 @@
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { nearestElement, readForwarded } from './forwarded-elements.ts';
 import { CidrSet, unmapped } from '#proxy/common/primitives/net/ip.ts';
-import { statedAddress } from './stated-address.ts';
+import { parseForwardedAddress } from './forwarded-address.ts';
 
 /**
  * The nearest untrusted address. For a trusted peer, the sources are X-Forwarded-For, Forwarded, X-Real-Ip and the peer
@@ -20,7 +20,7 @@ export function realIp(head: { readonly headers: HeaderList }, peer: string, tru
     const elements = readForwarded(headers.getAll('forwarded').join(','));
     return (elements === null ? null : nearestElement(elements, trusted))?.address ?? peer;
   }
-  const stated = statedAddress(headers.get('x-real-ip')?.trim() ?? '');
+  const stated = parseForwardedAddress(headers.get('x-real-ip')?.trim() ?? '');
   return stated === '' ? peer : unmapped(stated);
 }
 
@@ -29,7 +29,7 @@ function nearestUntrusted(list: string, peer: string, trusted: CidrSet): string 
   let to = list.length;
   while (to >= 0) {
     const from = to === 0 ? -1 : list.lastIndexOf(',', to - 1);
-    const address = statedAddress(list.slice(from + 1, to).trim());
+    const address = parseForwardedAddress(list.slice(from + 1, to).trim());
     // Entries to the left of an invalid address cannot be trusted.
     if (address === '') return nearest;
     nearest = unmapped(address);

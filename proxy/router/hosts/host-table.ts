@@ -11,7 +11,7 @@ import { HostIndex, specificityOf } from './host-index.ts';
 import { MergedRoutes } from '../merged-routes.ts';
 import { comparePrecedence, type OwnerRouter } from '../owner.ts';
 import type { RouteMatch } from '../route-match.ts';
-import { settledRoute } from '../settled-route.ts';
+import { routeAmbiguousPath } from '../ambiguous-path-route.ts';
 
 interface Entry<T> {
   readonly owner: OwnerRouter<T>;
@@ -127,7 +127,7 @@ export class HostTable<T = unknown> {
       // An HTTPServer's `matchesAsSent` must not weaken the routes that compete with it.
       if (this.merged.specificity(host) <= this.owners.specificity(host)) return owner.route(head, realIp, out);
     }
-    return settledRoute(head.target, (into) => this.lookup(owner, head, realIp, into), out);
+    return routeAmbiguousPath(head.target, (into) => this.lookup(owner, head, realIp, into), out);
   }
 
   /** Looks up the reading of the path that is in `out.text`. */

@@ -16,7 +16,7 @@ import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
-import { leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { rawPathOf, targetOfUrl } from '#proxy/common/primitives/paths/request-path.ts';
 import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
@@ -174,7 +174,7 @@ function explained(found: Found): Explanation {
   const { sent, target, redirect, leaves } = applied(found, found.head, ip);
   const shares = slot?.current ? poolShares(slot.current, sent, ip) : new Map<string, number>();
   const refusal = leaves ? 'BadRequest' : found.refusal;
-  const answer = leaves ? `400: ${leavesPrefix}` : answerOf(refusal, slot?.name ?? null);
+  const answer = leaves ? `400: ${prefixEscapeMessage}` : answerOf(refusal, slot?.name ?? null);
   const form = match.target === null ? '' : `; the path is normalised to ${rawPathOf(match.target)}`;
   const rivals = rivalsOf(found);
   const losing = (name: string): string =>

@@ -192,7 +192,10 @@ export async function startServing(
   runtime.states.add(() => poolStates(runtime.pools, now()));
   runtime.states.add(() => failing.states(now()));
   shareStats(runtime, series, now);
-  shareLimits(runtime.fleet, runtime.memory.budgets, { now: processNow, name: randomBytes(6).toString('base64url') });
+  shareLimits(runtime.fleet, runtime.memory.fleetCounters, {
+    now: processNow,
+    name: randomBytes(6).toString('base64url'),
+  });
   // Rotate here too, or the main thread would keep the first secret for restarted threads.
   const rotation = setInterval(() => tickets.at(Date.now()), hourMs).unref();
   const sweeps = setInterval(

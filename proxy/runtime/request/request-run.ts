@@ -12,14 +12,14 @@ import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/e
 import type { Exchange, Outcome } from '#proxy/protocols/exchange/exchange.ts';
 import { isGrpc, readTimeout } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { type Arrival, arrivalOf } from '#proxy/pipeline/arrival.ts';
+import { type OriginalRequest, originalRequestOf } from '#proxy/pipeline/original-request.ts';
 import { Context, defaultNamespace, type FlowEnd } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
 import { reportUnexpected } from '#proxy/pipeline/unexpected-errors.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { anyPath, SharedState } from '#proxy/pipeline/shared-state.ts';
-import { leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import type { OwnerPolicy } from '#proxy/router/owner.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
@@ -82,7 +82,7 @@ export class RequestRun {
   private fallthrough: Fallthrough | null = null;
   private stage: Stage = 'before';
   ctx: Context | null = null;
-  private arrival: Arrival | null = null;
+  private originalRequest: OriginalRequest | null = null;
   /** Undefined until the route is known. */
   private trace: TracedRequest | null | undefined = undefined;
   answered = false;
@@ -157,7 +157,12 @@ export class RequestRun {
     const through = this.attached?.through ?? noPipelines;
     const cachesEarlier = through !== noPipelines && through.some(({ caches }) => caches);
     if (main.caches || cachesEarlier || before?.caches === true || after?.caches === true) {
-      this.arrival = arrivalOf(this.exchange, `${this.owner} ${this.settersKey}`, [before, ...through, main, after]);
+      this.originalRequest = originalRequestOf(this.exchange, `${this.owner} ${this.settersKey}`, [
+        before,
+        ...through,
+        main,
+        after,
+      ]);
     }
     return true;
   }
@@ -228,7 +233,7 @@ export class RequestRun {
     this.ctx = this.contextOf(request);
     const { shared } = this.ctx;
     shared.maxBodySize = limit;
-    shared.arrival = this.arrival;
+    shared.originalRequest = this.originalRequest;
     shared.trace = this.trace ?? null;
     if (this.attached !== null) this.limitEarlierPipelines();
     if (this.before === null) this.runRoute();
@@ -289,7 +294,7 @@ export class RequestRun {
     if (next !== null) return this.runStage('through', next);
     const request = attached.rewrite === null ? undefined : ctx.requests.get(defaultNamespace);
     if (request === undefined || attached.rewrite?.(request) === true) return this.runStage('main', this.main);
-    this.ended = new ProxyError('BadRequest', leavesPrefix);
+    this.ended = new ProxyError('BadRequest', prefixEscapeMessage);
     this.finish();
   }
 

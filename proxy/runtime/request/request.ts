@@ -16,7 +16,7 @@ import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { aboveRoot } from '#proxy/common/primitives/paths/path-readings.ts';
-import { leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { hostOf } from '#proxy/router/hosts/host.ts';
 import { preflightRoute } from '#proxy/router/preflight-route.ts';
@@ -192,7 +192,7 @@ function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequ
   const { path } = match;
   const request = prepareRequest(exchange, match, run, listener.port.trustedPeers);
   if (request === null) {
-    run.respondEarly({ code: 'BadRequest', message: leavesPrefix }, pipelinesOf(before, match));
+    run.respondEarly({ code: 'BadRequest', message: prefixEscapeMessage }, pipelinesOf(before, match));
   } else if (run.attached !== null && path?.rewritesLast === true) {
     request.target = match.target ?? target;
     run.attached.rewrite = laterRewrite(path, match, request.target);

@@ -12,7 +12,7 @@ const word = { lock: 0, next: 1, entries: 2, lost: 3, directory: 4 } as const;
 const entryWords = 4;
 const directoryEntries = 16_384;
 const firstCounter = word.directory + directoryEntries * entryWords;
-/** The tables of rate limits and accounts take 9.1 Mi words of this. */
+/** The tables of rate limits and budgets take 9.1 Mi words of this. */
 const defaultWords = 13 * 1024 * 1024;
 
 /** Untouched pages cost no memory. */

@@ -6,8 +6,12 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { createAddressTable, forgetAddresses } from '#proxy/listeners/address-slots.ts';
 import { createClientCounters, forgetClients } from '#proxy/listeners/client-slots.ts';
 import { statIndex, statsOf, sumOf, wordsFor } from '#proxy/listeners/stats.ts';
-import { BudgetTable, budgetTableKey, budgetTableWords } from '#proxy/upstream/limits/budget-table.ts';
-import { AccountTable } from '#proxy/upstream/limits/account-table.ts';
+import {
+  FleetCounterTable,
+  fleetCounterTableKey,
+  fleetCounterTableWords,
+} from '#proxy/limits/rate/fleet-counter-table.ts';
+import { BudgetTable } from '#proxy/limits/usage/budget-table.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import { createArena, SharedArena } from './shared-arena.ts';
@@ -18,12 +22,14 @@ export const connectionsKey = 'connections/';
 
 export class SharedMemory {
   readonly arena = createArena();
-  /** The budgets of fleet-wide rate limits. As the arena's first entry, they always fit. */
-  readonly budgets = new BudgetTable(new SharedArena(this.arena, () => {}).counters(budgetTableKey, budgetTableWords));
-  readonly accounts = new Map(
+  /** The counters of fleet-wide rate limits. As the arena's first entry, they always fit. */
+  readonly fleetCounters = new FleetCounterTable(
+    new SharedArena(this.arena, () => {}).counters(fleetCounterTableKey, fleetCounterTableWords),
+  );
+  readonly budgets = new Map(
     (['tokens', 'usage'] as const).map((topic) => [
       topic,
-      new AccountTable(topic, (key, words) => new SharedArena(this.arena, () => {}).counters(key, words), processNow),
+      new BudgetTable(topic, (key, words) => new SharedArena(this.arena, () => {}).counters(key, words), processNow),
     ]),
   );
   /** Connections of each client. */
@@ -36,7 +42,7 @@ export class SharedMemory {
   private readonly told: number[] = [];
 
   constructor(series: SeriesTable, threads: number) {
-    this.budgets.initialize(Date.now() - processNow(), randomInt(2 ** 32));
+    this.fleetCounters.initialize(Date.now() - processNow(), randomInt(2 ** 32));
     this.series = series;
     this.threads = threads;
     this.addresses = createAddressTable(threads);
@@ -59,7 +65,7 @@ export class SharedMemory {
 
   /** Called when a thread has died, which also closes its connections. */
   forgetThread(thread: number): void {
-    for (const table of this.accounts.values()) table.dropReservations();
+    for (const table of this.budgets.values()) table.dropReservations();
     forgetAddresses(this.addresses, thread);
     forgetClients(this.clients, thread);
     for (const buffer of this.connections.values()) {

@@ -16,7 +16,7 @@ import {
 } from '#proxy/common/contract/reports/traffic.ts';
 import { cell, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import type { MeterTable } from './meter-table.ts';
-import type { Meter } from './meter.ts';
+import type { TrafficMeter } from './meter.ts';
 
 export interface TrafficSources {
   readonly table: MeterTable;
@@ -24,7 +24,7 @@ export interface TrafficSources {
 }
 
 interface Candidate {
-  readonly meter: Meter;
+  readonly meter: TrafficMeter;
   readonly score: number;
 }
 
@@ -75,7 +75,7 @@ async function select(table: MeterTable, query: FullQuery): Promise<{ names: str
 class BestMeters {
   offered = 0;
   private readonly limit: number;
-  private readonly seen = new Set<Meter | undefined>();
+  private readonly seen = new Set<TrafficMeter | undefined>();
   private candidates: Candidate[] = [];
   private floor = Number.NEGATIVE_INFINITY;
 
@@ -84,18 +84,18 @@ class BestMeters {
   }
 
   /** Marks the meter as seen, and returns whether it was seen before. */
-  hasSeen(meter: Meter | undefined): boolean {
+  hasSeen(meter: TrafficMeter | undefined): boolean {
     return this.seen.size === this.seen.add(meter).size;
   }
 
-  offer(meter: Meter, score: number): void {
+  offer(meter: TrafficMeter, score: number): void {
     this.offered++;
     if (score <= this.floor || this.candidates.push({ meter, score }) < 2 * this.limit) return;
     this.prune();
     this.floor = this.candidates.at(-1)?.score ?? this.floor;
   }
 
-  best(): Meter[] {
+  best(): TrafficMeter[] {
     this.prune();
     return this.candidates.map(({ meter }) => meter);
   }
@@ -117,15 +117,15 @@ function rowOf(id: string, { table, series }: TrafficSources, query: FullQuery):
 }
 
 /** Names of units and parts may both contain `#`. */
-function meterOf(id: string, table: MeterTable): Meter | null {
+function meterOf(id: string, table: MeterTable): TrafficMeter | null {
   let meter = table.find(id, '');
   for (let at = id.indexOf('#'); meter === null && at >= 0 && at < id.length - 1; at = id.indexOf('#', at + 1))
     meter = table.find(id.slice(0, at), id.slice(at + 1));
   return meter;
 }
 
-function siblingsOf(first: Meter | null): Meter[] {
-  const meters: Meter[] = [];
+function siblingsOf(first: TrafficMeter | null): TrafficMeter[] {
+  const meters: TrafficMeter[] = [];
   for (let meter = first; meter !== null; meter = meter.sibling) meters.push(meter);
   return meters;
 }

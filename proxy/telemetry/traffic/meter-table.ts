@@ -3,7 +3,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { column, historySteps, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
-import { Meter, type MeterName } from './meter.ts';
+import { TrafficMeter, type MeterName } from './meter.ts';
 
 export interface MeterTableDeps {
   /** Monotonic milliseconds. The wall clock is never used, so setting it does not affect the stats. */
@@ -15,8 +15,8 @@ export interface MeterTableDeps {
 }
 
 interface Entry {
-  own: Meter | null;
-  parts: Map<string, Meter> | null;
+  own: TrafficMeter | null;
+  parts: Map<string, TrafficMeter> | null;
 }
 
 /** The assumed size of a meter until the next sweep measures it. */
@@ -50,28 +50,28 @@ export class MeterTable {
   }
 
   /** For a route, returns the first of its sibling meters. */
-  find(unit: string, part: string): Meter | null {
+  find(unit: string, part: string): TrafficMeter | null {
     const entry = this.entries.get(unit);
     if (entry === undefined) return null;
     return part === '' ? entry.own : (entry.parts?.get(part) ?? null);
   }
 
   /** Null if there is no room. Listeners are always counted, because the totals of the proxy come from them. */
-  create(name: MeterName, step: number): Meter | null {
+  create(name: MeterName, step: number): TrafficMeter | null {
     if (!this.isSweepDue) this.scheduleSweep();
     if (this.bytes >= this.deps.budgetBytes && name.kind !== 'listener') {
       this.noteLoss(step);
       return null;
     }
     this.bytes += newMeterBytes;
-    const meter = new Meter(name, step);
+    const meter = new TrafficMeter(name, step);
     meter.sibling = this.find(name.unit, name.part);
     this.setFirst(name, meter);
     return meter;
   }
 
   /** Does nothing if the meter was already removed. */
-  remove(meter: Meter): void {
+  remove(meter: TrafficMeter): void {
     const first = this.find(meter.name.unit, meter.name.part);
     if (first === meter) return this.setFirst(meter.name, meter.sibling);
     for (let before = first; before !== null; before = before.sibling)
@@ -79,14 +79,15 @@ export class MeterTable {
   }
 
   /** Visits all meters, and lets the thread serve requests in between. */
-  async visit(visitor: (meter: Meter, now: number) => void): Promise<void> {
+  async visit(visitor: (meter: TrafficMeter, now: number) => void): Promise<void> {
     let now = this.now();
     let visited = 0;
     for (const { own, parts } of this.entries.values()) {
       if (own !== null) visitor(own, now);
       visited++;
       for (const first of parts?.values() ?? []) {
-        for (let meter: Meter | null = first; meter !== null; meter = meter.sibling, visited++) visitor(meter, now);
+        for (let meter: TrafficMeter | null = first; meter !== null; meter = meter.sibling, visited++)
+          visitor(meter, now);
       }
       if (visited < metersPerTurn) continue;
       visited = 0;
@@ -148,7 +149,7 @@ export class MeterTable {
     });
   }
 
-  private setFirst({ unit, part }: MeterName, meter: Meter | null): void {
+  private setFirst({ unit, part }: MeterName, meter: TrafficMeter | null): void {
     const entry = this.entries.get(unit) ?? { own: null, parts: null };
     if (part === '') entry.own = meter;
     else if (meter === null) entry.parts?.delete(part);
@@ -159,7 +160,7 @@ export class MeterTable {
 }
 
 /** A meter with failures is kept longer, even if it has few requests. */
-function rankOf(meter: Meter, now: number): number {
+function rankOf(meter: TrafficMeter, now: number): number {
   const worth = meter.rate(now, 'm15', column.requests) + 100 * meter.rate(now, 'm15', column.failures);
   return Math.floor(Math.log2(worth + 1e-6));
 }

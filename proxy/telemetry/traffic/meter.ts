@@ -49,10 +49,10 @@ const stride = 1 + columnCount;
 const noSteps = new Float32Array(0);
 const columns = Array.from({ length: columnCount }, (_, index) => index);
 
-export class Meter {
+export class TrafficMeter {
   readonly name: MeterName;
   /** The next meter of the same route, which has one for each owner and listener. */
-  sibling: Meter | null = null;
+  sibling: TrafficMeter | null = null;
   /** The step of the last request, and its columns. */
   step: number;
   private requests = 0;

@@ -45,11 +45,11 @@ export function sendCached(
   { ctx, request }: Omit<Subject, 'facts'>,
   client: CacheClient,
 ): UpstreamCall {
-  const { arrival } = ctx;
-  // Without `arrival`, nothing is known about credentials that filters have removed.
-  if (arrival === null) return cache.upstream.send(request, client, ctx.waited);
-  const known = ctx.namespace === defaultNamespace ? arrival : request;
-  const facts = new CacheRequest(request, known, arrival, cache.policy);
+  const { originalRequest } = ctx;
+  // Without `originalRequest`, nothing is known about credentials that filters have removed.
+  if (originalRequest === null) return cache.upstream.send(request, client, ctx.waited);
+  const known = ctx.namespace === defaultNamespace ? originalRequest : request;
+  const facts = new CacheRequest(request, known, originalRequest, cache.policy);
   if (ctx.consumer !== null) facts.separateBy(ctx.consumer.content.name);
   const { link = null } = client;
   if (link !== null && logsIn(request.headers)) loggedIn.add(link);

@@ -4,7 +4,7 @@
 
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { Arrival } from '#proxy/pipeline/arrival.ts';
+import type { OriginalRequest } from '#proxy/pipeline/original-request.ts';
 import { type Directives, directivesOf, nameOf, noDirectives } from './fields.ts';
 import type { CachePolicy } from './policy.ts';
 import type { Directory } from './store/records.ts';
@@ -57,25 +57,25 @@ export class CacheRequest {
   private hasCookies = false;
   private hasDirectives = false;
   private variant: string;
-  private readonly arrival: Arrival;
+  private readonly originalRequest: OriginalRequest;
   private readonly policy: CachePolicy;
 
   /** `known`: the request whose URL users purge. */
   constructor(
     request: RequestHead,
     known: Pick<RequestHead, 'authority' | 'target'>,
-    arrival: Arrival,
+    originalRequest: OriginalRequest,
     policy: CachePolicy,
   ) {
     const { scheme, authority, target, headers } = request;
-    this.arrival = arrival;
+    this.originalRequest = originalRequest;
     this.policy = policy;
     this.url = hostOf(known.authority, scheme) + keyedTarget(known.target, policy);
-    this.variant = `${arrival.route}\n${scheme}\n${authority}\n${target === known.target ? '' : keyedTarget(target, policy)}`;
+    this.variant = `${originalRequest.route}\n${scheme}\n${authority}\n${target === known.target ? '' : keyedTarget(target, policy)}`;
     for (let i = 0; i < headers.length; i++) this.read(headers.names[i] as string, headers.values[i] as string);
     // The client's own credentials may only be disregarded if something has checked them.
     if (policy.shareAuthenticated) this.hasCredentials = false;
-    if (policy.shareAuthenticated && arrival.isIdentified) this.variant += '\nidentified';
+    if (policy.shareAuthenticated && originalRequest.isIdentified) this.variant += '\nidentified';
     else this.readArrival();
     if (this.hasCredentials) this.personal = 'credentials';
     else this.personal = this.hasCookies ? 'cookie' : '';
@@ -92,13 +92,13 @@ export class CacheRequest {
     let key = `${id}\n${method}\n${this.variant}`;
     for (const name of vary) {
       key += `\n${name}${this.selectorOf(headers, name)}`;
-      if (identifies(name)) key += `\n${this.selectorOf(this.arrival.headers, name)}`;
+      if (identifies(name)) key += `\n${this.selectorOf(this.originalRequest.headers, name)}`;
     }
     return key;
   }
 
   private readArrival(): void {
-    const { headers, isIdentified } = this.arrival;
+    const { headers, isIdentified } = this.originalRequest;
     this.hasCredentials ||= isIdentified;
     for (let i = 0; i < headers.length; i++) {
       const name = headers.names[i] as string;

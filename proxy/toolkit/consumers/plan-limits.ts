@@ -1,18 +1,22 @@
 // Applies a Consumer's plan to a request, and counts it. The counters belong to the consumer and live in the proxy's shared
 // memory, so all its keys and routes share them, and no edit resets them.
 
-import type { LedgerTopic, Period } from '#proxy/common/contract/reports/accounts.ts';
+import type { LedgerTopic, Period } from '#proxy/common/contract/reports/budgets.ts';
 import type { PlanContent } from '#proxy/common/contract/units/consumers-unit.ts';
 import type { Consumer } from '#proxy/pipeline/consumer-directory.ts';
 import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
-import { type AccountRefusal, AccountTable } from '#proxy/upstream/limits/account-table.ts';
-import { BudgetTable, budgetTableKey, budgetTableWords } from '#proxy/upstream/limits/budget-table.ts';
-import { ClientLimiters } from '#proxy/upstream/limits/client-limiters.ts';
-import { FleetLimiter } from '#proxy/upstream/limits/fleet-limiter.ts';
-import { LimitHeaders } from '#proxy/upstream/limits/limit-headers.ts';
-import { limiterSlots, Permissions } from '#proxy/upstream/limits/limiter.ts';
-import { type Quota, refused } from '#proxy/upstream/limits/meter.ts';
-import { clientMemory } from '#proxy/upstream/limits/rate-limit.ts';
+import { type BudgetRefusal, BudgetTable } from '#proxy/limits/usage/budget-table.ts';
+import {
+  FleetCounterTable,
+  fleetCounterTableKey,
+  fleetCounterTableWords,
+} from '#proxy/limits/rate/fleet-counter-table.ts';
+import { ClientLimiters } from '#proxy/limits/rate/client-limiters.ts';
+import { FleetLimiter } from '#proxy/limits/rate/fleet-limiter.ts';
+import { LimitHeaders } from '#proxy/limits/rate/limit-headers.ts';
+import { limiterSlots, Permissions } from '#proxy/limits/rate/limiter.ts';
+import { type Quota, refused } from '#proxy/limits/rate/rate-algorithm.ts';
+import { clientMemory } from '#proxy/limits/rate/rate-limit.ts';
 import { ConsumerRefusal, refusals } from './refusals.ts';
 
 interface Rate {
@@ -38,9 +42,9 @@ const dayMs = 86_400_000;
 
 /** The filter's schema must list the event `crowded`. */
 export class PlanLimits {
-  readonly accounts: AccountTable;
+  readonly budgets: BudgetTable;
   private readonly scope: FilterScope;
-  private readonly rates: BudgetTable;
+  private readonly rates: FleetCounterTable;
   private readonly plans = new WeakMap<PlanContent, Plan>();
   private readonly announces: boolean;
 
@@ -48,8 +52,8 @@ export class PlanLimits {
   constructor(scope: FilterScope, announces: boolean) {
     this.scope = scope;
     this.announces = announces;
-    this.accounts = openAccounts('usage', scope);
-    this.rates = new BudgetTable(scope.sharedByAll(budgetTableKey, budgetTableWords));
+    this.budgets = openBudgetTable('usage', scope);
+    this.rates = new FleetCounterTable(scope.sharedByAll(fleetCounterTableKey, fleetCounterTableWords));
     this.rates.countLimit(1);
   }
 
@@ -58,10 +62,10 @@ export class PlanLimits {
     if (ctx.consumer === consumer) return null;
     const plan = this.planOf(consumer);
     if (plan === undefined) return refusals.noPlan;
-    const { accounts } = this;
+    const { budgets } = this;
     const { quota, rate } = plan;
     const now = this.scope.now();
-    const outcome = accounts.reserve(consumer.account('requests'), quota, 1, now);
+    const outcome = budgets.reserve(consumer.budgetKey('requests'), quota, 1, now);
     const settle = typeof outcome === 'function' ? outcome : undefined;
     // A request that cannot be counted is only refused if its plan has a quota.
     if (typeof outcome !== 'function' && (quota.day ?? quota.month) !== undefined)
@@ -77,10 +81,10 @@ export class PlanLimits {
     // Clients are told of the limit that they will reach first.
     let limit = this.announces ? rate?.headers : undefined;
     let left: Quota | undefined = rate?.limiter.quota(now);
-    if (this.announces && accounts.tightest !== null && accounts.left <= (left?.remaining ?? Infinity)) {
-      const window = windowOf(plan, accounts.tightest, accounts.time(now));
+    if (this.announces && budgets.tightest !== null && budgets.left <= (left?.remaining ?? Infinity)) {
+      const window = windowOf(plan, budgets.tightest, budgets.time(now));
       limit = window.headers;
-      left = { remaining: accounts.left, resetMs: window.end - accounts.time(now) };
+      left = { remaining: budgets.left, resetMs: window.end - budgets.time(now) };
     }
     ctx.onResponse((response) => {
       settle(isOwnRefusal(ctx, response) ? 0 : 1);
@@ -95,11 +99,11 @@ export class PlanLimits {
     this.rates.countLimit(-1);
   }
 
-  private overQuota(ctx: RequestContext, plan: Plan, outcome: AccountRefusal): ConsumerRefusal {
+  private overQuota(ctx: RequestContext, plan: Plan, outcome: BudgetRefusal): ConsumerRefusal {
     if (typeof outcome === 'string') return outcome === 'full' ? refusals.noRoom : refusals.unknownQuota;
     const { period } = outcome;
     const resetMs = outcome.resetMs ?? 1000;
-    const window = windowOf(plan, period, this.accounts.time());
+    const window = windowOf(plan, period, this.budgets.time());
     ctx.onResponse(({ headers }) => window.headers.append(headers, { remaining: 0, resetMs }));
     const which = `your quota of ${plan.quota[period.name]} requests per ${period.name}`;
     return outcome.resetMs === null
@@ -136,8 +140,8 @@ export class PlanLimits {
   }
 }
 
-export function openAccounts(topic: LedgerTopic, scope: FilterScope): AccountTable {
-  const table = new AccountTable(
+export function openBudgetTable(topic: LedgerTopic, scope: FilterScope): BudgetTable {
+  const table = new BudgetTable(
     topic,
     (key, words) => scope.sharedByAll(key, words),
     () => scope.now(),

@@ -3,8 +3,8 @@
 
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
-import { aboveRoot, PathError, plainPathOf, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
-import { hasParentSegment, leavesPrefix } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { aboveRoot, PathError, plainPathOf, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { hasParentSegment, prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 
 /** Receives a decoded path, possibly several times. Its results are compared with `===`. */
@@ -22,7 +22,7 @@ export function matchPath<T>(ctx: RequestContext, request: PipelineRequest, deci
 export function settlePath(ctx: RequestContext, request: PipelineRequest, decide: Decide<unknown>): void {
   const { target } = request;
   if (ctx.matchesAsSent || plainPathOf(target) !== null) return;
-  const path = settledPath(rawPathOf(target), ([text = '', ...readings]) => {
+  const path = unambiguousPath(rawPathOf(target), ([text = '', ...readings]) => {
     const decision = decide(text, request);
     return readings.every((reading) => decide(reading, request) === decision);
   });
@@ -32,5 +32,6 @@ export function settlePath(ctx: RequestContext, request: PipelineRequest, decide
 
 /** Throws PathError if `template` has printed a path with `..`, which can then only come from its data. */
 export function checkPrintedPath(ctx: RequestContext, template: string, path: string): void {
-  if (hasParentSegment(path) && !ctx.matchesAsSent && !template.includes('/..')) throw new PathError(leavesPrefix);
+  if (hasParentSegment(path) && !ctx.matchesAsSent && !template.includes('/..'))
+    throw new PathError(prefixEscapeMessage);
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { stateType } from './text-type.ts';
+import { setDefaultContentType } from './text-type.ts';
 
 it.each([
   ['Hello', 'text/plain; charset=utf-8'],
@@ -14,12 +14,12 @@ it.each([
   ['', undefined],
 ])('a body of %j has the type %s', (body, type) => {
   const headers = new HeaderList();
-  stateType(headers, Buffer.from(body, 'latin1'));
+  setDefaultContentType(headers, Buffer.from(body, 'latin1'));
   expect(headers.get('content-type')).toBe(type);
 });
 
 it('keeps an explicitly set type', () => {
   const headers = HeaderList.of(['content-type', 'application/json']);
-  stateType(headers, Buffer.from('{}'));
+  setDefaultContentType(headers, Buffer.from('{}'));
   expect(headers.getAll('content-type')).toEqual(['application/json']);
 });

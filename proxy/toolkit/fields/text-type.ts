@@ -11,7 +11,7 @@ const sniffedBytes = 512;
 const html = /^<(?:!doctype html|html|head|script|iframe|h1|div|font|table|a|style|title|b|body|br|p)[ >]|^<!--/i;
 
 /** Adds a type to `headers` unless they have one. */
-export function stateType(headers: HeaderList, body: Buffer): void {
+export function setDefaultContentType(headers: HeaderList, body: Buffer): void {
   if (body.length === 0 || headers.get('content-type') !== undefined) return;
   const type = typeOf(body);
   if (type !== '') headers.append('Content-Type', type);

@@ -12,7 +12,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
-import { RateLimitError } from '#proxy/upstream/limits/limit-headers.ts';
+import { RateLimitError } from '#proxy/limits/rate/limit-headers.ts';
 import type {
   AbortListener,
   Deferred,

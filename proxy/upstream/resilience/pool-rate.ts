@@ -3,9 +3,9 @@
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { UpstreamRate } from '#proxy/common/contract/units/upstream-rate.ts';
-import { RateLimitError } from '../limits/limit-headers.ts';
-import { refused } from '../limits/meter.ts';
-import { type LimitDeps, RateLimit } from '../limits/rate-limit.ts';
+import { RateLimitError } from '#proxy/limits/rate/limit-headers.ts';
+import { refused } from '#proxy/limits/rate/rate-algorithm.ts';
+import { type LimitDeps, RateLimit } from '#proxy/limits/rate/rate-limit.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
 import { maxTimerMs } from './deadlines.ts';

@@ -12,7 +12,7 @@ import type { FilterDefinition, PipelineRequest } from '#proxy/pipeline/filter.t
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { AccountTable } from '#proxy/upstream/limits/account-table.ts';
+import { BudgetTable } from '#proxy/limits/usage/budget-table.ts';
 import {
   buildPipeline,
   pipelineText,
@@ -96,7 +96,7 @@ function rulesOf(text: string): string {
 function build(definition: FilterDefinition, fields: object, directory = new ConsumerDirectory('')): PipelineInstance {
   const { kind, spec } = definition.schema;
   const deps = Object.assign(new TestDeps(definition), { now: processNow, consumers: () => directory });
-  new AccountTable('usage', deps.shared, processNow).countAlone();
+  new BudgetTable('usage', deps.shared, processNow).countAlone();
   return buildPipeline(
     pipelineText({ filters: [{ name: 'it', kind, spec: spec.parse(fields), consumers: 'all' }] }),
     deps,

@@ -9,7 +9,7 @@ import { Inbox } from './inbox.ts';
 /** The protocol level: 4 is MQTT 3.1.1. */
 export type Version = 4 | 5;
 
-type Arrival = Packet | { readonly cmd: 'close' } | { readonly cmd: 'unreadable'; readonly error: string };
+type Received = Packet | { readonly cmd: 'close' } | { readonly cmd: 'unreadable'; readonly error: string };
 type Fields = Readonly<Record<string, unknown>>;
 type PublishFields = Partial<Pick<IPublishPacket, 'qos' | 'retain' | 'properties'>>;
 
@@ -18,7 +18,7 @@ export class Wire implements Disposable {
   /** What the last read returned, for rules about the order of bytes. */
   lastBytes: Buffer = Buffer.alloc(0);
   private readonly socket: Socket;
-  private readonly inbox = new Inbox<Arrival>();
+  private readonly inbox = new Inbox<Received>();
   private lastId = 0;
 
   constructor(port: number, version: Version) {
@@ -39,20 +39,23 @@ export class Wire implements Disposable {
     this.socket.write(Buffer.isBuffer(packet) ? packet : generate(packet, { protocolVersion: this.version }));
   }
 
-  next(what: string): Promise<Arrival> {
+  next(what: string): Promise<Received> {
     return this.inbox.take(what);
   }
 
   /** The next packet must have this type and at least these fields. Payloads are compared as text. */
-  async expect<Type extends Arrival['cmd']>(cmd: Type, fields: Fields = {}): Promise<Extract<Arrival, { cmd: Type }>> {
+  async expect<Type extends Received['cmd']>(
+    cmd: Type,
+    fields: Fields = {},
+  ): Promise<Extract<Received, { cmd: Type }>> {
     const wanted = `${cmd} ${JSON.stringify(fields).slice(0, 200)}`;
-    const arrival = await this.next(wanted);
+    const received = await this.next(wanted);
     try {
-      partialDeepStrictEqual(readable(arrival), { cmd, ...fields });
+      partialDeepStrictEqual(readable(received), { cmd, ...fields });
     } catch {
-      throw new Error(`expected ${wanted}, but got ${describe(arrival)}`);
+      throw new Error(`expected ${wanted}, but got ${describe(received)}`);
     }
-    return arrival as Extract<Arrival, { cmd: Type }>; // its type was just compared
+    return received as Extract<Received, { cmd: Type }>; // its type was just compared
   }
 
   /** Expects that nothing arrives for a moment, and that the connection still responds. */
@@ -68,9 +71,9 @@ export class Wire implements Disposable {
     this.send({ cmd: 'pingreq' });
     const payloads: string[] = [];
     for (;;) {
-      const arrival = await this.next('PINGRESP');
-      if (arrival.cmd !== 'publish') return payloads;
-      payloads.push(arrival.payload.toString());
+      const received = await this.next('PINGRESP');
+      if (received.cmd !== 'publish') return payloads;
+      payloads.push(received.payload.toString());
     }
   }
 
@@ -85,10 +88,10 @@ export class Wire implements Disposable {
 
   /** Expects the broker to close the connection, optionally after a CONNACK that refuses it. */
   async expectRefusal(): Promise<void> {
-    const arrival = await this.next('a refusal');
-    if (arrival.cmd === 'close') return;
-    if (arrival.cmd !== 'connack' || (arrival.reasonCode ?? arrival.returnCode) === 0)
-      throw new Error(`expected a refusal, but got ${describe(arrival)}`);
+    const received = await this.next('a refusal');
+    if (received.cmd === 'close') return;
+    if (received.cmd !== 'connack' || (received.reasonCode ?? received.returnCode) === 0)
+      throw new Error(`expected a refusal, but got ${describe(received)}`);
     await this.expect('close');
   }
 
@@ -158,12 +161,12 @@ function encode(part: number | string | Buffer): Buffer {
     : part;
 }
 
-function readable(arrival: Arrival): object {
-  return arrival.cmd === 'publish' ? { ...arrival, payload: arrival.payload.toString() } : { ...arrival };
+function readable(received: Received): object {
+  return received.cmd === 'publish' ? { ...received, payload: received.payload.toString() } : { ...received };
 }
 
-function describe(arrival: Arrival): string {
-  return JSON.stringify(readable(arrival), (_key, value: unknown) => value ?? undefined).slice(0, 300);
+function describe(received: Received): string {
+  return JSON.stringify(readable(received), (_key, value: unknown) => value ?? undefined).slice(0, 300);
 }
 
 function hex(codes: readonly number[]): string {

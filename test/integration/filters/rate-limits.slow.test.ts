@@ -7,7 +7,7 @@ import { explainCommand } from '#operator/commands/explain/explain.ts';
 import { statusCommand } from '#operator/commands/status/status.ts';
 import type { Terminal } from '#operator/commands/terminal.ts';
 import { explain } from '#proxy/runtime/explain/explain.ts';
-import type { BudgetUses } from '#proxy/upstream/limits/budget-exchange.ts';
+import type { RateUses } from '#proxy/limits/rate/fleet-counter-exchange.ts';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 import { until } from '#test/support/gateway/fleet.ts';
@@ -74,7 +74,7 @@ it('shares the quota of the sample between proxies, and shows it in status and e
   fleet.hear = (topic, state) => {
     hear(topic, state);
     if (topic !== 'limits') return;
-    for (const [key, [, , used]] of Object.entries(state.values as BudgetUses)) if (key.startsWith('c')) heard = used;
+    for (const [key, [, , used]] of Object.entries(state.values as RateUses)) if (key.startsWith('c')) heard = used;
   };
   for (const remaining of [4, 3, 2, 1, 0]) {
     const { headers } = await world.untilAnswer(

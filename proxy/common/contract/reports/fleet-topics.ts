@@ -5,7 +5,7 @@
 // Any report may be lost or late. Consumers keep the last result and never treat silence as zero.
 
 import { z } from 'zod';
-import { budgetUse, joinUses, maxSharedBudgets, rankOfUse, type BudgetUse } from './budget-use.ts';
+import { rateUse, joinUses, maxReportedCounters, rankOfUse, type RateUse } from './rate-use.ts';
 import {
   demand,
   heartbeatKey,
@@ -65,7 +65,7 @@ export const merges = {
     rank: ({ degraded }) => Number(degraded),
     later: same,
   } satisfies Merge<ReportedState>,
-  budget: { value: budgetUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<BudgetUse>,
+  rateUse: { value: rateUse, join: joinUses, rank: rankOfUse, later: same } satisfies Merge<RateUse>,
   demand: { value: demand, join: joinDemand, rank: rankOfDemand, later: laterDemand } satisfies Merge<Demand>,
   data: { value: dataMessage, join: joinMessages, rank: ({ turn }) => -turn, later: same } satisfies Merge<DataMessage>,
   /** Each report goes to the leader as it is, and the owner of the topic makes the result. */
@@ -101,8 +101,8 @@ export const fleetTopics = {
   requests: { merge: 'sum', maxKeys: 1_000 },
   /** See live-state.ts. */
   states: { merge: 'state', maxKeys: maxStates, operatorsOnly: true },
-  /** See budget-use.ts. */
-  limits: { merge: 'budget', maxKeys: maxSharedBudgets, fast: true },
+  /** See rate-use.ts. */
+  limits: { merge: 'rateUse', maxKeys: maxReportedCounters, fast: true },
   /** See function-demand.ts. */
   functions: { merge: 'demand', maxKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
   /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
@@ -119,7 +119,7 @@ export const fleetTopics = {
     isHidden: true,
     withAddress: withOwnAddress,
   },
-  /** See accounts.ts. */
+  /** See budgets.ts. */
   tokens: { merge: 'relay', maxKeys: 16, fast: true },
   usage: { merge: 'relay', maxKeys: 16, fast: true },
   /** Workers by `namespace/revision`. Only runners report it. */

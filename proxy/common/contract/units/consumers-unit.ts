@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
-import { unitsPerDollar } from '../reports/accounts.ts';
+import { unitsPerDollar } from '../reports/budgets.ts';
 
 const limit = z.number().optional();
 const limits = z.strictObject({ month: limit, day: limit, minute: limit });
@@ -55,7 +55,7 @@ type Budget = {
   readonly [field in `tokensPer${'Minute' | 'Day' | 'Month'}` | `usdPer${'Day' | 'Month'}`]?: number | undefined;
 };
 
-/** Converts the field `budget` of a consumer to the limits of its accounts. */
+/** Converts the field `budget` of a consumer to its limits for each measure. */
 export function budgetLimits(budget: Budget | undefined): Pick<ConsumerContent, 'tokens' | 'usd'> {
   if (budget === undefined) return {};
   const usd = statedLimits({ month: budget.usdPerMonth, day: budget.usdPerDay }, unitsPerDollar);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
-import { isAmbiguous, plainPathOf, readingsOf, settledPath } from './path-readings.ts';
+import { isAmbiguous, plainPathOf, readingsOf, unambiguousPath } from './path-readings.ts';
 import { beginEffort, compile, EffortError } from '../text/regexp.ts';
 
 const piece = fc.constantFrom(...'/ / / a b .. . %2e %2F \\ %5c ; ;x ;x.y %3B % %2 f %25 %c3'.split(' '));
@@ -17,7 +17,7 @@ it('normalises to one reading, and never to a reading that the path did not have
   const property = fc.property(path, (raw) => {
     const known = readingsOf(raw);
     const asked: string[] = [];
-    const normal = settledPath(raw, (readings) => asked.push(...readings) < 0) ?? '/';
+    const normal = unambiguousPath(raw, (readings) => asked.push(...readings) < 0) ?? '/';
     expect(isAmbiguous(normal)).toBe(false);
     expect(known).toEqual(expect.arrayContaining(normal === '/' ? asked : [...asked, ...readingsOf(normal)]));
   });
@@ -32,6 +32,6 @@ it('charges the regular expressions of all readings to one budget', () => {
   };
   const long = `/a//${'a'.repeat(6000)}`;
   expect(matches(long)).toBe(false);
-  expect(() => settledPath(long, (readings) => !readings.some(matches))).toThrow(EffortError);
+  expect(() => unambiguousPath(long, (readings) => !readings.some(matches))).toThrow(EffortError);
   expect(matches(long)).toBe(false);
 });

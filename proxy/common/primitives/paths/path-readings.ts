@@ -48,7 +48,7 @@ export function isAmbiguous(path: string): boolean {
  * The form of `path` to send to the server: the first whose readings `agree`, or null if there is none. Throws
  * EffortError, because the regular expressions of all readings share one budget.
  */
-export function settledPath(
+export function unambiguousPath(
   path: string,
   agree: (readings: readonly string[], form: string) => boolean,
 ): string | null {

@@ -6,7 +6,7 @@ import { decodedPathOf } from './decoded-path.ts';
 import type { Regexp } from '../text/regexp.ts';
 import { escapeInPath } from './request-path.ts';
 
-export const leavesPrefix = 'the rewritten path would leave its prefix';
+export const prefixEscapeMessage = 'the rewritten path would leave its prefix';
 
 /** Joins literal text (even indexes) and text from the request (odd indexes). Null if the latter escapes its prefix. */
 export function joinedPath(pieces: readonly string[]): string | null {

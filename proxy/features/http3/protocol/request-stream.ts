@@ -7,7 +7,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { bytesOfRequest } from '#proxy/protocols/exchange/memory-budget.ts';
 import { deadlineIn } from '#proxy/protocols/http/clock.ts';
-import { type ConnectionLimits, tooManyBytes } from '#proxy/protocols/http/limits.ts';
+import { type ConnectionLimits, tooManyBytesMessage } from '#proxy/protocols/http/limits.ts';
 import type { ServerContext } from '#proxy/protocols/http/server-context.ts';
 import type { AbuseBudget } from '#proxy/protocols/http2/abuse-budget.ts';
 import { blockOf, FieldBlock } from '#proxy/protocols/http2/fields/field-block.ts';
@@ -154,7 +154,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
     if (type === frameType.data) return 'pieces';
     if (length > this.limits.maxHeaderBytes) {
       block.begin(this.expects, this.limits);
-      block.excess = tooManyBytes(this.limits);
+      block.excess = tooManyBytesMessage(this.limits);
       this.onBlock();
     } else if (this.expects === blockOf.request) this.reserve(length);
     return this.readDone || length > this.limits.maxHeaderBytes ? 'skip' : 'whole';

@@ -3,7 +3,7 @@
 
 import { meshServerNames } from '#proxy/common/contract/mesh-identity.ts';
 import type { PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
-import type { Arrival } from '#proxy/listeners/arrival.ts';
+import type { PendingConnection } from '#proxy/listeners/pending-connection.ts';
 import { serverNameIn } from '#proxy/listeners/tls/client-hello.ts';
 
 export type Detected = 'http1' | 'http2' | 'meshHttp' | 'meshTcp' | 'opaque';
@@ -18,15 +18,19 @@ const maxLineBytes = 65_536;
  * Calls `then` once with all data that was read, unless the connection closes first. `timeoutMs` is how long the client
  * may take before its connection counts as opaque.
  */
-export function detect(arrival: Arrival, timeoutMs: number, then: (found: Detected, first: Buffer) => void): void {
-  const { socket } = arrival;
+export function detect(
+  pending: PendingConnection,
+  timeoutMs: number,
+  then: (found: Detected, first: Buffer) => void,
+): void {
+  const { socket } = pending;
   let first: Buffer = Buffer.alloc(0);
   let isDone = false;
   const stop = (): void => {
     isDone = true;
     clearTimeout(timer);
     socket.off('close', stop);
-    arrival.onInputEnded = null;
+    pending.onInputEnded = null;
   };
   const finish = (found: Detected | null): void => {
     if (found === null || isDone || socket.destroyed) return;
@@ -38,8 +42,8 @@ export function detect(arrival: Arrival, timeoutMs: number, then: (found: Detect
   socket.on('close', stop);
   // A client that has half-closed still expects the server's data. Ports with a longer timeout have no server that speaks
   // first, so an empty connection to them is only a port check or a spare connection of a pool.
-  arrival.onInputEnded = () => (first.length > 0 || timeoutMs <= silenceMs.detect ? finish('opaque') : arrival.close());
-  arrival.peek(null, (data) => finish(classify((first = data))));
+  pending.onInputEnded = () => (first.length > 0 || timeoutMs <= silenceMs.detect ? finish('opaque') : pending.close());
+  pending.peek(null, (data) => finish(classify((first = data))));
 }
 
 /** Null if more data is needed. Requests to a forward proxy are opaque, because only their own server can route them. */

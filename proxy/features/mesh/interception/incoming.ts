@@ -10,8 +10,8 @@ import { probePort, sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import type { PortPolicy } from '#proxy/common/contract/units/mesh-unit.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { unmapped } from '#proxy/common/primitives/net/ip.ts';
-import type { Arrival } from '#proxy/listeners/arrival.ts';
-import type { ArrivalTaker } from '#proxy/listeners/listener-options.ts';
+import type { PendingConnection } from '#proxy/listeners/pending-connection.ts';
+import type { ConnectionHandlers } from '#proxy/listeners/listener-options.ts';
 import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import type { StreamConnection } from '#proxy/listeners/stream-connection.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -55,24 +55,24 @@ export class Incoming {
     };
   }
 
-  accept(arrival: Arrival, taker: ArrivalTaker, to: Address): void {
-    const { socket } = arrival;
+  accept(pending: PendingConnection, taker: ConnectionHandlers, to: Address): void {
+    const { socket } = pending;
     const { destinations, tally } = this.deps;
     // Packets that a neighbour routes through this Pod are redirected too. They must not be relayed.
     const isOwn =
       destinations.pod?.addresses.includes(to.host) === true || to.host === unmapped(socket.localAddress ?? '');
-    if (!isOwn || ownPorts.has(to.port)) return arrival.destroy();
+    if (!isOwn || ownPorts.has(to.port)) return pending.destroy();
     const before = this.policyOf(to.port);
-    detect(arrival, before.strict ? maxHandshakeMs : silenceMs[before.protocol], (found, first) => {
+    detect(pending, before.strict ? maxHandshakeMs : silenceMs[before.protocol], (found, first) => {
       const { protocol, strict, limited } = this.policyOf(to.port);
       if (found === 'meshHttp' || found === 'meshTcp') {
         if (found === 'meshTcp' || protocol === 'tcp')
           taker.willTerminate(socket, this.relayTo(to, found === 'meshTcp'));
-        return taker.onTls(arrival, first);
+        return taker.onTls(pending, first);
       }
       if (!strict) socket.once('close', tally.open('incoming', 'self', 'cleartext'));
-      if (found !== 'opaque' && limited && !strict) taker.onStarted(arrival, found, first);
-      else taker.onStream(arrival, this.relayTo(to, false, first), null);
+      if (found !== 'opaque' && limited && !strict) taker.onStarted(pending, found, first);
+      else taker.onStream(pending, this.relayTo(to, false, first), null);
     });
   }
 

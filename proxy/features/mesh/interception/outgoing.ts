@@ -9,8 +9,8 @@ import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import { maxDestinations, type MeshPart, type PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { type Address, joinHostPort } from '#proxy/common/primitives/net/address.ts';
-import type { Arrival } from '#proxy/listeners/arrival.ts';
-import type { ArrivalTaker } from '#proxy/listeners/listener-options.ts';
+import type { PendingConnection } from '#proxy/listeners/pending-connection.ts';
+import type { ConnectionHandlers } from '#proxy/listeners/listener-options.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
 import { endpointServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
@@ -24,8 +24,8 @@ export const resolveTimeoutMs = 10_000;
 const maxAttempts = 3;
 
 interface Dialling {
-  readonly arrival: Arrival;
-  readonly taker: ArrivalTaker;
+  readonly pending: PendingConnection;
+  readonly taker: ConnectionHandlers;
   readonly to: Address;
 }
 
@@ -36,12 +36,12 @@ export class Outgoing {
     this.deps = deps;
   }
 
-  accept(arrival: Arrival, taker: ArrivalTaker, to: Address): void {
+  accept(pending: PendingConnection, taker: ConnectionHandlers, to: Address): void {
     const { destinations } = this.deps;
-    const dialling = { arrival, taker, to };
+    const dialling = { pending, taker, to };
     // Relaying a connection that dialled the sidecar's own port, and so was not redirected, would cause a loop.
     const isOwn = isLoopback(to.host) || destinations.pod?.addresses.includes(to.host) === true;
-    if (isOwn || !isLoopback(arrival.socket.localAddress ?? '')) return arrival.destroy();
+    if (isOwn || !isLoopback(pending.socket.localAddress ?? '')) return pending.destroy();
     if (!destinations.mayBeInMesh(to.host)) return this.pass(dialling);
     const timer = setTimeout(
       () => this.unresolved(dialling, `no operator has said whether ${to.host} is in the mesh`),
@@ -49,9 +49,9 @@ export class Outgoing {
     );
     const release = destinations.use(to.host, (destination) => {
       clearTimeout(timer);
-      if (!arrival.socket.destroyed) this.serve(dialling, destination);
+      if (!pending.socket.destroyed) this.serve(dialling, destination);
     });
-    arrival.socket.once('close', () => {
+    pending.socket.once('close', () => {
       clearTimeout(timer);
       release?.();
     });
@@ -78,11 +78,11 @@ export class Outgoing {
   }
 
   private callService(dialling: Dialling, { service, ports }: MeshPart<'serviceAddress'>): void {
-    const { arrival, taker, to } = dialling;
+    const { pending, taker, to } = dialling;
     const port = ports[to.port];
     if (port === undefined) return this.pass(dialling);
-    detectHttp(arrival, port.protocol, (http, first) => {
-      if (http !== null) taker.onStarted(arrival, http, first);
+    detectHttp(pending, port.protocol, (http, first) => {
+      if (http !== null) taker.onStarted(pending, http, first);
       else
         this.relay(dialling, first, { ...this.planFor(service, this.pick(port.endpoints)), endpoints: port.endpoints });
     });
@@ -93,7 +93,7 @@ export class Outgoing {
     const stated = ports[dialled] ?? otherPorts;
     if (stated === 'plain') return this.pass(dialling);
     const port = stated === 'explicit' ? sidecarPorts.incoming : dialled;
-    detectHttp(dialling.arrival, stated === 'explicit' ? 'http' : stated, (http, first) => {
+    detectHttp(dialling.pending, stated === 'explicit' ? 'http' : stated, (http, first) => {
       const target = { address, port, meshId, ...(http === null ? { isOpaque: true } : { protocol: http }) };
       // If our TLS handshake comes late, the receiver mistakes us for a client that waits for the server. So try twice.
       this.relay(dialling, first, this.planFor(service, [target, target]));
@@ -151,18 +151,18 @@ export class Outgoing {
     this.relay(dialling, null, { targets: () => new ProxyError('RouteUnavailable', reason) });
   }
 
-  private relay({ arrival, taker }: Dialling, first: Buffer | null, plan: RelayPlan): void {
-    taker.onStream(arrival, new Relay(this.deps, { ...plan, first }), null);
+  private relay({ pending, taker }: Dialling, first: Buffer | null, plan: RelayPlan): void {
+    taker.onStream(pending, new Relay(this.deps, { ...plan, first }), null);
   }
 }
 
 function detectHttp(
-  arrival: Arrival,
+  pending: PendingConnection,
   protocol: PortProtocol,
   then: (http: 'http1' | 'http2' | null, first: Buffer) => void,
 ): void {
   if (protocol === 'tcp') return then(null, Buffer.alloc(0));
-  detect(arrival, silenceMs[protocol], (found, first) =>
+  detect(pending, silenceMs[protocol], (found, first) =>
     then(found === 'http1' || found === 'http2' ? found : null, first),
   );
 }

@@ -79,11 +79,11 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
           http2: sidecarHttp2Limits,
           isAlive: livenessCheck(),
           clientTargetsOf: (upstream) => (upstream.startsWith(applicationUpstreams) ? byCaller : null),
-          interceptOf: (listener) => (arrival, taker) => {
-            const [side, dialled] = [sides.get(listener), originalDestination(system, arrival.socket)];
-            if (side === undefined || dialled === null) return arrival.destroy();
-            setDialled(arrival.socket, dialled);
-            side.accept(arrival, taker, dialled);
+          interceptOf: (listener) => (pending, taker) => {
+            const [side, dialled] = [sides.get(listener), originalDestination(system, pending.socket)];
+            if (side === undefined || dialled === null) return pending.destroy();
+            setDialled(pending.socket, dialled);
+            side.accept(pending, taker, dialled);
           },
           around: (listener, next) => sides.get(listener)?.around(next) ?? next,
           failuresOf: (listener) =>

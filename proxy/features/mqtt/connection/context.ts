@@ -16,7 +16,7 @@ import { code } from '../wire/codes.ts';
 import type { PublishEncoder } from '../wire/encode-publish.ts';
 import type { Outbox } from './outbox.ts';
 import type { RateWindow } from './rate-window.ts';
-import type { FairQueue } from './fair-queue.ts';
+import type { TurnScheduler } from './turn-scheduler.ts';
 
 export interface BrokerContext {
   settings: BrokerSettings;
@@ -28,7 +28,7 @@ export interface BrokerContext {
   bufferedBytes: number;
   readonly store: Store;
   readonly counters: BrokerCounters;
-  readonly fairQueue: FairQueue;
+  readonly fairQueue: TurnScheduler;
   readonly encoder: PublishEncoder;
   readonly connectRate: RateWindow;
   /** The admitted connections by client id. */

@@ -4,7 +4,7 @@
 import type { Writable } from 'node:stream';
 
 import type { EncodedPublish } from '../wire/encode-publish.ts';
-import type { FairQueue } from './fair-queue.ts';
+import type { TurnScheduler } from './turn-scheduler.ts';
 
 /** A number stands for two bytes, so acknowledgements and packet identifiers allocate nothing. */
 type Piece = Buffer | number;
@@ -20,14 +20,14 @@ export class Outbox {
   /** When the client stopped reading pending data, according to `performance.now`. */
   blockedSince: number | undefined;
   readonly #stream: Writable;
-  readonly #turns: FairQueue;
+  readonly #turns: TurnScheduler;
   readonly #owner: { onWritable(): void };
   #pieces: Piece[] | undefined;
   #weight = 0;
   #unreadReplies = 0;
   #scheduled = false;
 
-  constructor(stream: Writable, fairQueue: FairQueue, owner: { onWritable(): void }) {
+  constructor(stream: Writable, fairQueue: TurnScheduler, owner: { onWritable(): void }) {
     this.#stream = stream;
     this.#turns = fairQueue;
     this.#owner = owner;

@@ -15,7 +15,7 @@ import { failures } from '../failures.ts';
 import type { FunctionState } from '../function-state.ts';
 import { liveGateOf, type Gate, type GateOwner } from '../gate.ts';
 import { Slots } from '../slots.ts';
-import { FairQueue, type Line } from '../fair-queue.ts';
+import { SlotQueue, type Line } from '../slot-queue.ts';
 
 /** Limit for all functions of a thread, capped at a quarter of its memory budget. One function may use half of it. */
 export const maxAsyncBytes = 128 * 1024 * 1024;
@@ -54,7 +54,7 @@ export class AsyncQueue implements Line {
   private readonly owner: AsyncOwner;
   private readonly state: FunctionState;
   private readonly running: Slots;
-  private readonly fairQueue: FairQueue;
+  private readonly fairQueue: SlotQueue;
   /** The calls that can still be cancelled. */
   private readonly calls = new Map<string, AsyncCall>();
   private readonly ready = new Set<AsyncCall>();
@@ -71,7 +71,7 @@ export class AsyncQueue implements Line {
     this.state = owner.state;
     this.slots = new Slots(`function ${title} calls`, thread.deps);
     this.running = new Slots(`function ${title} runs`, thread.deps);
-    this.fairQueue = new FairQueue(`function ${title} async turns`, thread, this);
+    this.fairQueue = new SlotQueue(`function ${title} async turns`, thread, this);
   }
 
   /** Returns the reason if there is no room, otherwise null. */

@@ -6,9 +6,9 @@ import { forbiddenTrailer } from '#proxy/protocols/http/fields.ts';
 import {
   type ParserLimits,
   parserLimits,
-  tooManyBytes,
-  tooManyCrumbs,
-  tooManyFields,
+  tooManyBytesMessage,
+  tooManyCookiesMessage,
+  tooManyFieldsMessage,
 } from '#proxy/protocols/http/limits.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FieldSink } from '../hpack/hpack-decoder.ts';
@@ -78,7 +78,7 @@ export class FieldBlock implements FieldSink {
     const { limits } = this;
     this.size += name.length + value.length + fieldOverhead;
     if (this.size > limits.maxHeaderBytes) {
-      if (this.excess === '') this.excess = tooManyBytes(limits);
+      if (this.excess === '') this.excess = tooManyBytesMessage(limits);
       // Blocks slightly above the limit are decoded, so that the client gets a 431. Decoding of much larger ones stops.
       return this.size <= limits.maxHeaderBytes * 4;
     }
@@ -103,7 +103,7 @@ export class FieldBlock implements FieldSink {
   private keep(name: string, value: string): void {
     if (this.kind === blockOf.trailers && forbiddenTrailer(name)) return;
     if (++this.fields > this.limits.maxFields) {
-      if (this.excess === '') this.excess = tooManyFields(this.limits);
+      if (this.excess === '') this.excess = tooManyFieldsMessage(this.limits);
       return;
     }
     this.headers.names.push(name);
@@ -185,7 +185,7 @@ export class FieldBlock implements FieldSink {
       this.cookieAt = values.length;
       this.keep(name, value);
     } else if (++this.crumbs > this.limits.maxCrumbs) {
-      if (this.excess === '') this.excess = tooManyCrumbs(this.limits);
+      if (this.excess === '') this.excess = tooManyCookiesMessage(this.limits);
     } else if (this.excess === '') {
       values[this.cookieAt] = `${values[this.cookieAt] as string}; ${value}`;
     }

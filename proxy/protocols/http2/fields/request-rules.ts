@@ -5,7 +5,7 @@ import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { sameName } from '#proxy/protocols/exchange/headers.ts';
 import { validAuthority } from '#proxy/protocols/http/authority.ts';
 import { classes, isTarget, percentEncoded, validToken } from '#proxy/protocols/http/chars.ts';
-import { type ParserLimits, targetTooLong } from '#proxy/protocols/http/limits.ts';
+import { type ParserLimits, targetTooLongMessage } from '#proxy/protocols/http/limits.ts';
 import type { FieldBlock } from './field-block.ts';
 
 export interface Refusal {
@@ -22,7 +22,7 @@ export function validateRequest(block: FieldBlock, limits: ParserLimits): Refusa
   // A gateway does not offer tunnels (RFC 9113 8.5, RFC 9110 9.3.6).
   if (method === 'CONNECT') return refusal('MethodNotImplemented', 'CONNECT is not supported');
   if (scheme !== 'http' && scheme !== 'https') return refusal('BadRequest', 'unknown scheme');
-  if (path.length > limits.maxTargetBytes) return refusal('UriTooLong', targetTooLong(limits));
+  if (path.length > limits.maxTargetBytes) return refusal('UriTooLong', targetTooLongMessage(limits));
   if (!validPath(path, method)) return refusal('BadRequest', 'invalid :path');
   if (block.hosts > 1) return refusal('BadRequest', 'more than one host');
   if (authority === '' && host === '') return refusal('BadRequest', 'no authority');

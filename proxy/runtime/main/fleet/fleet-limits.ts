@@ -1,7 +1,7 @@
-// Connects the budgets of fleet-wide rate limits to the fleet topic `limits`. A proxy without such limits reports nothing.
+// Connects the counters of fleet-wide rate limits to the fleet topic `limits`. A proxy without such limits reports nothing.
 
-import { BudgetExchange, type BudgetUses } from '#proxy/upstream/limits/budget-exchange.ts';
-import type { BudgetTable } from '#proxy/upstream/limits/budget-table.ts';
+import { FleetCounterExchange, type RateUses } from '#proxy/limits/rate/fleet-counter-exchange.ts';
+import type { FleetCounterTable } from '#proxy/limits/rate/fleet-counter-table.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { Fleet } from './fleet.ts';
@@ -13,8 +13,8 @@ export interface SharingDeps {
   readonly name: string;
 }
 
-export function shareLimits(fleet: Fleet, table: BudgetTable, { now, name }: SharingDeps): void {
-  const exchange = new BudgetExchange(table, name);
+export function shareLimits(fleet: Fleet, table: FleetCounterTable, { now, name }: SharingDeps): void {
+  const exchange = new FleetCounterExchange(table, name);
   let reporting = false;
   fleet.reports('limits', () => {
     // An empty report withdraws the previous one.
@@ -23,14 +23,14 @@ export function shareLimits(fleet: Fleet, table: BudgetTable, { now, name }: Sha
     return reporting ? exchange.report(now()) : withdrawal;
   });
   // Fleet has checked the values against the schema of the topic.
-  fleet.listens('limits', ({ values }) => exchange.hear(values as BudgetUses, now()));
+  fleet.listens('limits', ({ values }) => exchange.hear(values as RateUses, now()));
   // Until the first result, a new limit is divided equally.
   fleet.listens('requests', ({ proxies }) => {
     if (fleet.state('limits') === null) table.proxies = proxies;
   });
 }
 
-export function registerLimitMetrics(metrics: Metrics, table: BudgetTable): void {
+export function registerLimitMetrics(metrics: Metrics, table: FleetCounterTable): void {
   const gauge = (name: string, help: string, read: () => number | boolean): void =>
     metrics.gauge({ name, help }, () => (table.hasLimits ? [[{}, Number(read())]] : []));
   gauge(

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ClientLimiters } from './client-limiters.ts';
 import { clientTableWords } from './client-table.ts';
 import { type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
-import { refused } from './meter.ts';
+import { refused } from './rate-algorithm.ts';
 
 const newTable = (): Int32Array => new Int32Array(new SharedArrayBuffer(clientTableWords * 4));
 const crowded = { count: 0 };

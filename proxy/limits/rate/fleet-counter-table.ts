@@ -1,13 +1,13 @@
-// The budgets of fleet-wide limits in one proxy, in memory that all its threads share: 5.6 MB at most. Data threads
+// The counters of fleet-wide limits in one proxy, in memory that all its threads share: 5.6 MB at most. Data threads
 // count requests in it, and the main thread exchanges the counts with the fleet.
 //
-//   header  |  a lock and a mark for each set  |  sets of 16 budgets
+//   header  |  a lock and a mark for each set  |  sets of 16 counters
 //
-// A budget has the same ID on all proxies. IDs of whole routes are even and have their own sets, so clients cannot
+// A counter has the same ID on all proxies. IDs of whole routes are even and have their own sets, so clients cannot
 // crowd them out. A slot is only reused after its period has ended, so nobody gets a second allowance.
 
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
-import { advance, allowanceOf, type Budget } from './allowance.ts';
+import { advance, allowanceOf, type FleetCounter } from './allowance.ts';
 
 const sets = 6144;
 const routeSets = 512;
@@ -16,10 +16,10 @@ const slotWords = 14;
 const header = { epoch: 0, heardAt: 1 } as const;
 const word = { limits: 4, proxies: 5, truncated: 6, seed: 7, locks: 8, marks: 8 + sets, slots: 8 + 2 * sets } as const;
 
-export const maxBudgets = sets * slots;
-export const budgetTableKey = 'fleet budgets';
+export const maxFleetCounters = sets * slots;
+export const fleetCounterTableKey = 'fleet counters';
 /** One more word, to align the table at eight bytes. */
-export const budgetTableWords = word.slots + sets * slots * slotWords + 1;
+export const fleetCounterTableWords = word.slots + sets * slots * slotWords + 1;
 
 /** After this long without a result, a proxy considers itself cut off. */
 const staleMs = 3000;
@@ -30,12 +30,12 @@ export function isRoute(id: number): boolean {
   return id % 2 === 0;
 }
 
-export class BudgetTable {
+export class FleetCounterTable {
   private readonly words: Int32Array;
   private readonly floats: Float32Array;
   private readonly doubles: Float64Array;
-  /** A copy of the budget between open() and close(). */
-  private readonly budget: Budget = {
+  /** A copy of the counter between open() and close(). */
+  private readonly counter: FleetCounter = {
     limit: 0,
     period: 0,
     end: 0,
@@ -52,7 +52,7 @@ export class BudgetTable {
 
   constructor({ buffer, byteOffset }: Int32Array) {
     const start = byteOffset + (byteOffset % 8);
-    this.words = new Int32Array(buffer, start, budgetTableWords - 1);
+    this.words = new Int32Array(buffer, start, fleetCounterTableWords - 1);
     this.floats = new Float32Array(buffer, start, this.words.length);
     this.doubles = new Float64Array(buffer, start, this.words.length / 2);
   }
@@ -99,8 +99,8 @@ export class BudgetTable {
     return this.proxies > 1 && now - (this.doubles[header.heardAt] ?? 0) > staleMs;
   }
 
-  /** Locks the budget until close(), and creates it if necessary. Null if there is no room; nothing is locked then. */
-  open(id: number, now: number): Budget | null {
+  /** Locks the counter until close(), and creates it if necessary. Null if there is no room; nothing is locked then. */
+  open(id: number, now: number): FleetCounter | null {
     const set = setOf(id);
     const time = this.timeAt(now);
     lock(this.words, word.locks + set);
@@ -111,39 +111,39 @@ export class BudgetTable {
       return null;
     }
     this.load();
-    advance(this.budget, time);
-    return this.budget;
+    advance(this.counter, time);
+    return this.counter;
   }
 
-  /** How many requests this proxy may admit in the period of the open budget. */
+  /** How many requests this proxy may admit in the period of the open counter. */
   allowance(now: number): number {
-    const { budget, id, words } = this;
+    const { counter, id, words } = this;
     const stale = this.isStale(now);
-    const unshared = this.truncated && budget.demand === 0;
+    const unshared = this.truncated && counter.demand === 0;
     // Multiples of the golden ratio are spread evenly over any run of periods.
-    const dither = ((Math.imul(budget.end / budget.period, 0x9e3779b9) + (words[word.seed] ?? 0)) >>> 0) / 2 ** 32;
+    const dither = ((Math.imul(counter.end / counter.period, 0x9e3779b9) + (words[word.seed] ?? 0)) >>> 0) / 2 ** 32;
     const optimistic = !isRoute(id) && !stale && !unshared;
-    return allowanceOf(budget, { time: this.timeAt(now), proxies: this.proxies, stale, optimistic, dither });
+    return allowanceOf(counter, { time: this.timeAt(now), proxies: this.proxies, stale, optimistic, dither });
   }
 
   close(): void {
-    const { budget, at, words, floats, doubles } = this;
+    const { counter, at, words, floats, doubles } = this;
     const set = setOf(this.id);
-    doubles[at / 2 + 1] = budget.end;
-    doubles[at / 2 + 2] = budget.period;
-    words[at + 6] = budget.asked;
-    words[at + 7] = budget.limit;
-    words[at + 8] = budget.used;
-    words[at + 9] = budget.usedElsewhere;
-    words[at + 10] = budget.claimed;
-    words[at + 11] = budget.claimedElsewhere;
-    floats[at + 12] = budget.demand;
-    floats[at + 13] = budget.demandElsewhere;
-    if (budget.asked > 0) words[word.marks + set] = 1;
+    doubles[at / 2 + 1] = counter.end;
+    doubles[at / 2 + 2] = counter.period;
+    words[at + 6] = counter.asked;
+    words[at + 7] = counter.limit;
+    words[at + 8] = counter.used;
+    words[at + 9] = counter.usedElsewhere;
+    words[at + 10] = counter.claimed;
+    words[at + 11] = counter.claimedElsewhere;
+    floats[at + 12] = counter.demand;
+    floats[at + 13] = counter.demandElsewhere;
+    if (counter.asked > 0) words[word.marks + set] = 1;
     unlock(words, word.locks + set);
   }
 
-  /** IDs of the budgets that have had requests since `asked` was reset. */
+  /** IDs of the counters that have had requests since `asked` was reset. */
   takeAsked(): number[] {
     const { words, doubles } = this;
     const ids: number[] = [];
@@ -160,20 +160,20 @@ export class BudgetTable {
   }
 
   private load(): void {
-    const { budget, at, words, floats, doubles } = this;
-    budget.end = doubles[at / 2 + 1] ?? 0;
-    budget.period = doubles[at / 2 + 2] ?? 0;
-    budget.asked = words[at + 6] ?? 0;
-    budget.limit = words[at + 7] ?? 0;
-    budget.used = words[at + 8] ?? 0;
-    budget.usedElsewhere = words[at + 9] ?? 0;
-    budget.claimed = words[at + 10] ?? 0;
-    budget.claimedElsewhere = words[at + 11] ?? 0;
-    budget.demand = floats[at + 12] ?? 0;
-    budget.demandElsewhere = floats[at + 13] ?? 0;
+    const { counter, at, words, floats, doubles } = this;
+    counter.end = doubles[at / 2 + 1] ?? 0;
+    counter.period = doubles[at / 2 + 2] ?? 0;
+    counter.asked = words[at + 6] ?? 0;
+    counter.limit = words[at + 7] ?? 0;
+    counter.used = words[at + 8] ?? 0;
+    counter.usedElsewhere = words[at + 9] ?? 0;
+    counter.claimed = words[at + 10] ?? 0;
+    counter.claimedElsewhere = words[at + 11] ?? 0;
+    counter.demand = floats[at + 12] ?? 0;
+    counter.demandElsewhere = floats[at + 13] ?? 0;
   }
 
-  /** A new budget takes the slot that has been unused the longest, so that shares outlast a pause in traffic. */
+  /** A new counter takes the slot that has been unused the longest, so that shares outlast a pause in traffic. */
   private slotOf(id: number, set: number, time: number): number {
     const { doubles } = this;
     let free = -1;

@@ -3,7 +3,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { fc } from '#test/support/property.ts';
-import { refused } from './meter.ts';
+import { refused } from './rate-algorithm.ts';
 import { type LimitSettings, RateLimit } from './rate-limit.ts';
 
 function limitOf(

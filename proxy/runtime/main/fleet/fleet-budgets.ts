@@ -1,10 +1,10 @@
 // Connects quotas and budgets to their fleet topics. A proxy that never had any reports nothing.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ledgerResult, ledgerSilenceMs, type LedgerTopic } from '#proxy/common/contract/reports/accounts.ts';
+import { ledgerResult, ledgerSilenceMs, type LedgerTopic } from '#proxy/common/contract/reports/budgets.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
-import { AccountExchange } from '#proxy/upstream/limits/account-exchange.ts';
-import type { AccountTable } from '#proxy/upstream/limits/account-table.ts';
+import { BudgetExchange } from '#proxy/limits/usage/budget-exchange.ts';
+import type { BudgetTable } from '#proxy/limits/usage/budget-table.ts';
 import type { Fleet } from './fleet.ts';
 
 const maxHandOverMs = 10_000;
@@ -14,13 +14,13 @@ const staleMetrics = {
 };
 
 /** Returns a function for the shutdown, which waits at most `withinMs` until the leader has counted the last requests. */
-export function shareAccounts(
+export function shareBudgets(
   fleet: Fleet,
-  tables: ReadonlyMap<LedgerTopic, AccountTable>,
+  tables: ReadonlyMap<LedgerTopic, BudgetTable>,
   metrics: Metrics,
 ): (withinMs: number) => Promise<void> {
   const checks = Array.from(tables, ([topic, table]) => {
-    const exchange = new AccountExchange(table);
+    const exchange = new BudgetExchange(table);
     fleet.reports(topic, () => (table.isWanted ? exchange.report() : null));
     fleet.listens(topic, ({ values }) => {
       const result = ledgerResult.safeParse(values).data;
@@ -29,7 +29,7 @@ export function shareAccounts(
     metrics.gauge(staleMetrics[topic], () =>
       table.isWanted ? [[{}, Number(table.silentMs() > ledgerSilenceMs)]] : [],
     );
-    // Many active accounts take several reports, so the wait goes on while the leader answers.
+    // Many active budgets take several reports, so the wait goes on while the leader answers.
     return (waitedMs: number) =>
       table.isWanted && Math.min(waitedMs, table.silentMs()) < ledgerSilenceMs && exchange.report().batches.length > 0;
   });

@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { FairQueue } from './fair-queue.ts';
+import { TurnScheduler } from './turn-scheduler.ts';
 
 it('writes briefly in a quiet thread, and for longer when other work takes long', async () => {
   let now = 0;
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
   onTestFinished(() => clock.mockRestore());
-  const fairQueue = new FairQueue();
+  const fairQueue = new TurnScheduler();
   let writes = 0;
   const flush = (): void => {
     writes++;

@@ -1,17 +1,17 @@
 // Reports this proxy's use of quotas and budgets to the leader in numbered batches, and writes the leader's totals into the
-// account table. It runs in the main thread. The messages are in proxy/common/contract/reports/accounts.ts.
+// budget table. It runs in the main thread. The messages are in proxy/common/contract/reports/budgets.ts.
 
 import { randomBytes } from 'node:crypto';
-import type { LedgerReport, LedgerResult } from '#proxy/common/contract/reports/accounts.ts';
-import type { AccountTable } from './account-table.ts';
+import type { LedgerReport, LedgerResult } from '#proxy/common/contract/reports/budgets.ts';
+import type { BudgetTable } from './budget-table.ts';
 
-/** The number of accounts that fit into a report. */
+/** The number of budgets that fit into a report. */
 const maxEntries = 500;
 /** Batches are kept until the leader has stored them. This many cover at least a minute. */
 const maxBatches = 300;
 
-export class AccountExchange {
-  private readonly table: AccountTable;
+export class BudgetExchange {
+  private readonly table: BudgetTable;
   private readonly sender = randomBytes(9).toString('base64url');
   /** Batches that the leader has not stored yet, and the last one that it has. */
   private batches: LedgerReport['batches'] = [];
@@ -19,7 +19,7 @@ export class AccountExchange {
   /** The page of totals that the table needs next. Undefined if it has all. */
   private page: number | undefined = 0;
 
-  constructor(table: AccountTable) {
+  constructor(table: BudgetTable) {
     this.table = table;
   }
 

@@ -9,33 +9,33 @@ import { preface } from '#proxy/protocols/http2/frames.ts';
 import type { ProtocolName } from './protocols.ts';
 import { readProxyHeader, type Relayed } from './proxy-header.ts';
 
-export interface ArrivalOwner {
+export interface PendingConnectionOwner {
   /** The PROXY header was read. `rest` is the data after it. The client is null if the peer itself is the client. */
-  onRelayed(arrival: Arrival, relayed: Relayed | null, rest: Buffer): void;
+  onRelayed(pending: PendingConnection, relayed: Relayed | null, rest: Buffer): void;
   /** The PROXY header is missing or invalid; the connection is closed. */
   onUnrelayed(): void;
   /** The protocol is known. `first` is the data read so far. */
-  onStarted(arrival: Arrival, protocol: ProtocolName, first: Buffer): void;
+  onStarted(pending: PendingConnection, protocol: ProtocolName, first: Buffer): void;
   /** TLS on a port without a TLS policy. `hello` is the data read so far. */
-  onTls(arrival: Arrival, hello: Buffer): void;
+  onTls(pending: PendingConnection, hello: Buffer): void;
   onClosed(connection: ServedConnection): void;
 }
 
-export class Arrival implements ServedConnection, SocketOwner {
+export class PendingConnection implements ServedConnection, SocketOwner {
   readonly socket: Socket;
-  /** Exempt from `connectionLifetime`, because an arrival has its own deadlines. */
+  /** Exempt from `connectionLifetime`, because a pending connection has its own deadlines. */
   readonly madeAt: number = Number.POSITIVE_INFINITY;
   readonly memory: null = null;
   /** Called when the client half-closes. Without it, the connection is then closed. */
   onInputEnded: (() => void) | null = null;
-  private readonly owner: ArrivalOwner;
+  private readonly owner: PendingConnectionOwner;
   private first: Buffer | null = null;
   private deadline = 0;
   private relaying = false;
   private secured = false;
   private onPeeked: ((data: Buffer) => void) | null = null;
 
-  constructor(socket: Socket, owner: ArrivalOwner) {
+  constructor(socket: Socket, owner: PendingConnectionOwner) {
     this.socket = socket;
     this.owner = owner;
     ownSocket(socket, this);

@@ -3,7 +3,7 @@
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
-export interface Arrival {
+export interface OriginalRequest {
   readonly authority: string;
   readonly target: string;
   readonly headers: HeaderList;
@@ -19,11 +19,11 @@ export interface PipelineTraits {
   readonly identifies: boolean;
 }
 
-export function arrivalOf(
+export function originalRequestOf(
   { head, peer }: Exchange,
   path: string,
   pipelines: readonly (PipelineTraits | null)[],
-): Arrival {
+): OriginalRequest {
   let route = path;
   let isIdentified = (peer.tls?.certificate ?? null) !== null;
   for (const pipeline of pipelines) {

@@ -1,12 +1,12 @@
 // What a proxy knows about quotas and budgets, in memory that its threads share. Data threads reserve and settle without
-// waiting for the network. The main thread exchanges the rows with the leader (account-exchange.ts).
+// waiting for the network. The main thread exchanges the rows with the leader (budget-exchange.ts).
 //
 //   lock  |  head  |  rows, a hash table with linear probing  |  a mark for each row
 
 import {
-  type AccountEntries,
-  type AccountLimits,
-  type AccountUse,
+  type BudgetEntries,
+  type BudgetLimits,
+  type BudgetUse,
   type LedgerResult,
   ledgers,
   ledgerSilenceMs,
@@ -16,14 +16,14 @@ import {
   periods,
   reservationGraceMs,
   useAt,
-} from '#proxy/common/contract/reports/accounts.ts';
+} from '#proxy/common/contract/reports/budgets.ts';
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
 
 const head = { isWanted: 0, heardAt: 1, clockOffset: 2, proxies: 3, isFull: 4, crashes: 5, term: 6, size: 7 } as const;
 /**
- * Offsets in a row, which starts with two cells for the account's ID. `used` and `unsent` each have four cells: a time, and
+ * Offsets in a row, which starts with two cells for the budget's ID. `used` and `unsent` each have four cells: a time, and
  * the amounts of its minute, day and month. `unsent` is the part of `used` that was not reported to the leader yet.
- * `listedIn` equals the head's `term` if the leader has this account.
+ * `listedIn` equals the head's `term` if the leader has this budget.
  */
 const cell = { listedIn: 2, reserved: 3, reservedElsewhere: 4, used: 5, unsent: 9, size: 13 } as const;
 /** Whether a row has something to report. Those close to a limit go first, since a report may not have room for all. */
@@ -35,10 +35,10 @@ const maxProbes = 256;
 const maxCharge = 1e9;
 const lockWord = 0;
 
-/** The two halves of an account's ID, as numbers. */
-export type AccountKey = readonly [number, number];
+/** The two halves of a budget's ID, as numbers. */
+export type BudgetKey = readonly [number, number];
 
-export function accountKey(id: string): AccountKey {
+export function budgetKey(id: string): BudgetKey {
   return [Number.parseInt(id.slice(0, 12), 16), Number.parseInt(id.slice(12), 16)];
 }
 
@@ -46,9 +46,9 @@ export function accountKey(id: string): AccountKey {
 export type Settle = (used: number) => void;
 
 /** `resetMs` is null if the limit is not reached, but the rest is reserved. */
-export type AccountRefusal = 'unknown' | 'full' | { readonly period: Period; readonly resetMs: number | null };
+export type BudgetRefusal = 'unknown' | 'full' | { readonly period: Period; readonly resetMs: number | null };
 
-export class AccountTable {
+export class BudgetTable {
   /** After a reservation: the period with the least left, and how much that is. Null without limits. */
   tightest: Period | null = null;
   left = Infinity;
@@ -63,7 +63,7 @@ export class AccountTable {
   constructor(topic: LedgerTopic, shared: (key: string, words: number) => Int32Array, now: () => number) {
     const { rows } = ledgers[topic];
     const cells = head.size + rows * cell.size;
-    this.words = shared(`accounts ${topic}`, 2 + 2 * cells + rows / 4);
+    this.words = shared(`budgets ${topic}`, 2 + 2 * cells + rows / 4);
     this.cells = new Float64Array(this.words.buffer, (this.words.byteOffset + 8) & ~7, cells);
     this.marks = new Uint8Array(this.words.buffer, this.cells.byteOffset + this.cells.byteLength, rows);
     this.now = now;
@@ -96,7 +96,7 @@ export class AccountTable {
   }
 
   /** Admits a request while anything is left, because coding agents allow more output than a minute's budget has. */
-  reserve(key: AccountKey, limits: AccountLimits, amount: number, now = this.now()): Settle | AccountRefusal {
+  reserve(key: BudgetKey, limits: BudgetLimits, amount: number, now = this.now()): Settle | BudgetRefusal {
     if (this.at(head.proxies) === 0 && (limits.day ?? limits.month) !== undefined) return 'unknown';
     lock(this.words, lockWord);
     const row = this.find(key);
@@ -127,16 +127,16 @@ export class AccountTable {
     unlock(this.words, lockWord);
   }
 
-  /** Takes the unsent use of up to `max` accounts. The next call continues after them. */
-  takeUnsent(max: number): AccountEntries {
-    const entries: AccountEntries = {};
-    // Some room always stays for the others, or many urgent accounts could keep them from being counted.
+  /** Takes the unsent use of up to `max` budgets. The next call continues after them. */
+  takeUnsent(max: number): BudgetEntries {
+    const entries: BudgetEntries = {};
+    // Some room always stays for the others, or many urgent budgets could keep them from being counted.
     const urgent = this.nextMarked(mark.urgent, Math.floor(0.8 * max));
     for (const index of new Set([...urgent, ...this.nextMarked(mark.changed, max - urgent.length)])) {
       const row = rowAt(index);
       lock(this.words, lockWord);
       const reserved = this.at(row + cell.reserved);
-      entries[this.accountIn(row)] = [this.useIn(row + cell.unsent), reserved];
+      entries[this.budgetIdIn(row)] = [this.useIn(row + cell.unsent), reserved];
       this.cells.set(noUse, row + cell.unsent);
       if (reserved === 0) this.marks[index] = mark.none;
       unlock(this.words, lockWord);
@@ -144,18 +144,18 @@ export class AccountTable {
     return entries;
   }
 
-  /** Call it before a new leader sends its totals. Rows of accounts that it does not list may then be reused. */
+  /** Call it before a new leader sends its totals. Rows of budgets that it does not list may then be reused. */
   forgetListed(): void {
     this.cells[head.isFull] = 0;
     this.add(head.term, 1);
   }
 
   /** `counted` is our last batch that the totals include, and `uncounted` are the batches after it. */
-  setTotals({ totals, time }: LedgerResult, counted: AccountEntries, uncounted: readonly AccountEntries[]): void {
+  setTotals({ totals, time }: LedgerResult, counted: BudgetEntries, uncounted: readonly BudgetEntries[]): void {
     this.cells[head.clockOffset] = time - this.now();
-    for (const [account, [total, reserved]] of Object.entries(totals)) {
-      const key = accountKey(account);
-      const sent = uncounted.map((batch) => batch[account]?.[0] ?? noUse);
+    for (const [budget, [total, reserved]] of Object.entries(totals)) {
+      const key = budgetKey(budget);
+      const sent = uncounted.map((batch) => batch[budget]?.[0] ?? noUse);
       lock(this.words, lockWord);
       const row = this.find(key);
       if (row !== -1) {
@@ -164,7 +164,7 @@ export class AccountTable {
         // A new leader may not have heard from everyone yet.
         for (const { index } of periods) used[index] = Math.max(used[index], known[index]);
         this.cells.set(used, row + cell.used);
-        this.cells[row + cell.reservedElsewhere] = Math.max(0, reserved - (counted[account]?.[1] ?? 0));
+        this.cells[row + cell.reservedElsewhere] = Math.max(0, reserved - (counted[budget]?.[1] ?? 0));
         this.cells[row + cell.listedIn] = this.at(head.term);
       }
       unlock(this.words, lockWord);
@@ -178,7 +178,7 @@ export class AccountTable {
     this.cells[head.proxies] = Object.keys(senders).length;
   }
 
-  private refusalOf(row: number, limits: AccountLimits, now: number): AccountRefusal | null {
+  private refusalOf(row: number, limits: BudgetLimits, now: number): BudgetRefusal | null {
     const isListed = this.isListed(row);
     if (this.at(head.isFull) === 1 && !isListed) return 'full';
     const time = this.time(now);
@@ -202,7 +202,7 @@ export class AccountTable {
     return tightest !== null && this.left <= 0 ? { period: tightest, resetMs: null } : null;
   }
 
-  private settle(key: AccountKey, reserved: number, used: number): void {
+  private settle(key: BudgetKey, reserved: number, used: number): void {
     lock(this.words, lockWord);
     const row = this.find(key);
     if (row !== -1) {
@@ -227,7 +227,7 @@ export class AccountTable {
   }
 
   /** Creates the row if necessary. -1 if the table has no room. */
-  private find(key: AccountKey): number {
+  private find(key: BudgetKey): number {
     let free = -1;
     for (let probe = 0; probe < maxProbes; probe++) {
       const index = (key[0] + probe) & (this.marks.length - 1);
@@ -260,11 +260,11 @@ export class AccountTable {
     return this.at(row + cell.listedIn) === this.at(head.term);
   }
 
-  private accountIn(row: number): string {
+  private budgetIdIn(row: number): string {
     return [row, row + 1].map((half) => this.at(half).toString(16).padStart(12, '0')).join('');
   }
 
-  private useIn(at: number): AccountUse {
+  private useIn(at: number): BudgetUse {
     return [this.at(at), this.at(at + 1), this.at(at + 2), this.at(at + 3)];
   }
 

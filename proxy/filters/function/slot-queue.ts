@@ -54,7 +54,7 @@ export interface Line {
   oldest(): number | null;
 }
 
-export class FairQueue {
+export class SlotQueue {
   /** Per thread: when its oldest request started to wait, in milliseconds modulo 2^32; 0 = none. */
   private readonly words: Int32Array;
   private readonly deps: ThreadDeps;

@@ -1,14 +1,14 @@
 // A fleet-wide limit, as a data thread sees it. A request is decided from local memory and never waits for the network;
-// budget-exchange.ts keeps that memory up to date.
+// fleet-counter-exchange.ts keeps that memory up to date.
 
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { advance } from './allowance.ts';
-import type { BudgetTable } from './budget-table.ts';
+import type { FleetCounterTable } from './fleet-counter-table.ts';
 import type { LimiterPolicy } from './limiter.ts';
-import { type Counters, type Quota, refused } from './meter.ts';
+import { type Counters, type Quota, refused } from './rate-algorithm.ts';
 
 export interface FleetMemory {
-  readonly table: BudgetTable;
+  readonly table: FleetCounterTable;
   /** Counts per proxy when the table has no room. */
   readonly fallback: Counters;
   readonly onCrowd: () => void;
@@ -42,23 +42,23 @@ export class FleetLimiter implements Counters {
   /** A caller that knows its clients can keep their `id`, which saves a digest for each request. */
   take(client: string, now: number, id = this.idOf(client)): number {
     const { table, fallback, onCrowd } = this.memory;
-    const budget = table.open(id, now);
-    if (budget === null) {
+    const counter = table.open(id, now);
+    if (counter === null) {
       this.remaining = null;
       onCrowd();
       return fallback.take(client, now);
     }
     const time = table.timeAt(now);
-    budget.limit = this.policy.perCycle;
-    budget.period = Math.round(this.policy.period);
+    counter.limit = this.policy.perCycle;
+    counter.period = Math.round(this.policy.period);
     // The period was taken over from a proxy whose clock is ahead.
-    if (budget.end > time + 2 * budget.period + redistributionMs) budget.end = 0;
-    advance(budget, time);
-    budget.asked++;
-    const admitted = budget.used < table.allowance(now);
-    if (admitted) budget.used++;
-    this.remaining = Math.max(0, budget.limit - budget.used - budget.usedElsewhere);
-    this.resetMs = budget.end - time;
+    if (counter.end > time + 2 * counter.period + redistributionMs) counter.end = 0;
+    advance(counter, time);
+    counter.asked++;
+    const admitted = counter.used < table.allowance(now);
+    if (admitted) counter.used++;
+    this.remaining = Math.max(0, counter.limit - counter.used - counter.usedElsewhere);
+    this.resetMs = counter.end - time;
     table.close();
     return admitted ? 0 : refused;
   }

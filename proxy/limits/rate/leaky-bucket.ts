@@ -5,7 +5,7 @@
 //   word 1   a later time, in tenths of a second, after which word 0 is stale; 0 = never used
 
 import type { LimiterPolicy } from './limiter.ts';
-import { type Meter, type Quota, refused } from './meter.ts';
+import { type RateAlgorithm, type Quota, refused } from './rate-algorithm.ts';
 
 const coarseMs = 100;
 /** Keeps distances comparable modulo 2^32. */
@@ -13,7 +13,7 @@ const maxTicks = 2 ** 29;
 /** Ten million requests a second, more than a proxy can serve. */
 const minTickMs = 1e-4;
 
-export class LeakyBucket implements Meter {
+export class LeakyBucket implements RateAlgorithm {
   readonly holdMs: number;
   private readonly tickMs: number;
   /** Ticks per request. */

@@ -4,12 +4,12 @@
 import { ipVersion, unmapped } from '#proxy/common/primitives/net/ip.ts';
 
 /** Address in an X-Forwarded-For entry or X-Real-Ip value, without its port. Empty if it is invalid. */
-export function statedAddress(entry: string): string {
-  return ipVersion(entry) === 0 ? nodeAddress(entry) : entry;
+export function parseForwardedAddress(entry: string): string {
+  return ipVersion(entry) === 0 ? parseForwardedNode(entry) : entry;
 }
 
 /** `192.0.2.7`, `192.0.2.7:80`, `[2001:db8::7]`, `[2001:db8::7]:80`; `` for `unknown`, `_hidden` and anything else. */
-export function nodeAddress(node: string): string {
+export function parseForwardedNode(node: string): string {
   if (node.startsWith('[')) {
     const end = node.indexOf(']');
     if (end === -1 || !isPort(node.slice(end + 1))) return '';

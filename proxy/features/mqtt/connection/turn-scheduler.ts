@@ -7,7 +7,7 @@ const workPerTurn = 512;
 /** A backlog of writes gets as much time as all other work took since the last turn, within these limits. */
 const writingMs = { least: 0.2, maxMs: 2 };
 
-export class FairQueue {
+export class TurnScheduler {
   #work = workPerTurn;
   #scheduled = false;
   /** When the last turn ended, if it left writers waiting. */

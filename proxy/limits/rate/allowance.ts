@@ -2,7 +2,7 @@
 // numbers, so their allowances add up to the limit.
 
 /** What a proxy knows about one route or client of a limit. */
-export interface Budget {
+export interface FleetCounter {
   /** Requests per period in the whole fleet; 0 if only other proxies have seen the client. */
   limit: number;
   period: number;
@@ -40,52 +40,52 @@ export const singleRequest = 4;
 /** The fraction of an equal share that every proxy keeps without the operator, in case the load moves to that proxy. */
 const staleMinimum = 0.1;
 
-export function allowanceOf(budget: Readonly<Budget>, situation: Situation): number {
-  const { limit, period, end, claimed } = budget;
-  const maximum = limit - budget.usedElsewhere;
+export function allowanceOf(counter: Readonly<FleetCounter>, situation: Situation): number {
+  const { limit, period, end, claimed } = counter;
+  const maximum = limit - counter.usedElsewhere;
   if (situation.proxies <= 1) return maximum;
-  const rest = Math.max(0, limit - claimed - budget.claimedElsewhere);
-  const byClaims = claimed + wholeShareOf(rest, budget, situation);
+  const rest = Math.max(0, limit - claimed - counter.claimedElsewhere);
+  const byClaims = claimed + wholeShareOf(rest, counter, situation);
   if (situation.time - (end - period) >= settleMs) return Math.min(maximum, byClaims);
   // Early in a period, some claims are still missing, so they only stop a growing share from including what other
   // proxies have taken.
-  const share = Math.min(wholeShareOf(limit, budget, situation), claimed > 0 ? byClaims : rest);
-  if (period > settleMs || situation.stale || isOverloaded(budget)) return Math.min(maximum, share);
+  const share = Math.min(wholeShareOf(limit, counter, situation), claimed > 0 ? byClaims : rest);
+  if (period > settleMs || situation.stale || isOverloaded(counter)) return Math.min(maximum, share);
   // A few requests say little about where the next one will arrive, so their demand must not cause a rejection below
   // the limit.
   return situation.optimistic ? maximum : Math.min(maximum, Math.max(share, Math.ceil(limit / situation.proxies)));
 }
 
-function isOverloaded({ limit, period, demand, demandElsewhere }: Readonly<Budget>): boolean {
+function isOverloaded({ limit, period, demand, demandElsewhere }: Readonly<FleetCounter>): boolean {
   return demand + demandElsewhere > (limit * 1000) / period + singleRequest;
 }
 
 /** Rounding up spares clients within their limit, but under overload it would add a request per proxy to each period. */
-function wholeShareOf(rest: number, budget: Readonly<Budget>, situation: Situation): number {
-  const share = shareOf(rest, budget, situation);
-  const overloaded = budget.period <= settleMs && isOverloaded(budget);
+function wholeShareOf(rest: number, counter: Readonly<FleetCounter>, situation: Situation): number {
+  const share = shareOf(rest, counter, situation);
+  const overloaded = counter.period <= settleMs && isOverloaded(counter);
   return overloaded ? Math.floor(share + situation.dither) : Math.max(Math.ceil(share), Math.min(1, rest));
 }
 
-function shareOf(rest: number, budget: Readonly<Budget>, { proxies, stale, optimistic }: Situation): number {
+function shareOf(rest: number, counter: Readonly<FleetCounter>, { proxies, stale, optimistic }: Situation): number {
   // The share has to last until the next result, or else for the whole period.
-  const seconds = (stale ? budget.period : Math.min(budget.period, settleMs)) / 1000;
-  const own = budget.demand * seconds;
-  const total = own + budget.demandElsewhere * seconds;
+  const seconds = (stale ? counter.period : Math.min(counter.period, settleMs)) / 1000;
+  const own = counter.demand * seconds;
+  const total = own + counter.demandElsewhere * seconds;
   const share = total > rest ? (rest * own) / total : own + (rest - total) / (optimistic ? 1 : proxies);
   return stale ? Math.max(share, (staleMinimum * rest) / proxies) : share;
 }
 
 /** Moves on to the period that contains `time`. Periods count from 1970, so they start together on all proxies. */
-export function advance(budget: Budget, time: number): void {
-  if (time >= budget.end && budget.period > 0)
-    startPeriod(budget, (Math.floor(time / budget.period) + 1) * budget.period);
+export function advance(counter: FleetCounter, time: number): void {
+  if (time >= counter.end && counter.period > 0)
+    startPeriod(counter, (Math.floor(time / counter.period) + 1) * counter.period);
 }
 
-export function startPeriod(budget: Budget, end: number): void {
-  budget.end = end;
-  budget.used = 0;
-  budget.usedElsewhere = 0;
-  budget.claimed = 0;
-  budget.claimedElsewhere = 0;
+export function startPeriod(counter: FleetCounter, end: number): void {
+  counter.end = end;
+  counter.used = 0;
+  counter.usedElsewhere = 0;
+  counter.claimed = 0;
+  counter.claimedElsewhere = 0;
 }

@@ -2,14 +2,14 @@
 // All counters are in shared memory under the name of the limit, so they outlive a rebuild.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
-import { BudgetTable, budgetTableKey, budgetTableWords } from './budget-table.ts';
+import { FleetCounterTable, fleetCounterTableKey, fleetCounterTableWords } from './fleet-counter-table.ts';
 import { ClientLimiters } from './client-limiters.ts';
 import { type ClientMemory, clientTableWords } from './client-table.ts';
 import { FleetLimiter } from './fleet-limiter.ts';
 import { InFlight, type Timers } from './in-flight.ts';
 import { LeakyBucket } from './leaky-bucket.ts';
 import { Limiter, type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
-import { type Counters, type Quota, refused } from './meter.ts';
+import { type Counters, type Quota, refused } from './rate-algorithm.ts';
 
 export interface LimitSettings extends LimiterPolicy {
   readonly name: string;
@@ -37,7 +37,7 @@ export class RateLimit {
   private readonly state: Int32Array;
   private readonly counters: Counters;
   private readonly inFlight: InFlight | null = null;
-  private budgets: BudgetTable | null = null;
+  private fleetCounters: FleetCounterTable | null = null;
 
   /** Limits with the same `owner` share their counters, so it must include the settings. */
   constructor(settings: LimitSettings, owner: string, deps: LimitDeps) {
@@ -49,9 +49,9 @@ export class RateLimit {
       this.inFlight = new InFlight(settings.maxConcurrent, `in flight ${owner}`, { ...memory, clock: deps });
     }
     if (settings.fleet !== true) return;
-    const table = new BudgetTable(deps.sharedByAll(budgetTableKey, budgetTableWords));
+    const table = new FleetCounterTable(deps.sharedByAll(fleetCounterTableKey, fleetCounterTableWords));
     table.countLimit(1);
-    this.budgets = table;
+    this.fleetCounters = table;
     this.counters = new FleetLimiter(settings, owner, {
       table,
       fallback: this.counters,
@@ -85,14 +85,14 @@ export class RateLimit {
 
   /** Most limits have no states, so this avoids building their text. */
   hasStates(now: number): boolean {
-    return this.budgets !== null || this.isRecent(word.overRate, now) || this.isRecent(word.overConcurrency, now);
+    return this.fleetCounters !== null || this.isRecent(word.overRate, now) || this.isRecent(word.overConcurrency, now);
   }
 
   *states(subject: string, now: number): Generator<LiveState> {
     const { perCycle, period, per, maxConcurrent = 0 } = this.settings;
-    const { budgets } = this;
+    const { fleetCounters } = this;
     const each = per === undefined ? '' : ` for each ${per}`;
-    const rate = `${perCycle} per ${periodText(period)}${each} ${budgets === null ? 'on each proxy' : 'over all proxies'}`;
+    const rate = `${perCycle} per ${periodText(period)}${each} ${fleetCounters === null ? 'on each proxy' : 'over all proxies'}`;
     const about = { kind: 'limit', subject, degraded: true };
     for (const [at, state, limit] of [
       [word.overRate, 'exceeded', rate],
@@ -102,8 +102,8 @@ export class RateLimit {
       const refusals = `${Atomics.load(this.state, at) >>> 0} refused, the last ${this.secondsSince(at, now)} s ago`;
       yield { ...about, state, reason: `it allows ${limit}; ${refusals}` };
     }
-    if (budgets === null) return;
-    if (budgets.isStale(now)) {
+    if (fleetCounters === null) return;
+    if (fleetCounters.isStale(now)) {
       yield { ...about, state: 'keeping its last share', reason: 'no operator reports what the other proxies use' };
     } else {
       yield { ...about, degraded: false, state: 'shared', reason: `it allows ${rate}` };
@@ -111,8 +111,8 @@ export class RateLimit {
   }
 
   dispose(): void {
-    this.budgets?.countLimit(-1);
-    this.budgets = null;
+    this.fleetCounters?.countLimit(-1);
+    this.fleetCounters = null;
   }
 
   private localCounters(owner: string, deps: LimitDeps): Counters {

@@ -9,7 +9,7 @@ export interface Quota {
 }
 
 /** The arithmetic of a rate. Its state is two words at `at` in shared memory, which it changes without a lock. */
-export interface Meter {
+export interface RateAlgorithm {
   /** After this many milliseconds without a request, the state is equivalent to a fresh one. */
   readonly holdMs: number;
   /** Milliseconds to wait for the permit that was taken, or `refused`. */

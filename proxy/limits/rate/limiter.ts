@@ -10,7 +10,7 @@
 // itself wraps around after 2^32 idle cycles (49 days at 1 ms). Within about one cycle of that moment, a free permit
 // may be refused, which corrects itself.
 
-import { type Counters, type Meter, type Quota, refused } from './meter.ts';
+import { type Counters, type RateAlgorithm, type Quota, refused } from './rate-algorithm.ts';
 
 export const limiterSlots = 4;
 /** Offset of words 2 and 3. */
@@ -29,7 +29,7 @@ const low30 = 2 ** 30;
 const maxLead = 1024;
 
 /** The arithmetic of one policy. The two words that count permits may be anywhere in shared memory. */
-export class Permissions implements Meter {
+export class Permissions implements RateAlgorithm {
   /** The number of idle cycles after which earlier requests no longer have any effect. */
   private readonly cycles: number;
   private readonly period: number;
@@ -117,24 +117,24 @@ export class Permissions implements Meter {
 }
 
 export class Limiter implements Counters {
-  private readonly meter: Meter;
+  private readonly algorithm: RateAlgorithm;
   private readonly state: Int32Array;
 
-  constructor(meter: Meter, state: Int32Array) {
-    this.meter = meter;
+  constructor(algorithm: RateAlgorithm, state: Int32Array) {
+    this.algorithm = algorithm;
     this.state = state;
   }
 
   take(_client: string, now: number): number {
-    return this.meter.take(this.state, wordsAt, now);
+    return this.algorithm.take(this.state, wordsAt, now);
   }
 
   retryAfter(now: number): number {
-    return this.meter.retryAfter(this.state, wordsAt, now);
+    return this.algorithm.retryAfter(this.state, wordsAt, now);
   }
 
   quota(now: number): Quota {
-    return this.meter.quota(this.state, wordsAt, now);
+    return this.algorithm.quota(this.state, wordsAt, now);
   }
 }
 

@@ -9,7 +9,7 @@
 
 import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
-import type { Meter } from './meter.ts';
+import type { RateAlgorithm } from './rate-algorithm.ts';
 
 const sets = 2 ** 17;
 const slots = 8;
@@ -46,7 +46,7 @@ export interface Slot {
   readonly at: number;
 }
 
-type Lifetime = Pick<Meter, 'holdMs' | 'reset'>;
+type Lifetime = Pick<RateAlgorithm, 'holdMs' | 'reset'>;
 
 export class ClientTable implements Slot {
   /** The result of find(). */

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
 import { Limiter, type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
-import { refused } from './meter.ts';
+import { refused } from './rate-algorithm.ts';
 
 const block = (): Int32Array => new Int32Array(new SharedArrayBuffer(limiterSlots * 4));
 

@@ -1,5 +1,5 @@
-// The fleet topics for quotas and budgets. An account is what one consumer has used of one measure, such as requests. The
-// leader has the totals of each topic in a ledger.
+// The fleet topics for quotas and budgets. A budget counts what one consumer has used of one measure: tokens, dollars or
+// requests. Users know a budget of requests as a quota. The leader has the totals of each topic in a ledger.
 //
 //   proxy ── numbered batches ──▶ leader ── totals, and the last batch that it has counted and saved ──▶ all proxies
 //
@@ -9,7 +9,7 @@
 import { z } from 'zod';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 
-/** A page of accounts fits into one message, and into a ConfigMap. `rows` is the size of a proxy's table. */
+/** A page of budgets fits into one message, and into a ConfigMap. `rows` is the size of a proxy's table. */
 export const ledgers = {
   /** The consumers that AIGatewayControllers list themselves. Release 0.3 reads this ledger, and knows no further pages. */
   tokens: { pages: 1, pageSize: 5_000, rows: 16_384 },
@@ -29,15 +29,15 @@ export const reservationGraceMs = 60_000;
 export const ledgerSilenceMs = 3_000;
 
 const count = z.number().nonnegative();
-export const accountId = z.string().regex(/^[\da-f]{24}$/);
+export const budgetIdShape = z.string().regex(/^[\da-f]{24}$/);
 /** A time in Unix milliseconds, and the use in its month, day and minute. */
-export const accountUse = z.tuple([count, count, count, count]);
-export type AccountUse = z.infer<typeof accountUse>;
-export const noUse: AccountUse = [0, 0, 0, 0];
+export const budgetUse = z.tuple([count, count, count, count]);
+export type BudgetUse = z.infer<typeof budgetUse>;
+export const noUse: BudgetUse = [0, 0, 0, 0];
 
-/** By account: its use, and what running requests have reserved. */
-const entries = z.record(accountId, z.tuple([accountUse, count]));
-export type AccountEntries = z.infer<typeof entries>;
+/** By budget: its use, and what running requests have reserved. */
+const entries = z.record(budgetIdShape, z.tuple([budgetUse, count]));
+export type BudgetEntries = z.infer<typeof entries>;
 
 export const ledgerReport = z.object({
   /** Random for each start of a proxy. */
@@ -54,7 +54,7 @@ export type LedgerReport = z.infer<typeof ledgerReport>;
 export const ledgerResult = z.object({
   term: z.string(),
   round: count,
-  /** `totals` has the accounts that changed after this round; 0 = all. */
+  /** `totals` has the budgets that changed after this round; 0 = all. */
   since: count,
   totals: entries,
   /** Set if the ledger is too large for one message: the number of its pages, and the one that `totals` also has. */
@@ -68,7 +68,7 @@ export const ledgerResult = z.object({
 export type LedgerResult = z.infer<typeof ledgerResult>;
 
 /** `owner` is the namespace of a Consumer, or `namespace/name` of a controller. Stored totals depend on this formula. */
-export function accountOf(owner: string, consumer: string, measure: Measure = 'tokens'): string {
+export function budgetIdOf(owner: string, consumer: string, measure: Measure = 'tokens'): string {
   return sha256(`${owner} ${consumer}${measure === 'tokens' ? '' : ` ${measure}`}`).toString('hex', 0, 12);
 }
 
@@ -79,18 +79,18 @@ export function endOfMonth(time: number): number {
   return Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + 1);
 }
 
-/** Longest first. `index` is the position in an AccountUse. */
+/** Longest first. `index` is the position in an BudgetUse. */
 export const periods = [
   { name: 'month', index: 1, endOf: endOfMonth },
   { name: 'day', index: 2, endOf: endOfEvery(86_400_000) },
   { name: 'minute', index: 3, endOf: endOfEvery(60_000) },
 ] as const;
 export type Period = (typeof periods)[number];
-export type AccountLimits = { readonly [name in Period['name']]?: number | undefined };
+export type BudgetLimits = { readonly [name in Period['name']]?: number | undefined };
 
 /** The sum, without the periods that have ended by `time`. */
-export function useAt(time: number, ...uses: readonly AccountUse[]): AccountUse {
-  const sum: AccountUse = [time, 0, 0, 0];
+export function useAt(time: number, ...uses: readonly BudgetUse[]): BudgetUse {
+  const sum: BudgetUse = [time, 0, 0, 0];
   for (const use of uses) {
     // Every period ends with a minute, and the end of a month is slow to compute.
     const isCurrent = Math.floor(time / 60_000) <= use[0] / 60_000;

@@ -9,7 +9,7 @@ import { shareLimits } from '#proxy/runtime/main/fleet/fleet-limits.ts';
 import { Fleet } from '#proxy/runtime/main/fleet/fleet.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
-import { BudgetTable, budgetTableKey, budgetTableWords } from './budget-table.ts';
+import { FleetCounterTable, fleetCounterTableKey, fleetCounterTableWords } from './fleet-counter-table.ts';
 import { type LimitSettings, RateLimit } from './rate-limit.ts';
 
 interface Proxy {
@@ -57,7 +57,7 @@ class Simulation {
   start(index: number): void {
     const { now, timer } = this.clock;
     const { shared } = new TestDeps();
-    const table = new BudgetTable(shared(budgetTableKey, budgetTableWords));
+    const table = new FleetCounterTable(shared(fleetCounterTableKey, fleetCounterTableWords));
     // The clocks of the machines differ by up to 20 ms.
     table.initialize(1_800_000_000_000 + this.random() * 20, this.seed);
     const limit = new RateLimit(this.settings, 'it', { now, timer, sharedByAll: shared, count: () => this.crowded++ });

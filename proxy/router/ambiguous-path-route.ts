@@ -4,7 +4,7 @@
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
-import { isAmbiguous, settledPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import { isAmbiguous, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
 import { hasParentSegment } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { rewrittenPath } from './apply.ts';
@@ -17,7 +17,7 @@ type Lookup<T> = (out: RouteMatch<T>) => ProxyErrorCode | null;
 const dotDot = /\/\.\.(?:\/|$)/;
 
 /** Like OwnerRouter.route(). */
-export function settledRoute<T>(target: string, route: Lookup<T>, out: RouteMatch<T>): ProxyErrorCode | null {
+export function routeAmbiguousPath<T>(target: string, route: Lookup<T>, out: RouteMatch<T>): ProxyErrorCode | null {
   const lookup = (text: string, into: RouteMatch<T>): ProxyErrorCode | null => {
     into.text = text;
     return route(into);
@@ -26,7 +26,7 @@ export function settledRoute<T>(target: string, route: Lookup<T>, out: RouteMatc
   const other = new RouteMatch<T>();
   let refusal: ProxyErrorCode | null = null;
   let agreed: string | null = null;
-  const path = settledPath(sent, ([text = '', ...readings], form) => {
+  const path = unambiguousPath(sent, ([text = '', ...readings], form) => {
     refusal = lookup(text, out);
     // Gateway API backends never receive `..`.
     if (out.owner?.content.merged === true && dotDot.test(text)) return false;

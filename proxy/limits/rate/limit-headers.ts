@@ -3,7 +3,7 @@
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { Quota } from './meter.ts';
+import type { Quota } from './rate-algorithm.ts';
 import type { LimitSettings } from './rate-limit.ts';
 
 export class LimitHeaders {

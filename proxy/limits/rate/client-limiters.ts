@@ -1,0 +1,28 @@
+import { type ClientMemory, ClientTable } from './client-table.ts';
+import type { Counters, RateAlgorithm, Quota } from './rate-algorithm.ts';
+
+export class ClientLimiters implements Counters {
+  private readonly algorithm: RateAlgorithm;
+  private readonly clients: ClientTable;
+
+  constructor(algorithm: RateAlgorithm, owner: string, memory: ClientMemory) {
+    this.algorithm = algorithm;
+    this.clients = new ClientTable(algorithm, owner, memory);
+  }
+
+  take(client: string, now: number): number {
+    const { clients } = this;
+    clients.find(client, now);
+    const wait = this.algorithm.take(clients.state, clients.at, now);
+    if (wait >= 0) clients.hold(clients, now);
+    return wait;
+  }
+
+  retryAfter(now: number): number {
+    return this.algorithm.retryAfter(this.clients.state, this.clients.at, now);
+  }
+
+  quota(now: number): Quota {
+    return this.algorithm.quota(this.clients.state, this.clients.at, now);
+  }
+}
