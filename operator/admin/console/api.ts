@@ -13,6 +13,7 @@ import type { UsageRow } from '#operator/control/usage/usage-rows.ts';
 import type { ProblemGroup } from '#proxy/common/contract/reports/api-problems.ts';
 import type { HitGroup } from '#proxy/common/contract/reports/firewall.ts';
 
+import type { ChangeListing } from './api-changes.ts';
 import type {
   Coverage,
   Finding,
@@ -25,6 +26,7 @@ import type {
   WindowName,
 } from './api-parts.ts';
 
+export type * from './api-changes.ts';
 export type * from './api-parts.ts';
 
 /** Responses to GET requests, by path. Query parameters are optional unless stated. */
@@ -47,6 +49,7 @@ export interface ConsoleReads {
   '/api/sample': { query: { filter?: string }; response: RequestList };
   /** Most urgent first; at most 10 routes and 10 listeners. */
   '/api/problems': { query: Record<string, never>; response: readonly ProblemRow[] };
+  '/api/changes': { query: ListQuery & { namespace?: string }; response: ChangeListing };
   '/api/troubles': { query: Record<string, never>; response: Listing<Trouble> };
   '/api/proxies': { query: Record<string, never>; response: ProxyList };
   '/api/mesh': { query: ListQuery; response: MeshListing };
