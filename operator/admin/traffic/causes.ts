@@ -3,20 +3,26 @@
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import type { TrafficStats } from './stats.ts';
 import type { RateWindow } from '#proxy/common/contract/reports/traffic.ts';
+import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { amount, duration, percent } from './amounts.ts';
-import { objectOf, titleOf, unitOf, type Units } from './names.ts';
+import { objectOf, pipelinesOfRoute, titleOf, unitOf, type Units } from './names.ts';
 import type { Problem } from './page.ts';
 import { clientsLeave, failureWindow } from './symptoms.ts';
 
 type Cause = Problem['cause'];
 
-export interface RoutePath {
+interface RoutePath {
   readonly units: Units;
   readonly route: TrafficStats;
-  /** The stats of the filters, pools and servers in the route's pipeline. */
+  /** The stats of the filters, pools and servers in the route's pipelines. */
   readonly below: readonly TrafficStats[];
   /** Why the object of a unit is not served as it specifies. Empty if it is. */
   readonly faultOf: (unit: string) => string;
+}
+
+/** A route's path, narrowed to the pipelines that are examined. */
+interface Examined extends RoutePath {
+  readonly pipelines: readonly Unit<'pipeline'>[];
 }
 
 /** Servers that are slower than the fastest by this factor stand out. */
@@ -24,12 +30,16 @@ const outlierFactor = 3;
 const namedServers = 3;
 
 export function causeOf(kind: Problem['kind'], path: RoutePath): Cause {
-  if (kind === 'slow' || kind === 'slower') return causeOfDelay(path);
-  if (kind === 'refusing') return clientsLeave(path.route) ? null : causeOfRefusals(path);
-  return causeOfFailures(path, kind === 'recovered' ? 'm15' : failureWindow(path.route));
+  const all = { ...path, pipelines: pipelinesOfRoute(path.units, path.route) };
+  if (kind === 'slow' || kind === 'slower') return causeOfDelay(all);
+  // The statistics of an attached pipeline include the requests of other routes, so the route's own comes first.
+  const own = { ...all, pipelines: all.pipelines.filter(({ name }) => name === path.route.row.pipeline) };
+  if (kind === 'refusing') return clientsLeave(path.route) ? null : (causeOfRefusals(own) ?? causeOfRefusals(all));
+  const window = kind === 'recovered' ? 'm15' : failureWindow(path.route);
+  return causeOfFailures(own, window) ?? causeOfFailures(all, window);
 }
 
-function causeOfFailures(path: RoutePath, window: RateWindow): Cause {
+function causeOfFailures(path: Examined, window: RateWindow): Cause {
   const { units, route, faultOf } = path;
   const failuresOf = ({ rates }: TrafficStats): number => rates[window].failures;
   const content = unitOf(units, route.unit, 'rule')?.content.paths[Number(route.part)];
@@ -65,7 +75,7 @@ function causeOfFailures(path: RoutePath, window: RateWindow): Cause {
   return { object, text: `${share} of the calls to ${which} of ${place} fail${others}` };
 }
 
-function causeOfRefusals(path: RoutePath): Cause {
+function causeOfRefusals(path: Examined): Cause {
   const { units, route } = path;
   const refusalsOf = ({ rates: { m1 } }: TrafficStats): number => m1.errors - m1.failures;
   const source = highest([...poolsOf(path), ...filtersOf(path)], refusalsOf);
@@ -75,10 +85,11 @@ function causeOfRefusals(path: RoutePath): Cause {
   return { object: objectOf(units, source.unit), text };
 }
 
-function causeOfDelay(path: RoutePath): Cause {
+function causeOfDelay(path: Examined): Cause {
   const { units } = path;
   const meanOf = ({ rates }: TrafficStats): number => rates.now.meanMs ?? rates.m1.meanMs ?? 0;
-  const timeOf = (row: TrafficStats): number => meanOf(row) * row.rates.m1.requests;
+  const timeOf = (row: TrafficStats): number =>
+    meanOf(row) * Math.min(row.rates.m1.requests, path.route.rates.m1.requests);
   const filter = highest(filtersOf(path), timeOf);
   if (filter === null) return null;
   const object = objectOf(units, filter.unit);
@@ -106,13 +117,13 @@ function causeOfDelay(path: RoutePath): Cause {
   return { object, text: `calls to ${which}${place} take ${duration(meanOf(pool))}` };
 }
 
-function filtersOf({ below, route }: RoutePath): TrafficStats[] {
-  return below.filter(({ kind, unit }) => kind === 'filter' && unit === route.row.pipeline);
+function filtersOf({ below, pipelines }: Examined): TrafficStats[] {
+  return below.filter(({ kind, unit }) => kind === 'filter' && pipelines.some(({ name }) => name === unit));
 }
 
 /** Clients do not wait for mirrors. */
-function poolsOf({ units, below, route }: RoutePath): TrafficStats[] {
-  const filters = unitOf(units, route.row.pipeline, 'pipeline')?.content.filters ?? [];
+function poolsOf({ units, below, pipelines }: Examined): TrafficStats[] {
+  const filters = pipelines.flatMap(({ content }) => content.filters);
   const names = new Set(filters.flatMap(({ upstreams }) => Object.values(upstreams)));
   const isMirror = (unit: string): boolean =>
     unitOf(units, unit, 'upstream')?.content.title.endsWith('#mirror') === true;

@@ -3,6 +3,7 @@
 import { type StreamContent, streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { pipelinesOfPath } from '#proxy/common/contract/units/references.ts';
 import type { TrafficStats } from './stats.ts';
 import type {
   HostMatch,
@@ -23,6 +24,22 @@ export function unitOf<K extends UnitKind>(units: Units, name: string | null, ki
 
 export function objectOf(units: Units, unit: string | null): Origin | null {
   return units.get(unit ?? '')?.unit.origins[0] ?? null;
+}
+
+/** The pipelines that the requests of a route pass: its own, attached ones, and those of a GlobalFilter. */
+export function pipelinesOfRoute(
+  units: Units,
+  route: Pick<TrafficStats, 'unit' | 'part'> & Partial<TrafficStats>,
+): Unit<'pipeline'>[] {
+  const { unit: rule, part, row } = route;
+  const path = unitOf(units, rule, 'rule')?.content.paths[Number(part)];
+  // After an edit, the statistics may still be those of the route's former pipeline.
+  const names = [row?.pipeline ?? '', ...(path === undefined ? [] : pipelinesOfPath(path))];
+  for (const { unit } of units.values()) {
+    if (unit.kind === 'owner' && unit.content.rules.includes(rule))
+      names.push(unit.content.before ?? '', unit.content.after ?? '');
+  }
+  return [...new Set(names)].flatMap((name) => unitOf(units, name, 'pipeline') ?? []);
 }
 
 /** `Pipeline shop/api`. */

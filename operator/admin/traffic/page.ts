@@ -29,6 +29,8 @@ export const topQuery = z.object({
   kind: z.string().default(''),
   namespace: z.string().default(''),
   name: z.string().default(''),
+  /** `labels` names pipelines and pools as the console does. `titles` are their names in logs and metrics. */
+  names: z.enum(['titles', 'labels']).default('titles'),
 });
 export type TopQuery = z.infer<typeof topQuery>;
 

@@ -14,7 +14,7 @@ import {
 import { maxRows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { causeOf } from './causes.ts';
-import { nameOf, objectOf, titleOf, unitOf, type Units } from './names.ts';
+import { nameOf, objectOf, pipelinesOfRoute, titleOf, unitOf, type Units } from './names.ts';
 import { problemKinds, sortNames, type Problem } from './page.ts';
 import type { RecentChanges } from '#operator/control/recent-changes.ts';
 import { readRows, type Scope } from './scope.ts';
@@ -108,13 +108,12 @@ export function readListeners(askFleet: AskFleet): Promise<FleetStats> {
   return readStats(askFleet, { kinds: ['listener'], limit: maxRows, history: true });
 }
 
-/** One question for each pipeline, so that a large pool cannot displace the servers of another. */
+/** One question for each route, so that a large pool cannot displace the servers of another. */
 async function readBelow({ askFleet, units }: ProblemSources, suspects: readonly Suspect[]): Promise<TrafficStats[]> {
   const parts = await Promise.all(
     suspects.map(async ({ kind, route }) => {
-      const pipeline = unitOf(units, route.row.pipeline, 'pipeline');
-      if (pipeline === null) return [];
-      const under = [pipeline.name, ...unitReferences(pipeline)];
+      const under = pipelinesOfRoute(units, route).flatMap((pipeline) => [pipeline.name, ...unitReferences(pipeline)]);
+      if (under.length === 0) return [];
       const sort = isFailure(kind) ? 'failures' : kind === 'refusing' ? 'errors' : 'latency';
       return (await readStats(askFleet, { kinds: ['filter', 'pool', 'endpoint'], under, sort, limit: maxRows })).rows;
     }),
@@ -142,11 +141,11 @@ function failureText(last: SeenRequest | undefined): string {
 }
 
 function changesAt(since: number, route: TrafficStats, { units, changes }: ProblemSources): Problem['changes'] {
-  const pipeline = unitOf(units, route.row.pipeline, 'pipeline');
-  const pools = pipeline === null ? [] : unitReferences(pipeline);
+  const pipelines = pipelinesOfRoute(units, route);
+  const pools = pipelines.flatMap(unitReferences);
   const endpoints = pools.flatMap((pool) => unitOf(units, pool, 'upstream')?.content.endpoints ?? []);
   const found = new Map<string, number>();
-  for (const unit of [route.unit, route.row.pipeline, ...pools, ...endpoints]) {
+  for (const unit of [route.unit, ...pipelines.map(({ name }) => name), ...pools, ...endpoints]) {
     const object = objectOf(units, unit);
     // The history gives the start time only to within two steps.
     const ago = changes

@@ -13,6 +13,7 @@ import { faultIn, faultOfUnit } from './fault.ts';
 import { readGoneProxies } from './gone-proxies.ts';
 import { readMesh } from './mesh.ts';
 import { readCalls } from './mesh-calls.ts';
+import { withConsoleLabels } from './label-page.ts';
 import { nameOf, objectOf, type Units } from './names.ts';
 import { kindOfView, type MeshCall, topQuery, type TopPage, type TopQuery, type Traffic } from './page.ts';
 import { candidates, readListeners, readProblems } from './problems.ts';
@@ -63,7 +64,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     inScope === null || inScope.has(unit) || units.get(unit)?.unit.origins.some((one) => matches?.(one)) === true;
   const states = live.states.filter(({ unit }) => isSelected(unit));
   const missing = new Map([...listeners.missing, ...unanswered].map(({ who, reason }) => [who, { who, reason }]));
-  return {
+  const page: TopPage = {
     proxies: listeners.proxies,
     hasListeners: [...units.values()].some(({ unit }) => unit.kind === 'listener' && !isSidecarListener(unit.name)),
     missing: [...missing.values()],
@@ -84,6 +85,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     })),
     isCut: table.isCut,
   };
+  return query.names === 'labels' ? withConsoleLabels(page, units) : page;
 }
 
 function brokenOf({ store, statuses }: TopSources, matches: ((object: Origin) => boolean) | null): TopPage['broken'] {

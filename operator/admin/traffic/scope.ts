@@ -5,7 +5,7 @@ import type { TrafficStats } from './stats.ts';
 import { readStats, type FleetStats } from './read-stats.ts';
 import type { AskFleet } from '#operator/fleet/publish/ask-fleet.ts';
 import { maxNames, maxRows, type StatsKind, type FullQuery } from '#proxy/common/contract/reports/traffic.ts';
-import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import { pipelinesOfPath, unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit, Origin } from '#proxy/common/contract/units/units.ts';
 import { unitOf, type Units } from './names.ts';
 import type { TopQuery } from './page.ts';
@@ -34,7 +34,8 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
   );
   const select = (kind: AnyUnit['kind'], test: (unit: AnyUnit) => boolean): Set<string> =>
     new Set((byKind.get(kind) ?? []).filter(test).map(({ name }) => name));
-  const isOwn = (unit: AnyUnit): boolean => unit.origins.some(matches);
+  const isOwn = (unit: AnyUnit): boolean =>
+    unit.origins.some(matches) || units.get(unit.name)?.settings?.policies.some(matches) === true;
   const leadsTo = (kind: AnyUnit['kind'], targets: ReadonlySet<string>): Set<string> =>
     select(kind, (unit) => isOwn(unit) || unitReferences(unit).some((name) => targets.has(name)));
   const referredBy = (names: Iterable<string>, kind: AnyUnit['kind']): string[] =>
@@ -45,7 +46,14 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
 
   const ownPipelines = leadsTo('pipeline', leadsTo('upstream', select('endpoints', isOwn)));
   const ownRules = select('rule', isOwn);
-  const rules = leadsTo('rule', ownPipelines);
+  // The pipelines of a GlobalFilter run for all rules of an owner.
+  const covered = new Set(
+    referredBy(
+      select('owner', (owner) => unitReferences(owner).some((name) => ownPipelines.has(name))),
+      'rule',
+    ),
+  );
+  const rules = leadsTo('rule', ownPipelines).union(covered);
   const owners = [...leadsTo('owner', rules)];
   const listeners = [...new Set(owners.flatMap((name) => unitOf(units, name, 'owner')?.content.listener ?? []))];
   const pipelines = [...new Set([...ownPipelines, ...referredBy(ownRules, 'pipeline')])];
@@ -59,7 +67,11 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
       pool: pipelines,
       endpoint: referredBy(pipelines, 'upstream'),
     },
-    hasRoute: ({ unit, row }) => ownRules.has(unit) || ownPipelines.has(row.pipeline),
+    hasRoute: ({ unit, part, row }) => {
+      const path = unitOf(units, unit, 'rule')?.content.paths[Number(part)];
+      const passed = [row.pipeline, ...(path === undefined ? [] : pipelinesOfPath(path))];
+      return ownRules.has(unit) || covered.has(unit) || passed.some((name) => ownPipelines.has(name));
+    },
   };
 }
 

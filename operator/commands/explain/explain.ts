@@ -28,6 +28,7 @@ import {
   waitsFor,
 } from '#operator/admin/explain/request.ts';
 import { type EffectiveSetting, effectiveSettings, originText } from '#operator/admin/explain/backend-settings.ts';
+import { withConsoleLabels } from '#operator/admin/explain/label-answer.ts';
 import { callText } from '#operator/admin/explain/function-calls.ts';
 import { hostsOfListener, claimsByObject } from '#operator/admin/explain/host-claims.ts';
 import { checkInput, checkRepository, type CheckResult } from '../input/check-input.ts';
@@ -117,7 +118,9 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
     from !== '' || shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, checked);
   const text = (): string => {
     const said =
-      shown.length === 0 ? `${none}\n` : shown.map((one) => formatAnswer(one, method, terminal.now())).join('\n');
+      shown.length === 0
+        ? `${none}\n`
+        : shown.map((one) => formatAnswer(withConsoleLabels(one, all), method, terminal.now())).join('\n');
     return stated.length === 0
       ? said
       : `${said}\n${lines(['objects that name the host', ...stated.map((line) => `  ${line}`)])}`;

@@ -51,7 +51,8 @@ export async function topCommand(
   const { words, settings } = readCommandLine(topSettings, argv, terminal.env);
   const { view, sort, limit, namespace, once, output, interval } = settings;
   if (interval < 1000 || interval > 3_600_000) throw new SettingsError('--interval must be from 1s to 1h');
-  const query: TopQuery = { view, sort, limit, namespace, ...objectIn(words) };
+  const isData = output === 'json' || output === 'yaml';
+  const query: TopQuery = { view, sort, limit, namespace, names: isData ? 'titles' : 'labels', ...objectIn(words) };
   using source = new TopSource(settings, terminal);
   const page = await source.read(query);
   if (screen !== null && once === 'false' && output === undefined) {
@@ -59,7 +60,7 @@ export async function topCommand(
     return 0;
   }
   const text = (): string => lines(formatPage(page, query, { isWide: output === 'wide', now: terminal.now() }));
-  terminal.out(printed(output === 'json' || output === 'yaml' ? output : 'text', page, text));
+  terminal.out(printed(isData ? output : 'text', page, text));
   return lacksProxies(page) || page.missing.length > 0 ? 1 : 0;
 }
 

@@ -13,6 +13,7 @@ import type { Sample } from './meter.ts';
 
 /** Custom filters can return any text as their result. */
 const maxResultLength = 64;
+const noSlots = [] as const;
 
 export class TrafficCounter implements RequestObserver {
   private readonly table: MeterTable;
@@ -46,10 +47,20 @@ export class TrafficCounter implements RequestObserver {
     this.addToUnit('listener', record.listener, '');
     if (record.owner !== '') this.addToUnit('owner', record.owner, record.listener);
     if (record.rule !== '' && record.pathIndex >= 0) this.addToRoute(record);
-    if (record.pipeline !== '') this.addToUnit('pipeline', record.pipeline, '');
+    const responder = earlyResponder(record);
+    if (record.pipeline !== '' && responder === '') this.addToUnit('pipeline', record.pipeline, '');
     const { errors, failures } = sample;
     sample.bytesIn = sample.bytesOut = 0;
-    for (const trace of record.traces) this.addToFilters(trace, errors, failures);
+    let previous = '';
+    for (const trace of record.traces) {
+      const hasResponded = trace.unit === responder;
+      // The branches of a parallel node follow their pipeline, and have its name.
+      const isBranch = trace.unit === previous;
+      previous = trace.unit;
+      if (trace.unit !== record.pipeline && !isBranch) this.addToAttached(trace, record, hasResponded);
+      if ((hasResponded && !isBranch) || endsWithResult(trace)) this.addToFilters(trace, errors, failures);
+      else this.addToFilters(trace, 0, 0);
+    }
     for (const note of record.upstreams) this.addToPool(note, record);
   }
 
@@ -103,12 +114,26 @@ export class TrafficCounter implements RequestObserver {
     meter?.add(sample);
   }
 
-  /** The error of a request is attributed to the filter that ended the flow with a result. */
+  /** A pipeline that runs before or after the route's own counts its own time, and only the statuses that it caused. */
+  private addToAttached({ unit, steps }: PipelineTrace, record: RequestRecord, hasResponded: boolean): void {
+    const { sample } = this;
+    this.setOutcome(record, record.grpcStatus);
+    if (!hasResponded) {
+      sample.code = 'passed';
+      sample.errors = sample.failures = 0;
+    }
+    let durationMs = 0;
+    for (const step of steps) durationMs += step.durationMs;
+    this.setDuration(durationMs);
+    this.addToUnit('pipeline', unit, '');
+  }
+
+  /** `errors` and `failures` are attributed to the filter that ended the flow. */
   private addToFilters({ unit, steps }: PipelineTrace, errors: number, failures: number): void {
     const { sample } = this;
     for (let index = 0; index < steps.length; index++) {
       const { node, result, durationMs } = steps[index] as PipelineTrace['steps'][number];
-      const isCause = result !== '' && index === steps.length - 1;
+      const isCause = index === steps.length - 1;
       sample.code = result === '' ? 'ok' : result.length > maxResultLength ? 'other' : result;
       sample.errors = isCause ? errors : 0;
       sample.failures = isCause ? failures : 0;
@@ -128,6 +153,22 @@ export class TrafficCounter implements RequestObserver {
     else pool.add(sample);
     if (note.endpoint !== '') this.addToPart('endpoint', note.upstream, note.endpoint);
   }
+}
+
+/** The unit of the attached pipeline or GlobalFilter that ended the request before the route's own pipeline ran, or ``. */
+function earlyResponder({ traces, pipeline, path }: RequestRecord): string {
+  const first = traces[0];
+  if (first === undefined || first.unit === pipeline) return '';
+  let responder = first.unit;
+  for (const { unit } of traces) {
+    if (unit === pipeline) return '';
+    for (const { name } of path?.through ?? noSlots) if (name === unit) responder = unit;
+  }
+  return responder;
+}
+
+function endsWithResult({ steps }: PipelineTrace): boolean {
+  return steps.length > 0 && steps[steps.length - 1]?.result !== '';
 }
 
 /** Whether the error was neither caused by the client nor a deliberate rejection such as 429. */

@@ -40,5 +40,18 @@ it.each([
   const tester = await explained('--header', 'X-Tester: always');
   expect(tester).toMatch(/new.*gets this request/);
   expect(tester).toMatch(/old.*does not get this request/);
-  expect(tester).not.toContain('hidden');
+  expect(tester).not.toMatch(/hidden|#main|#candidate/);
+});
+
+it('names pools and a backendPool as the console does, and keeps their titles in JSON', async () => {
+  const paths = [route('/p', 'p'), { pathPrefix: '/own', backendPool: pools[0] }];
+  const objects = manifest(server('web', 8080, paths), pipeline('p', [{ name: 'proxy', kind: 'Proxy', pools }]));
+  const explained = async (...argv: string[]) =>
+    (await runCommand((all, terminal) => explainCommand(all, terminal, explain), [...argv, '-f', '-'], objects)).out;
+  expect(await explained('a.test/p')).toMatch(/\(proxy: the rest\)[^]*\(proxy: X-Tester = always\)[^]*\(proxy: 10 %\)/);
+  expect(await explained('a.test/p', '-o', 'json')).toContain('"proxy#candidate#0"');
+  const own = await explained('a.test/own');
+  expect(own).toContain('served by backendPool of web');
+  expect(own).not.toContain('GENERATED');
+  expect(await explained('a.test/own', '-o', 'json')).toContain('GENERATED-web-0-1');
 });

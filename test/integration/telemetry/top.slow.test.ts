@@ -56,7 +56,7 @@ describe('easegress top', () => {
     expect(out).toMatch(/^\S+ {3}2 proxies .* \d+% fail/);
     expect(out).toMatch(/FAILING +\/cart\* of HTTPServer default\/web\n +100% of .* fail with 503, since \d\d:\d\d/);
     expect(out).toContain(
-      `cause: Pipeline default/cart: 100% of the calls to server 127.0.0.1:${closed} of pool proxy#main fail`,
+      `cause: Pipeline default/cart: 100% of the calls to server 127.0.0.1:${closed} of pool “proxy” fail`,
     );
     expect(out).toMatch(/changed at \S+ the configuration of Pipeline default\/cart/);
     expect(out).toMatch(/last: GET \S*\/cart\?key=\*\*\* got 503: ConnectFailed/);
@@ -81,6 +81,8 @@ describe('easegress top', () => {
     expect(await names('--view', 'filters')).toEqual(['mock', 'proxy', 'sign']);
     expect(await names('--view', 'pools')).toEqual(['proxy#main']);
     expect(await names('--view', 'servers')).toEqual([`127.0.0.1:${closed} in proxy#main`]);
+    expect((await top('--view', 'servers')).out).toContain(`127.0.0.1:${closed} in proxy  `);
+    expect((await page()).problems.map(({ cause }) => cause?.text).join()).toContain('pool proxy#main');
     expect((await top('-o', 'wide')).out).toMatch(/REQ\/S:15M .* P25 .* P99\.9 +TOTAL +IN +OUT +CODES\n.* 200:100%\n/);
   });
 

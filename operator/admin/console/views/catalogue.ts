@@ -12,7 +12,7 @@ import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import type { ObjectRef, RouteRow } from '../api.ts';
 import type { ConsoleSource } from '../source.ts';
 import type { Scopes, ViewRights } from '../access/viewer.ts';
-import { pipelineLabel, routeConditions, withLabels } from './labels.ts';
+import { pipelineLabel, routeConditions, withLabels } from '#operator/admin/traffic/labels.ts';
 
 export interface Route {
   readonly row: Omit<RouteRow, 'traffic' | 'filters' | 'caveat'>;

@@ -6,7 +6,7 @@ import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Flow, FlowStep, Traffic } from '../api.ts';
 import { maySee } from './catalogue.ts';
 import type { ViewContext } from './view-context.ts';
-import { pipelineLabel, poolLabel } from './labels.ts';
+import { pipelineLabel, poolLabel } from '#operator/admin/traffic/labels.ts';
 
 type FlowNode = PipelineContent['flow'][number];
 

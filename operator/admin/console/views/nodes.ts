@@ -4,7 +4,7 @@ import type { Latency, Rates } from '#operator/admin/traffic/stats.ts';
 import type { GraphNode, Traffic, WindowName } from '../api.ts';
 import { maySee, objectOf, type Route } from './catalogue.ts';
 import type { ViewContext } from './view-context.ts';
-import { pipelineLabel, poolLabel } from './labels.ts';
+import { pipelineLabel, poolLabel } from '#operator/admin/traffic/labels.ts';
 
 export type PlainNode = Omit<GraphNode, 'traffic'>;
 

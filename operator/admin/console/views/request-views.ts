@@ -11,7 +11,7 @@ import { maySee } from './catalogue.ts';
 import { consoleLimits } from '../limits.ts';
 import { coverageOf } from './listing.ts';
 import type { ViewContext } from './view-context.ts';
-import { pipelineLabel } from './labels.ts';
+import { pipelineLabel } from '#operator/admin/traffic/labels.ts';
 
 export const failuresQuery = z.object({ kind: z.enum(['error', 'refusal']).optional() });
 export const sampleQuery = z.object({ filter: z.string().default('') });

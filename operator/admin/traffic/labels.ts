@@ -2,21 +2,32 @@
 // in logs and metrics, where they must not change with an edit.
 
 import { parsePath } from '#operator/resources/validation/finding.ts';
-import type { PathContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
+import type { AnyUnit, PathContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 
-/** The part of the catalogue that labels need. */
+/** The lookups that labels need. */
 interface Units {
   unit(name: string, kind: 'upstream'): Unit<'upstream'> | undefined;
   usersOf(unit: string): readonly Unit[];
 }
 
+/** For callers that have no index of the units. */
+export function indexPools(all: Iterable<AnyUnit>): Units {
+  const pools = new Map<string, Unit<'upstream'>>();
+  const users = new Map<string, Unit>();
+  for (const unit of all) {
+    if (unit.kind === 'upstream') pools.set(unit.name, unit);
+    if (unit.kind === 'pipeline') for (const name of unitReferences(unit)) users.set(name, unit);
+  }
+  return { unit: (name) => pools.get(name), usersOf: (name) => [users.get(name) ?? []].flat() };
+}
+
 export function pipelineLabel({ content: { title }, origins: [origin] }: Unit<'pipeline'>): string {
-  return origin?.kind === 'HTTPServer'
-    ? title.replace(/^(.*\/)?GENERATED-(.+)-\d+-\d+$/, 'backendPool of $1$2')
-    : title;
+  if (origin?.kind === 'HTTPServer') return title.replace(/^(.*\/)?GENERATED-(.+)-\d+-\d+$/, 'backendPool of $1$2');
+  return origin?.kind === 'Filter' ? title.replace('/', ' ') : title.replaceAll('#', ': ');
 }
 
 /** `proxy` for the only pool of that filter; otherwise `proxy: 10 %`, `proxy: X-Canary = 1` or `proxy: the rest`. */
@@ -33,7 +44,7 @@ export function poolLabel(units: Units, pool: Unit<'upstream'>): string {
   return name;
 }
 
-/** Replaces the titles of these pipelines and their pools in a sentence that the commands print too. */
+/** Replaces the titles of these pipelines and their pools in a sentence that JSON output has too. */
 export function withLabels(units: Units, pipelines: readonly Unit<'pipeline'>[], text: string): string {
   const names = pipelines.flatMap(({ content }) =>
     content.filters.flatMap(({ upstreams }) => Object.values(upstreams)),
