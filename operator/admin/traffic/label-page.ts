@@ -5,7 +5,7 @@ import { pipelinesOfRoute, unitOf, type Units } from './names.ts';
 import type { Problem, TopPage, TopRow } from './page.ts';
 
 export function withConsoleLabels(page: TopPage, units: Units): TopPage {
-  const index = indexPools(units.values().map(({ unit }) => unit));
+  const index = indexPools(Array.from(units.values(), ({ unit }) => unit));
   const labelOf = (name: string): string | undefined => {
     const unit = units.get(name)?.unit;
     if (unit?.kind === 'pipeline') return pipelineLabel(unit);

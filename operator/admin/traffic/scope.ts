@@ -53,7 +53,7 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
       'rule',
     ),
   );
-  const rules = leadsTo('rule', ownPipelines).union(covered);
+  const rules = new Set([...leadsTo('rule', ownPipelines), ...covered]);
   const owners = [...leadsTo('owner', rules)];
   const listeners = [...new Set(owners.flatMap((name) => unitOf(units, name, 'owner')?.content.listener ?? []))];
   const pipelines = [...new Set([...ownPipelines, ...referredBy(ownRules, 'pipeline')])];
