@@ -10,14 +10,16 @@
 /** The levels of cells, named after their main members. Inputs have level 0. */
 export const levels = {
   lookups: 1,
-  objects: 2,
-  pipelines: 3,
-  holders: 4,
-  hosts: 5,
-  hostTables: 6,
-  servers: 7,
-  routes: 8,
-  sidecars: 9,
+  listenerPorts: 2,
+  listenerHosts: 3,
+  objects: 4,
+  pipelines: 5,
+  holders: 6,
+  hosts: 7,
+  hostTables: 8,
+  servers: 9,
+  routes: 10,
+  sidecars: 11,
 } as const;
 
 /** A kind of step. Steps may only read kinds of a lower `level`. */

@@ -1,5 +1,6 @@
 // Groups that let a Gateway find its routes, and a port its Gateways, without searching all objects.
 
+import { fnv1 } from '#proxy/common/primitives/fnv.ts';
 import { isGatewayService } from '../resources/placement.ts';
 import { gatewayGroup, type ParentRef, isRoute } from '../resources/shared.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
@@ -13,6 +14,15 @@ export const gatewayRoutes: Keys = { name: 'gateway-routes', level: 0, absent: n
 
 /** Object keys of the ListenerSets that name a Gateway, oldest first. Key: `namespace/name` of the Gateway. */
 export const gatewaySets: Keys = { name: 'gateway-sets', level: 0, absent: null };
+
+/** The same ListenerSets, divided by a hash of their keys. Key: one of setShardKeys(). */
+export const gatewaySetShards: Keys = { name: 'gateway-set-shards', level: 0, absent: null };
+
+const setShardCount = 64;
+
+export function setShardKeys(gateway: string): string[] {
+  return Array.from({ length: setShardCount }, (_, shard) => `${gateway} ${shard}`);
+}
 
 /** `namespace/name` of the Gateways of any class with a listener on a port, also in a ListenerSet, oldest first. Key: the port. */
 export const gatewayPorts: Keys = { name: 'gateway-ports', level: 0, absent: null };
@@ -56,7 +66,11 @@ export function gatewayClaims(object: TypedObject): readonly GatewayClaim[] {
     if (gateway === null) return [];
     const ports = object.spec.listeners.map(({ port }) => String(port));
     const hostnames = object.spec.listeners.map(({ hostname = '' }) => hostname);
-    const own = object.kind === 'Gateway' ? claims(allGateways, [''], gateway) : claims(gatewaySets, [gateway], key);
+    const shard = `${gateway} ${fnv1(key) % setShardCount}`;
+    const own =
+      object.kind === 'Gateway'
+        ? claims(allGateways, [''], gateway)
+        : [...claims(gatewaySets, [gateway], key), ...claims(gatewaySetShards, [shard], key)];
     return [...claims(gatewayPorts, ports, gateway), ...claims(hostUsers, hostnames, key), ...own];
   }
   if (object.kind === 'Service' && isGatewayService(object)) {

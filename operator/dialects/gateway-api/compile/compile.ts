@@ -8,7 +8,7 @@ import { tlsPolicyClaims, backendTlsPolicyCell, tlsPolicies } from './backend-tl
 import { gatewayClaims, gatewayPorts, parentOf } from './claims.ts';
 import { classOf, gatewayClassCell } from './gateways/classes.ts';
 import { gatewayCell, gatewayPortCell } from './gateways/gateway-units.ts';
-import { admits, gatewayBehind } from './gateways/listener-sets.ts';
+import { admits, claimSetListeners, gatewayBehind } from './gateways/listener-sets.ts';
 import { hostMatchOf } from './hostnames.ts';
 import { bypassFindings } from './routes/ingress-findings.ts';
 import { listenerSetCell } from './gateways/listener-set-units.ts';
@@ -45,6 +45,7 @@ export const gatewayCompile: CompileHooks = {
   },
   claims(object, { add, source, tenancy }) {
     if (object.kind === 'BackendTLSPolicy') for (const claim of tlsPolicyClaims(object)) add(tlsPolicies, claim);
+    if (object.kind === 'ListenerSet') claimSetListeners(object, add);
     if (object.kind === 'HTTPRoute' || object.kind === 'GRPCRoute') {
       for (const claim of matchClaimsOf(object)) add(matchClaims, claim);
     }

@@ -7,6 +7,14 @@ export function covers(wide: string, narrow: string): boolean {
   return wide === '' || wide === narrow || (wide.startsWith('*.') && narrow.endsWith(wide.slice(1)));
 }
 
+/** All other hostnames that cover this one, from the most specific to ''. */
+export function widerHostnames(hostname: string): string[] {
+  if (hostname === '') return [];
+  const labels = hostname.split('.');
+  const wildcards = labels.slice(1).map((_, index) => ['*', ...labels.slice(index + 1)].join('.'));
+  return [...wildcards.filter((wildcard) => wildcard !== hostname), ''];
+}
+
 /** The hostnames that match both the listener and the route. A route without any takes the listener's. */
 export function intersect(listener: string, route: readonly string[]): readonly string[] {
   if (route.length === 0) return [listener];

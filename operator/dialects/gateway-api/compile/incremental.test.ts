@@ -28,8 +28,9 @@ function someObject(pick: Pick): RawObject {
   });
   const path = pick('/', '/p');
   const extensionRef = { group: 'easegress.megaease.com', kind: 'Pipeline', name: 'x' };
+  const parentRef = { name: pick('x', 'y'), namespace: pick('a', 'b') };
   const route = {
-    parentRefs: [{ name: pick('x', 'y'), namespace: pick('a', 'b'), ...pick({}, {}, { sectionName: 'one' }) }],
+    parentRefs: [{ ...parentRef, ...pick({}, {}, { sectionName: 'one' }, { kind: 'ListenerSet' }) }],
     hostnames: pick([], [host()], [host(), host()]),
     rules: [
       {
@@ -50,11 +51,15 @@ function someObject(pick: Pick): RawObject {
   };
   const gateway = {
     gatewayClassName: pick('easegress', 'easegress', 'other'),
+    allowedListeners: { namespaces: { from: pick('All', 'All', 'Same') } },
     listeners: ['one', 'two'].map(listener),
   };
+  const set = { parentRef, listeners: ['one', 'two'].map(listener) };
   const [kind, spec] = pick<readonly [string, Record<string, unknown>]>(
     ['Gateway', gateway],
     ['Gateway', gateway],
+    ['ListenerSet', set],
+    ['ListenerSet', set],
     ['HTTPRoute', route],
     ['HTTPRoute', route],
     ['HTTPRoute', route],

@@ -12,7 +12,8 @@ import { isStrict, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
 import { hostMatchOf } from '../hostnames.ts';
 import { classOf } from './classes.ts';
-import { allListeners, gatewayStateCell } from './gateways.ts';
+import { gatewayStateCell } from './gateways.ts';
+import { allSetListeners } from './set-summary.ts';
 
 export function findGateway(read: Reader, { name, sectionName }: PolicyTarget, namespace: string): TargetState | null {
   const { controller: controllerName } = read.get(ingressOptions, '');
@@ -44,7 +45,9 @@ export function gatewayListeners(
     return match?.kind === 'exact' && parent.startsWith('Gateway/') && mayHave(read, claimant, match);
   };
   const chosen =
-    sectionName === undefined ? allListeners(state) : state.listeners.filter(({ spec }) => spec.name === sectionName);
+    sectionName === undefined
+      ? [...state.listeners, ...allSetListeners(read, `${namespace}/${name}`)]
+      : state.listeners.filter(({ spec }) => spec.name === sectionName);
   return chosen
     .flatMap(({ served }) => served ?? [])
     .filter((served) => served.stream === undefined && (!isConfined || isHeld(served)));

@@ -3,35 +3,30 @@
 
 import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { streamListener } from '#operator/compile/routes/stream-units.ts';
-import { seniority } from '#operator/compile/tenancy/areas.ts';
-import { holderAgainst } from '#operator/compile/tenancy/holders.ts';
-import { hostRefusal, isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { defaultFleet } from '#operator/dialects/gateway-api/resources/placement.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
-import { isRoute } from '../../resources/shared.ts';
-import { type GatewayFacts, isUsable, type ListenerFacts, type WantedService } from '../facts.ts';
+import type { GatewayFacts, WantedService } from '../facts.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
-import { objects, type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
+import { type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
 import { namedDefault } from '#operator/compile/listeners/listeners.ts';
 import { listenerContent, listenerOf } from '#operator/compile/listeners/port-settings.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import { hostMatchOf } from '../hostnames.ts';
-import { attachmentCell } from '../routes/attach.ts';
-import { allGateways, gatewayRoutes } from '../claims.ts';
+import { allGateways } from '../claims.ts';
 import { classOf, missingClassRemedy } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
 import { noValidation } from './client-validation.ts';
-import { allListeners, type GatewayState, gatewayStateCell, isAccepted, type ListenerState } from './gateways.ts';
+import { type GatewayState, gatewayStateCell, isAccepted, type ListenerState, waitingForPorts } from './gateways.ts';
 import { certificateName, listenerCertificates, orderedCertificates } from './listener-certificates.ts';
+import { listenerFacts, lostHostname } from './listener-facts.ts';
 import { terminatesTls } from './listener-rules.ts';
 import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
 import { sharedStreamPortCell } from './ports.ts';
+import { setSummary } from './set-summary.ts';
 import { sharedAddressFindings } from './shared-address.ts';
 
 const nothing: Output = { units: [], diagnostics: [] };
@@ -52,54 +47,30 @@ export const gatewayCell: CellKind<Output> = {
     const identity = read.get(clientCertificateCell, key);
     const fault = identity !== null && 'reason' in identity ? identity : null;
     const { listeners, lost } = listenerFacts(read, parsed, state.listeners);
-    const attachedSets = state.refused === undefined ? countAttached(read, state) : 0;
+    const sets = setSummary(read, key);
+    const all = [...state.listeners, ...sets.listeners];
+    const attachedSets = state.refused === undefined ? sets.attached : 0;
     const facts: GatewayFacts = {
       kind: 'gateway',
       refused: state.refused,
       unresolved: fault === null ? undefined : { reason: fault.reason, message: fault.diagnostic.message },
-      unserved: state.unserved,
+      unserved: state.unserved ?? (state.refused === undefined ? waitingForPorts(state.placement, all) : undefined),
       ownAddresses: state.placement.kind === 'separate',
-      service: serviceOf(read, state, spec),
-      insecureFrontend: allListeners(state).some(({ clients }) => clients.clientAuth === 'requested'),
+      service: serviceOf(read, { ...state, listeners: all }, spec),
+      insecureFrontend: all.some(({ clients }) => clients.clientAuth === 'requested'),
       listeners,
       ...(attachedSets === 0 ? {} : { attachedSets }),
     };
     const diagnostics = [...parsed.diagnostics, ...state.diagnostics, ...withoutEffect(parsed, spec, state), ...lost];
+    // The Gateway also configures the client validation of ports that only its ListenerSets use.
+    for (const { finding } of sets.listeners.flatMap(({ clients }) => clients.unresolved)) {
+      if (!diagnostics.some(({ path }) => path === finding.path)) diagnostics.push(finding);
+    }
     diagnostics.push(...sharedAddressFindings(read, parsed.source.origin));
     if (fault !== null) diagnostics.push(fault.diagnostic);
     return { units: [], diagnostics, facts };
   },
 };
-
-/** For a Gateway or ListenerSet. `lost`: the findings about hostnames that other tenants hold, or that ACME fails for. */
-export function listenerFacts(
-  read: Reader,
-  holder: Parsed,
-  states: readonly ListenerState[],
-): { readonly listeners: ListenerFacts[]; readonly lost: Diagnostic[] } {
-  const counts = new Map(read.get(attachedCell, keyOf(holder.source.origin)));
-  const lost = states.map((listener, index) => lostHostname(read, holder, listener, index));
-  const faults = lost.map((finding) => (finding?.code === 'HostPending' ? null : finding));
-  return {
-    listeners: states.map((each, index) => factsOf(each, counts.get(each.spec.name) ?? 0, faults[index] ?? null)),
-    lost: states.flatMap(
-      (each, index) => lost[index] ?? orderedCertificates(read, holder.source, each, index).diagnostics,
-    ),
-  };
-}
-
-function countAttached(read: Reader, { sets }: GatewayState): number {
-  return Object.entries(sets).filter(([key, { listeners }]) => {
-    const set = read.get(objects, key);
-    return set !== null && listenerFacts(read, set, listeners).listeners.some(isUsable);
-  }).length;
-}
-
-function factsOf({ facts, served }: ListenerState, attachedRoutes: number, lost: Diagnostic | null): ListenerFacts {
-  const refused = lost === null ? facts.refused : { reason: 'PortUnavailable' as const, message: lost.message };
-  const isServed = refused === undefined && facts.unresolved?.reason !== 'InvalidCertificateRef';
-  return { ...facts, refused, attachedRoutes, unit: isServed ? (served?.unit ?? null) : null };
-}
 
 function missingClass(read: Reader, { source }: Parsed, { gatewayClassName }: GatewaySpec): Diagnostic[] {
   const options = read.get(ingressOptions, '');
@@ -119,8 +90,8 @@ function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { pl
 }
 
 function serviceOf(read: Reader, state: GatewayState, spec: GatewaySpec): WantedService | undefined {
-  const { placement, refused } = state;
-  const accepted = allListeners(state).filter(isAccepted);
+  const { placement, refused, listeners } = state;
+  const accepted = listeners.filter(isAccepted);
   const portsOf = (has: (protocol: string) => boolean): number[] => [
     ...new Set(accepted.flatMap(({ spec: { protocol, port } }) => (has(protocol) ? [port] : []))),
   ];
@@ -136,34 +107,6 @@ function serviceOf(read: Reader, state: GatewayState, spec: GatewaySpec): Wanted
   return { ...service, udpPorts, udpOnly: udpPorts.filter((port) => !tcpPorts.includes(port)) };
 }
 
-/** Route counts by listener. Key: the object key of a Gateway or ListenerSet. */
-const attachedCell: CellKind<readonly (readonly [listener: string, routes: number])[]> = {
-  name: 'gateway-attached',
-  level: levels.hosts,
-  same: sameValue,
-  compute(key, read) {
-    const counts = new Map<string, number>();
-    for (const [, route] of read.get(gatewayRoutes, key)?.entries() ?? []) {
-      if (!read.get(validRouteCell, route)) continue;
-      const { parents } = read.get(attachmentCell, route);
-      const names = new Set(parents.flatMap(({ parent, sections }) => (parent === key ? sections : [])));
-      for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
-    }
-    return [...counts];
-  },
-};
-
-/** A separate cell, so that editing one route does not recount all routes. Key: the object key. */
-const validRouteCell: CellKind<boolean> = {
-  name: 'gateway-route-valid',
-  level: levels.lookups,
-  same: (before, after) => before === after,
-  compute(key, read) {
-    const object = read.get(objects, key)?.object;
-    return isRoute(object) && object.spec.fault === null;
-  },
-};
-
 /** Key: `namespace/name` of the Gateway. */
 const gatewayUnitsCell: CellKind<Output> = {
   name: 'gateway-units',
@@ -174,7 +117,10 @@ const gatewayUnitsCell: CellKind<Output> = {
     const state = read.get(gatewayStateCell, key);
     if (state === null || parsed === null) return nothing;
     return {
-      units: [...ownPorts(read, state, parsed.source), ...certificateUnits(read, parsed, state.listeners)],
+      units: [
+        ...ownPorts(read, portUsers(read, key), parsed.source),
+        ...certificateUnits(read, parsed, state.listeners),
+      ],
       diagnostics: [],
     };
   },
@@ -207,8 +153,12 @@ export function certificateUnits(read: Reader, holder: Parsed, states: readonly 
   });
 }
 
-function ownPorts(read: Reader, state: GatewayState, source: Source): CompiledUnit[] {
-  const listeners = allListeners(state);
+/** The listeners that decide the ports of a Gateway. Its own come before those of its ListenerSets. */
+function portUsers(read: Reader, gateway: string): ListenerState[] {
+  return [...(read.get(gatewayStateCell, gateway)?.listeners ?? []), ...setSummary(read, gateway).listeners];
+}
+
+function ownPorts(read: Reader, listeners: readonly ListenerState[], source: Source): CompiledUnit[] {
   return [...Map.groupBy(listeners, ({ served }) => served?.unit).values()].flatMap((onPort) => {
     // Only listeners that terminate TLS know whether the port verifies clients.
     const {
@@ -255,34 +205,9 @@ export const gatewayPortCell: CellKind<Output> = {
     if (opened === null || source === undefined) return nothing;
     const port = Number(key);
     const { gateway, settings } = opened;
-    const listeners = allListeners(read.get(gatewayStateCell, gateway) ?? { listeners: [], sets: {} });
+    const listeners = portUsers(read, gateway);
     const certificate = settings.https ? (defaultCertificate(listeners, port) ?? namedDefault(read)) : null;
     const content = listenerContent(port, settings, certificate);
     return { units: [emit('listener', listenerOf(port, ''), content, [source])], diagnostics: [] };
   },
 };
-
-// With `tenancy: strict`, a shared Gateway must not choose the certificate for a host that another namespace holds,
-// unless the holder is a route that names it.
-/** Null if the listener may serve its certificates. `index`: its position in the spec. */
-function lostHostname(
-  read: Reader,
-  { object: gateway, source: { origin: object } }: Parsed,
-  { served }: ListenerState,
-  index: number,
-): Diagnostic | null {
-  if (!isStrict(read) || served?.placement.kind !== 'shared' || served.hostname === '') return null;
-  const path = `spec.listeners[${index}].hostname`;
-  if (object.kind === 'ListenerSet' && served.hostname.startsWith('*')) {
-    return hostRefusal(read, { object, createdAt: gateway?.createdAt ?? '' }, hostMatchOf(served.hostname), path);
-  }
-  // A Gateway does not hold its wildcard, so it loses to any holder of that wildcard or a wider one. To find those,
-  // look up a name with the label `-`, which no real host has.
-  const name = served.hostname.replace('*', '-');
-  const createdAt = name === served.hostname ? (gateway?.createdAt ?? '') : '9999';
-  const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);
-  if (holder === null) return null;
-  if (read.get(attachmentCell, keyOf(holder)).parents.some(({ parent }) => parent === served.parent)) return null;
-  const found = hostRefusal(read, { object, createdAt }, hostMatchOf(name), path);
-  return found === null ? null : { ...found, message: found.message.replace(name, served.hostname) };
-}

@@ -1,6 +1,6 @@
-// Validates a Gateway, its listeners and the listeners of its ListenerSets. Routes attach to the result (attach.ts),
-// and gateway-units.ts turns it into units and facts. The result depends neither on routes nor on the content of a
-// valid certificate.
+// Validates a Gateway and its listeners, and the listeners of each of its ListenerSets. Routes attach to the results
+// (attach.ts), and gateway-units.ts and listener-set-units.ts turn them into units and facts. The results depend neither
+// on routes nor on the content of a valid certificate.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -8,7 +8,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { GatewayListener, GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { objects } from '#operator/compile/engine/inputs.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import type { Fault, GatewayFacts, ListenerFacts, ListenerRefusal } from '../facts.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
@@ -34,10 +34,11 @@ import {
   terminatesTls,
   managerOf,
 } from './listener-rules.ts';
-import { admittedSets, maxSetListeners } from './listener-sets.ts';
+import { admits, gatewayBehind, listenerOrder, maxSetListeners } from './listener-sets.ts';
 import { gatewayOptions } from '../options.ts';
 import { findGateway } from './port-settings.ts';
-import { allocatedPort, sharedPort, type WantedPort } from './ports.ts';
+import { allocatedPort, sharedPort, wantedPort, type WantedPort } from './ports.ts';
+import { earlierRivals, hasRivalsBelow, overLimitCell, setsTerminateTls } from './set-rivals.ts';
 
 export interface ListenerState {
   readonly spec: GatewayListener;
@@ -50,35 +51,39 @@ export interface ListenerState {
   readonly secrets: readonly string[];
 }
 
-export interface GatewayState extends Pick<GatewayFacts, 'refused' | 'unserved'> {
+/** The listeners of a Gateway or of a ListenerSet. */
+export interface HolderState extends Pick<GatewayFacts, 'unserved'> {
+  readonly listeners: readonly ListenerState[];
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+export interface GatewayState extends HolderState, Pick<GatewayFacts, 'refused'> {
   readonly placement: Placement;
   /** The `controllerName` of the Gateway's class, unless it is the operator's own. */
   readonly controller?: string;
-  readonly listeners: readonly ListenerState[];
-  readonly diagnostics: readonly Diagnostic[];
-  /** The ListenerSets that it admits, by object key. */
-  readonly sets: Readonly<Record<string, SetState>>;
 }
-
-export type SetState = Pick<GatewayState, 'listeners' | 'diagnostics'>;
 
 interface Holder extends Listeners {
   readonly origin: Origin;
   readonly diagnostics: Diagnostic[];
-  /** The listeners that can take hosts from this holder's listeners. */
-  readonly rivals: Listeners;
-  readonly conflictOf: (listener: GatewayListener) => Conflict | null;
-  /** How many of its listeners are within the Gateway's limit. */
-  readonly room: number;
+  readonly conflictOf: (listener: GatewayListener, index: number) => Conflict | null;
+  readonly isOverLimit: (index: number) => boolean;
 }
 
-interface ValidationContext {
+/** What the listeners of a Gateway and of its ListenerSets have in common. */
+interface ValidationContext extends Pick<GatewayFacts, 'refused'> {
   readonly read: Reader;
+  /** `namespace/name`. */
+  readonly gateway: string;
   readonly origin: Origin;
   readonly spec: GatewaySpec;
   readonly placement: Placement;
+  readonly obstacle: GatewayFacts['unserved'];
   /** False if a fault of the Gateway keeps all listeners from being served. */
   readonly isOpen: boolean;
+  /** With strict tenancy, a listener of one tenant must not take a host from the routes of another. */
+  readonly isApart: boolean;
+  /** The findings about the Gateway. */
   readonly diagnostics: Diagnostic[];
   /** By port, because listeners on one port share the result and its findings. */
   readonly validations: Map<number, ClientValidation>;
@@ -90,46 +95,76 @@ export const gatewayStateCell: CellKind<GatewayState | null> = {
   level: levels.objects,
   same: sameValue,
   compute(key, read) {
-    const parsed = findGateway(read, key);
-    if (parsed === null || parsed.object === null) return null;
-    const { spec } = parsed.object;
-    const { origin } = parsed.source;
-    const found = classOf(read, spec.gatewayClassName);
-    if (found.state !== 'ours' && found.state !== 'refused') return null;
-    const placement: Placement = found.state === 'ours' ? placed(read, found.placement, key) : { kind: 'shared' };
-    const refusal = found.state === 'ours' ? gatewayRefusal(spec) : classRefusal(spec, found.finding);
-    const obstacle = refusal === null ? obstacleOf(read, spec, placement) : null;
-    const diagnostics = [refusal ?? obstacle].flatMap((fault) =>
-      fault === null ? [] : [diagnostic('GatewayNotAccepted', origin, fault.field, fault.message)],
-    );
-    const refused = spec.fault === null ? faultOf(refusal) : { reason: 'Invalid' as const, message: spec.fault };
-    const isOpen = refused === undefined && obstacle === null;
-    const validation: ValidationContext = {
-      read,
+    const validation = validateGateway(read, key);
+    if (validation === null) return null;
+    const { origin, spec, placement, refused, diagnostics } = validation;
+    const own = validateListeners(validation, {
       origin,
-      spec,
-      placement,
-      isOpen,
       diagnostics,
-      validations: new Map(),
-    };
-    const { listeners, sets } = validateAllListeners(validation, admittedSets(read, parsed.object));
-    const isWaiting =
-      isOpen &&
-      placement.kind === 'separate' &&
-      allListeners({ listeners, sets }).some((each) => isAccepted(each) && each.bindPort === null);
-    const unserved = isWaiting ? waiting : faultOf(obstacle);
-    return {
-      placement,
-      refused,
-      unserved,
-      listeners,
-      sets,
-      diagnostics,
-      ...adoptedControllerOf(read, spec.gatewayClassName),
-    };
+      listeners: spec.listeners,
+      conflictOf: (listener) => conflictOf(listener, spec),
+      isOverLimit: () => false,
+    });
+    return { placement, refused, ...own, ...adoptedControllerOf(read, spec.gatewayClassName) };
   },
 };
+
+/** Null unless one of our Gateways admits the ListenerSet. Key: its object key. */
+export const setStateCell: CellKind<HolderState | null> = {
+  name: 'listener-set-state',
+  level: levels.objects,
+  same: sameValue,
+  compute(key, read) {
+    const { object: set, source } = read.get(objects, key) ?? {};
+    const gateway = gatewayBehind(read, key);
+    if (set?.kind !== 'ListenerSet' || source === undefined || gateway === null) return null;
+    const parent = findGateway(read, gateway)?.object ?? null;
+    const validation = parent !== null && admits(read, parent, set) ? validateGateway(read, gateway) : null;
+    if (validation === null) return null;
+    const overLimit = read.get(overLimitCell, gateway);
+    return validateListeners(validation, {
+      origin: source.origin,
+      diagnostics: [],
+      listeners: set.spec.listeners,
+      conflictOf(listener, index) {
+        const own = { order: listenerOrder(set, index), namespace: set.namespace, listener };
+        const earlier = earlierRivals(read, gateway, own, validation.isApart);
+        return conflictWithEarlier(listener, { listeners: [...validation.spec.listeners, ...earlier] });
+      },
+      isOverLimit: (index) => overLimit !== null && listenerOrder(set, index) >= overLimit,
+    });
+  },
+};
+
+/** Validates everything but the listeners. Null if the Gateway does not exist or is not ours. */
+function validateGateway(read: Reader, gateway: string): ValidationContext | null {
+  const parsed = findGateway(read, gateway);
+  if (parsed === null || parsed.object === null) return null;
+  const { spec } = parsed.object;
+  const { origin } = parsed.source;
+  const found = classOf(read, spec.gatewayClassName);
+  if (found.state !== 'ours' && found.state !== 'refused') return null;
+  const placement: Placement = found.state === 'ours' ? placed(read, found.placement, gateway) : { kind: 'shared' };
+  const refusal = found.state === 'ours' ? gatewayRefusal(spec) : classRefusal(spec, found.finding);
+  const obstacle = refusal === null ? obstacleOf(read, spec, placement) : null;
+  const diagnostics = [refusal ?? obstacle].flatMap((fault) =>
+    fault === null ? [] : [diagnostic('GatewayNotAccepted', origin, fault.field, fault.message)],
+  );
+  const refused = spec.fault === null ? faultOf(refusal) : { reason: 'Invalid' as const, message: spec.fault };
+  return {
+    read,
+    gateway,
+    origin,
+    spec,
+    placement,
+    refused,
+    obstacle: faultOf(obstacle),
+    isOpen: refused === undefined && obstacle === null,
+    isApart: placement.kind === 'shared' && isStrict(read),
+    diagnostics,
+    validations: new Map(),
+  };
+}
 
 /**
  * When files are checked, no Service gives a separate Gateway its address. A fleet per Gateway keeps their ports apart.
@@ -139,19 +174,18 @@ function placed(read: Reader, placement: Placement, gateway: string): Placement 
   return isAssumed ? { kind: 'separate', fleet: gateway.replace('/', '.') } : placement;
 }
 
-/** The Gateway's own listeners come first. */
-export function allListeners({ listeners, sets }: Pick<GatewayState, 'listeners' | 'sets'>): ListenerState[] {
-  return [...listeners, ...Object.values(sets).flatMap((set) => set.listeners)];
-}
-
 export function isAccepted({ facts }: ListenerState): boolean {
   return facts.refused === undefined && facts.conflict === undefined;
 }
 
-const waiting = {
-  reason: 'Pending',
-  message: 'the Service of the Gateway does not have all of its ports yet',
-} as const;
+/** The fault of a servable Gateway whose Service lacks a port for one of the listeners. */
+export function waitingForPorts(placement: Placement, listeners: readonly ListenerState[]): GatewayFacts['unserved'] {
+  const isWaiting =
+    placement.kind === 'separate' && listeners.some((each) => isAccepted(each) && each.bindPort === null);
+  return isWaiting
+    ? { reason: 'Pending', message: 'the Service of the Gateway does not have all of its ports yet' }
+    : undefined;
+}
 
 function classRefusal({ gatewayClassName }: GatewaySpec, { message }: Diagnostic): FieldFault<'InvalidParameters'> {
   const text = `GatewayClass ${gatewayClassName} is not accepted: ${message}`;
@@ -181,53 +215,11 @@ function obstacleOf(
   return { reason: 'AddressNotUsable', field: `spec.addresses[${index}].value`, message };
 }
 
-function validateAllListeners(
-  validation: ValidationContext,
-  admitted: readonly TypedObject<'ListenerSet'>[],
-): Pick<GatewayState, 'listeners' | 'sets'> {
-  const { read, origin, spec, placement, diagnostics } = validation;
-  // With strict tenancy, a listener of one tenant must not take a host from the routes of another.
-  const isApart = placement.kind === 'shared' && admitted.length > 0 && isStrict(read);
-  const { winners, conflicts } = settle(validation, admitted, isApart);
-  const validated = (holder: Omit<Holder, 'rivals'>): ListenerState[] => {
-    const whole = { ...holder, rivals: isApart ? holder : winners };
-    return holder.listeners.map((listener, index) => validateListener(validation, whole, listener, index));
-  };
-  const own = { origin, diagnostics, listeners: spec.listeners, room: Infinity };
-  const listeners = validated({ ...own, conflictOf: (listener) => conflictOf(listener, spec) });
-  const sets: Record<string, SetState> = {};
-  let room = maxSetListeners;
-  for (const { kind, namespace, name, spec: stated } of admitted) {
-    const set = { origin: { kind, namespace, name }, diagnostics: [], listeners: stated.listeners, room };
-    const states = validated({ ...set, conflictOf: (listener) => conflicts.get(listener) ?? null });
-    sets[keyOf(set.origin)] = { listeners: states, diagnostics: set.diagnostics };
-    room -= states.length;
-  }
-  return { listeners, sets };
-}
-
-/** Finds the conflicts of ListenerSets. `winners` hold their port and hostname, in order of precedence. */
-function settle(
-  { read, origin, spec, placement }: ValidationContext,
-  admitted: readonly TypedObject<'ListenerSet'>[],
-  isApart: boolean,
-): { readonly winners: Listeners; readonly conflicts: ReadonlyMap<GatewayListener, Conflict | null> } {
-  const winners = [...spec.listeners];
-  const tenants = new Map<GatewayListener, string>();
-  const conflicts = new Map<GatewayListener, Conflict | null>();
-  const all = admitted.flatMap((set) => set.spec.listeners.map((listener) => [listener, set.namespace] as const));
-  for (const [listener, namespace] of all.slice(0, maxSetListeners)) {
-    // Between tenants, the holder of a hostname wins (gateway-units.ts), even if its ListenerSet is newer.
-    const earlier = isApart ? winners.filter((other) => (tenants.get(other) ?? namespace) === namespace) : winners;
-    const conflict = conflictWithEarlier(listener, { listeners: earlier });
-    conflicts.set(listener, conflict);
-    // A listener with the wrong protocol for a shared port must not keep others from that port.
-    const wanted = wantedPort(listener, origin, noValidation);
-    if (conflict !== null || (placement.kind === 'shared' && 'unavailable' in sharedPort(read, wanted))) continue;
-    winners.push(listener);
-    if (listener.hostname !== undefined) tenants.set(listener, namespace);
-  }
-  return { winners: { listeners: winners }, conflicts };
+function validateListeners(validation: ValidationContext, holder: Holder): HolderState {
+  const { placement, isOpen, obstacle } = validation;
+  const listeners = holder.listeners.map((listener, index) => validateListener(validation, holder, listener, index));
+  const unserved = isOpen ? waitingForPorts(placement, listeners) : obstacle;
+  return { unserved, listeners, diagnostics: holder.diagnostics };
 }
 
 function validateListener(
@@ -236,20 +228,22 @@ function validateListener(
   listener: GatewayListener,
   index: number,
 ): ListenerState {
-  const { read, placement } = validation;
+  const { read, gateway, placement, isApart } = validation;
   const { origin, diagnostics } = holder;
   const at = `spec.listeners[${index}]`;
   const { name, port, hostname = '' } = listener;
   const stream = streamModeOf(listener);
   const terminates = terminatesTls(listener);
   const clients = terminates ? validationOf(validation, port) : noValidation;
-  const conflict = holder.conflictOf(listener);
+  const isOverLimit = holder.isOverLimit(index);
+  const conflict = isOverLimit ? null : holder.conflictOf(listener, index);
+  const rivals = isApart ? holder : validation.spec;
   const unsupported = conflict !== null && origin.kind === 'ListenerSet' ? null : listenerRefusal(listener);
-  const unusable = unsupported ?? (lacksAuthority(clients) ? noAuthority : portClash(validation, holder, listener));
-  const invalid = index >= holder.room ? tooMany : unusable;
+  const unusable = unsupported ?? (lacksAuthority(clients) ? noAuthority : portClash(validation, rivals, listener));
+  const invalid = isOverLimit ? tooMany : unusable;
   const bound =
     invalid === null && conflict === null
-      ? bind(validation, wantedPort(listener, validation.origin, clients))
+      ? bind(validation, wantedPort(listener, validation.origin.namespace, clients))
       : unbound;
   const refused = invalid ?? bound.refused;
   const kinds = kindsOf(listener);
@@ -276,7 +270,7 @@ function validateListener(
     unit === null || (terminates && secrets.length === 0 && managerOf(listener) === null)
       ? null
       : {
-          gateway: `${validation.origin.namespace}/${validation.origin.name}`,
+          gateway,
           parent: keyOf(origin),
           name: origin.kind === 'Gateway' ? name : `${keyOf(origin)}/${name}`,
           placement,
@@ -285,24 +279,24 @@ function validateListener(
           scheme: hasTls(listener) ? 'https' : 'http',
           ...(stream === undefined ? {} : { stream }),
           hostname,
-          narrower: narrowerThan(listener, holder.rivals),
+          narrower: narrowerThan(listener, rivals),
+          ...(!isApart && hasRivalsBelow(read, gateway, listener) && { yieldsToSets: true }),
         };
   return { spec: listener, facts, served, bindPort, clients, secrets };
-}
-
-function wantedPort(listener: GatewayListener, { namespace }: Origin, clients: ClientValidation): WantedPort {
-  return { port: listener.port, https: hasTls(listener), stream: streamModeOf(listener), clients, namespace };
 }
 
 /** Listeners that the specification allows on one port, but that one port of ours cannot serve together. */
 function portClash(
   validation: ValidationContext,
-  { rivals }: Holder,
+  rivals: Listeners,
   listener: GatewayListener,
 ): FieldFault<ListenerRefusal> | null {
   const { port } = listener;
   const stream = streamModeOf(listener);
-  const isTerminated = rivals.listeners.some((other) => other.port === port && terminatesTls(other));
+  if (stream !== 'udp' && stream !== 'passthrough') return null;
+  const isTerminated =
+    rivals.listeners.some((other) => other.port === port && terminatesTls(other)) ||
+    (!validation.isApart && setsTerminateTls(validation.read, validation.gateway, port));
   const taken = (why: string) =>
     ({ reason: 'PortUnavailable', field: 'port', message: `port ${port} ${why}; choose another port` }) as const;
   if (!isTerminated) return null;

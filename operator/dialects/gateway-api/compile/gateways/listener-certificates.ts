@@ -15,6 +15,7 @@ import type { ServedListener } from '../routes/attachment.ts';
 import type { Unresolved } from './client-validation.ts';
 import { covers } from '../hostnames.ts';
 import { managerOf } from './listener-rules.ts';
+import { isTakenFrom } from './set-rivals.ts';
 
 export interface ListenerSecrets {
   /** `namespace/name` of the Secrets that the listener may use, whether or not they exist. */
@@ -89,7 +90,7 @@ export function listenerCertificates(
 ): CompiledUnit[] {
   const readings = secrets.map((secret) => {
     const reading = secretPair(read, secret);
-    return { secret, reading, names: 'pair' in reading ? namesFor(listener, reading.pair.names) : [] };
+    return { secret, reading, names: 'pair' in reading ? namesFor(read, listener, reading.pair.names) : [] };
   });
   // If no certificate is valid for the hostname, the first is served: clients may pin it, or be proxies that do not verify.
   const isUncovered = listener.hostname !== '' && !readings.some(({ names }) => names.includes(listener.hostname));
@@ -102,8 +103,9 @@ export function listenerCertificates(
 }
 
 /** The names of a certificate that belong to the listener, and not to a more specific one on its port. */
-function namesFor({ hostname, narrower }: ServedListener, names: readonly string[]): string[] {
+function namesFor(read: Reader, listener: ServedListener, names: readonly string[]): string[] {
+  const { hostname } = listener;
   const wildcard = hostname.replace(/^[^.]+/, '*');
   const own = names.map((name) => (name === wildcard ? hostname : name));
-  return [...new Set(own)].filter((name) => covers(hostname, name) && !narrower.some((other) => covers(other, name)));
+  return [...new Set(own)].filter((name) => covers(hostname, name) && !isTakenFrom(read, listener, name));
 }

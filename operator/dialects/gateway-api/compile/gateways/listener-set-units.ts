@@ -7,8 +7,9 @@ import { type CellKind, type Reader, levels } from '#operator/compile/engine/gra
 import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { isMissingGateway } from '../routes/attach.ts';
 import { gatewayOf } from '../claims.ts';
-import { certificateUnits, listenerFacts } from './gateway-units.ts';
-import { type GatewayState, gatewayStateCell, type SetState } from './gateways.ts';
+import { certificateUnits } from './gateway-units.ts';
+import { type GatewayState, gatewayStateCell, type HolderState, setStateCell } from './gateways.ts';
+import { listenerFacts } from './listener-facts.ts';
 
 /** Key: the object key. */
 export const listenerSetCell: CellKind<Output> = {
@@ -23,11 +24,11 @@ export const listenerSetCell: CellKind<Output> = {
     const gateway = gatewayOf(parentRef, origin.namespace);
     const state = gateway === null ? null : read.get(gatewayStateCell, gateway);
     if (gateway === null || state === null) return { units: [], diagnostics: withoutParent(read, parsed, gateway) };
-    const set = state.sets[key];
+    const set = read.get(setStateCell, key);
     const refusal = parentRefusal(gateway, state, set, origin.namespace);
     const refused = fault === null ? refusal : { reason: 'Invalid' as const, message: fault };
     const { listeners, lost } = listenerFacts(read, parsed, set?.listeners ?? []);
-    const facts: ListenerSetFacts = { kind: 'listenerSet', refused, unserved: state.unserved, listeners };
+    const facts: ListenerSetFacts = { kind: 'listenerSet', refused, unserved: set?.unserved, listeners };
     const diagnostics = [...parsed.diagnostics, ...(set?.diagnostics ?? []), ...lost];
     if (refusal !== undefined)
       diagnostics.push(diagnostic('ListenerSetNotAttached', origin, 'spec.parentRef', refusal.message));
@@ -47,12 +48,12 @@ function withoutParent(read: Reader, { source }: Parsed, gateway: string | null)
 function parentRefusal(
   gateway: string,
   { refused }: GatewayState,
-  set: SetState | undefined,
+  set: HolderState | null,
   namespace: string,
 ): Fault<ListenerSetRefusal> | undefined {
   if (refused !== undefined)
     return { reason: 'ParentNotAccepted', message: `Gateway ${gateway} is invalid; correct it` };
-  if (set !== undefined) return undefined;
+  if (set !== null) return undefined;
   const message = `Gateway ${gateway} does not allow ListenerSets from namespace ${namespace}; change \`allowedListeners\` there`;
   return { reason: 'NotAllowed', message };
 }

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import { maxSetListeners } from './listener-sets.ts';
-import { compile } from '#test/support/extensions.ts';
+import { compile, createCompiler } from '#test/support/extensions.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -118,13 +118,38 @@ describe('a ListenerSet', () => {
   it('gets no more listeners than the limit of its Gateway', () => {
     const sets = Array.from({ length: maxSetListeners / 256 + 1 }, (_, n) =>
       set(
-        `n${n}`,
+        `n${String(n).padStart(3, '0')}`,
         Array.from({ length: 256 }, (__, i) => http(`${i}.${n}.test`, { name: `l${i}` })),
       ),
     );
     const { findings } = outcome([gateway('All'), ...sets]);
-    expect(sets.map((each) => findings(each).length)).toEqual([0, 0, 0, 0, 256]);
+    expect(sets.map((each) => findings(each).length)).toEqual([...sets.slice(1).map(() => 0), 256]);
   });
+
+  it('takes its wildcard from the routes of a wider listener, also in another set', () => {
+    const [wide, narrow] = [set('a', [http('*.test')]), set('b', [http('*.shop.test')])];
+    const [all, taken] = [route('a', ofSet('a')), route('default', ofGateway, ['x.shop.test'])];
+    const { rules } = outcome([gateway('All', [http('', { hostname: undefined })]), wide, narrow, all, taken]);
+    expect(rules(all)).toMatchObject([{ exceptHosts: [{ kind: 'suffix', value: '.shop.test' }] }]);
+    expect(rules(taken)).toEqual([]);
+  });
+
+  it.each(['trusted', 'strict'] as const)(
+    'is added without compiling other sets or routes, with tenancy %s',
+    (tenancy) => {
+      const steps: string[] = [];
+      const compiler = createCompiler({ portMode: 'files', tenancy, trace: (step) => steps.push(step) });
+      const add = (...objects: RawObject[]) => compiler.update(objects.map((object) => ({ type: 'upsert', object })));
+      const tenant = (name: string) => [
+        set(name, [http(`*.${name}.test`)]),
+        route(name, ofSet(name), [`www.${name}.test`]),
+      ];
+      add(gateway('All', [http('*.test')]), route('default', ofGateway, ['own.test']), ...tenant('a'), ...tenant('b'));
+      steps.length = 0;
+      expect(add(...tenant('c')).facts?.get('Gateway/default/edge')).toMatchObject({ attachedSets: 3 });
+      expect(steps.filter((step) => /(ListenerSet|HTTPRoute)\/(a|b|default)\//.test(step))).toEqual([]);
+    },
+  );
 });
 
 describe('with strict tenancy, a ListenerSet', () => {

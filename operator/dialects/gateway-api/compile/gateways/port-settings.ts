@@ -8,11 +8,13 @@ import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { find, type Parsed, type PortSettings } from '#operator/compile/engine/inputs.ts';
 import { portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
 import { defaultPortSettings } from '#operator/dialects/ingress/compile/stream-ports.ts';
+import type { GatewayListener } from '../../resources/gateway.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { gatewayPorts } from '../claims.ts';
 import { classOf } from './classes.ts';
 import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
 import { conflictOf, gatewayRefusal, listenerRefusal, hasTls, terminatesTls } from './listener-rules.ts';
-import { setListeners } from './listener-sets.ts';
+import { admittedListeners, firstOverLimit } from './listener-sets.ts';
 
 /** `key`: `namespace/name`. */
 export function findGateway(read: Reader, key: string): Parsed<'Gateway'> | null {
@@ -39,18 +41,18 @@ export function portOfGateways(
 ): { gateway: string; title: string; settings: PortSettings } | null {
   const ingress = read.get(ingressOptions, '');
   if (port === String(ingress.private)) return null;
+  // A Gateway appears once for each of its ListenerSets that has the port.
+  const examined = new Set<string>();
   for (const [, gateway] of read.get(gatewayPorts, port)?.entries() ?? []) {
+    if (examined.has(gateway)) continue;
+    examined.add(gateway);
     const { object, source } = findGateway(read, gateway) ?? {};
     if (object === undefined || object === null || source === undefined) continue;
     const { spec } = object;
     const found = classOf(read, spec.gatewayClassName);
     if (found.state !== 'ours' || found.placement.kind === 'separate' || gatewayRefusal(spec) !== null) continue;
     if (spec.addresses.some(({ value }) => value !== '')) continue;
-    const all = [...spec.listeners.filter((each) => conflictOf(each, spec) === null), ...setListeners(read, object)];
-    const listener = all.find(
-      (each) =>
-        String(each.port) === port && (each.protocol === 'HTTP' || hasTls(each)) && listenerRefusal(each) === null,
-    );
+    const listener = firstListenerOn(read, object, Number(port));
     if (listener === undefined) continue;
     const https = hasTls(listener);
     const clients = terminatesTls(listener)
@@ -60,4 +62,18 @@ export function portOfGateways(
       return { gateway, title: `Gateway ${gateway}`, settings: ownPortSettings(read, https, clients) };
   }
   return null;
+}
+
+/** The first valid HTTP, HTTPS or TLS listener on the port. The Gateway's own come before those of its ListenerSets. */
+function firstListenerOn(read: Reader, gateway: TypedObject<'Gateway'>, port: number): GatewayListener | undefined {
+  const { namespace, name, spec } = gateway;
+  const opensPort = (each: GatewayListener): boolean =>
+    each.port === port && (each.protocol === 'HTTP' || hasTls(each)) && listenerRefusal(each) === null;
+  const own = spec.listeners.find((each) => opensPort(each) && conflictOf(each, spec) === null);
+  if (own !== undefined) return own;
+  const scope = { gateway: `${namespace}/${name}`, port };
+  for (const { listener } of admittedListeners(read, gateway, scope, firstOverLimit(read, gateway))) {
+    if (opensPort(listener)) return listener;
+  }
+  return undefined;
 }

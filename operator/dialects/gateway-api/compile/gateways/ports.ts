@@ -6,6 +6,7 @@ import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { type Output, emit, sameOutput } from '#operator/compile/engine/emit.ts';
 import { fleetSource } from '#operator/compile/listeners/fleet-listeners.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
+import type { GatewayListener } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { gatewayServiceName, isGatewayService } from '#operator/dialects/gateway-api/resources/placement.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { type Reader, type CellKind, levels } from '#operator/compile/engine/graph.ts';
@@ -22,6 +23,7 @@ import {
 import { hasStreamServiceCell } from '#operator/dialects/ingress/nginx/compile/stream-services.ts';
 import { allocatedPorts } from '../claims.ts';
 import type { ClientValidation } from './client-validation.ts';
+import { hasTls, streamModeOf } from './listener-rules.ts';
 import { gatewayOptions } from '../options.ts';
 
 export interface WantedPort {
@@ -31,6 +33,11 @@ export interface WantedPort {
   readonly stream?: StreamContent['mode'] | undefined;
   /** The namespace of the Gateway. */
   readonly namespace: string;
+}
+
+/** `namespace` is that of the Gateway. */
+export function wantedPort(listener: GatewayListener, namespace: string, clients: ClientValidation): WantedPort {
+  return { port: listener.port, https: hasTls(listener), stream: streamModeOf(listener), clients, namespace };
 }
 
 export function sharedPort(read: Reader, wanted: WantedPort): { unit: string } | { unavailable: string } {

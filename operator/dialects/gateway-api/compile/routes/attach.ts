@@ -10,7 +10,7 @@ import { objects, watchedNamespaces } from '#operator/compile/engine/inputs.ts';
 import { isRoute } from '../../resources/shared.ts';
 import type { AttachedListener, ParentReason, ParentVerdict, RouteAttachment } from './attachment.ts';
 import { parentOf } from '../claims.ts';
-import { gatewayStateCell, type ListenerState } from '../gateways/gateways.ts';
+import { gatewayStateCell, type ListenerState, setStateCell } from '../gateways/gateways.ts';
 import { intersect } from '../hostnames.ts';
 import { gatewayBehind } from '../gateways/listener-sets.ts';
 import { allowsNamespace } from '../gateways/namespaces.ts';
@@ -41,12 +41,13 @@ export const attachmentCell: CellKind<RouteAttachment> = {
         if (isMissing(read, parent)) diagnostics.push(parentNotFound(origin, path, title));
         continue;
       }
-      const offered = parent.startsWith('Gateway/') ? state.listeners : (state.sets[parent]?.listeners ?? []);
+      const holder = parent.startsWith('Gateway/') ? state : read.get(setStateCell, parent);
+      const offered = holder?.listeners ?? [];
       const { accepting, reason, message } = select(read, { origin, hostnames }, { title, offered, reference });
       const sections = accepting.map(({ spec }) => spec.name);
       parents.push({ index, gateway, parent, controller: state.controller, reason, message, sections });
       if (reason !== 'Accepted') diagnostics.push(diagnostic('RouteNotAttached', origin, path, message));
-      else if (accepting.every(({ served }) => served === null) && state.unserved?.reason !== 'Pending') {
+      else if (accepting.every(({ served }) => served === null) && holder?.unserved?.reason !== 'Pending') {
         const text = `no listener of ${title} that accepts the route is served; correct the errors of the ${reference.kind}`;
         diagnostics.push(diagnostic('ParentNotServed', origin, path, text));
       }

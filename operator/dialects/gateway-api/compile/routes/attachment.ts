@@ -28,8 +28,13 @@ export interface ServedListener {
   readonly stream?: StreamContent['mode'];
   /** In lower case. `*.a.io` stands for one or more labels, and `` for any host. */
   readonly hostname: string;
-  /** The more specific hostnames of the Gateway's other listeners on this port, including those that are not served. */
+  /**
+   * The more specific hostnames of the Gateway's own listeners on this port, including those that are not served. With
+   * strict tenancy on a shared port, those of the listener's own Gateway or ListenerSet.
+   */
   readonly narrower: readonly string[];
+  /** Listeners of ListenerSets have more specific hostnames too. They may be thousands, so set-rivals.ts looks them up. */
+  readonly yieldsToSets?: true;
 }
 
 export interface AttachedListener {

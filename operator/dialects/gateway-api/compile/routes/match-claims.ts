@@ -82,6 +82,14 @@ export function olderRoute(
   return null;
 }
 
+/** A cell of its own, so that another Gateway or ListenerSet on the port recompiles no Ingress. Key: the port. */
+const hasGatewaysCell: CellKind<boolean> = {
+  name: 'port-has-gateways',
+  level: levels.lookups,
+  same: Object.is,
+  compute: (port, read) => read.get(gatewayPorts, port) !== null,
+};
+
 /** The route that takes a path of an Ingress. `order` is the Ingress's seniority(). */
 export function routeBefore(
   read: Reader,
@@ -90,7 +98,7 @@ export function routeBefore(
 ): Origin | null {
   const options = read.get(ingressOptions, '');
   // Without this check, each path of each Ingress would need a cell.
-  const ports = (['http', 'https'] as const).filter((port) => read.get(gatewayPorts, String(options[port])) !== null);
+  const ports = (['http', 'https'] as const).filter((port) => read.get(hasGatewaysCell, String(options[port])));
   const key = `${place.host} ${pathKey(place.key)}`;
   if (ports.length === 0 || read.get(matchClaims, key) === null) return null;
   const units = ports.map((port) => read.get(ingressPortCell, port));

@@ -17,7 +17,8 @@ import { hostRefusal, isStrict, mayAnswerFor, pendingFinding } from '#operator/c
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { ServedListener } from './attachment.ts';
 import { type Bypass, bypassesOf } from './bypasses.ts';
-import { covers, hostMatchOf } from '../hostnames.ts';
+import { hostnamesTakenBelow, isTakenFrom } from '../gateways/set-rivals.ts';
+import { hostMatchOf } from '../hostnames.ts';
 import { matchKey, pathKey } from './match-claims.ts';
 import { matchesOf, type RouteObject } from './matches.ts';
 
@@ -50,9 +51,8 @@ type AnyRoute = RouteObject | TypedObject<'TLSRoute'>;
 
 export function hostVerdict(read: Reader, hosted: Hosted<AnyRoute>): HostVerdict {
   const { route, listener, hostname } = hosted;
-  const { narrower } = listener;
-  if (narrower.some((other) => covers(other, hostname))) return { share: null, diagnostics: [] };
-  const except = narrower.filter((other) => covers(hostname, other)).toSorted();
+  if (isTakenFrom(read, listener, hostname)) return { share: null, diagnostics: [] };
+  const except = hostnamesTakenBelow(read, listener, hostname);
   const alone = { except, yielding: [], closed: false };
   if (listener.placement.kind !== 'shared') return { share: alone, diagnostics: [] };
   const refusal = tenancyRefusal(read, hosted);
@@ -75,8 +75,7 @@ export function challengeRefusal(read: Reader, hosted: Hosted): Diagnostic | nul
   const isAllowed =
     listener.placement.kind === 'shared'
       ? !isStrict(read) || mayAnswerFor(read, origin.namespace, hostname)
-      : listener.gateway.startsWith(`${origin.namespace}/`) ||
-        !listener.narrower.some((other) => covers(other, hostname));
+      : listener.gateway.startsWith(`${origin.namespace}/`) || !isTakenFrom(read, listener, hostname);
   if (isAllowed) return null;
   const message = `${hostname} belongs to an object in another namespace, so its challenges are not answered from here; request the certificate there`;
   return diagnostic('ChallengeNotAllowed', origin, fieldOf(hosted), message);
