@@ -166,10 +166,10 @@ export function readProxySettings(
     EASEGRESS_CACHE_SIZE: String(usualCacheSize(env['MEMORY_REQUEST'])),
   };
   const { defaults, ...otel } = readOtelVariables(env, readSettings(proxySettingsSchema, argv, env));
-  const stated = readSettings(proxySettingsSchema, argv, { ...usual, ...defaults, ...env });
+  const configured = readSettings(proxySettingsSchema, argv, { ...usual, ...defaults, ...env });
   // If people other than the process owner write pipelines, they must not be able to serve its tokens and keys.
-  const isShared = stated.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
-  const settings = { ...stated, otel, isShared, fileRoots: stated.fileRoots ?? (isShared ? [] : null) };
+  const isShared = configured.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
+  const settings = { ...configured, otel, isShared, fileRoots: configured.fileRoots ?? (isShared ? [] : null) };
   // Kubernetes gives every Pod the API server's address here. No tenant may use it as an upstream.
   const apiServer = env['KUBERNETES_SERVICE_HOST'] ?? '';
   return isIP(apiServer) === 0 ? settings : { ...settings, refuseUpstreams: [...settings.refuseUpstreams, apiServer] };

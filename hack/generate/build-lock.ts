@@ -8,8 +8,8 @@ import { type Packages, placeOf } from '../check/lockfile.ts';
 export function buildLock(root: string): string {
   const lock = JSON.parse(readFileSync(path.join(root, 'package-lock.json'), 'utf8')) as { packages: Packages };
   const imported = importedPackages(root);
-  const stated = Object.entries(lock.packages['']?.devDependencies ?? {});
-  const devDependencies = Object.fromEntries(stated.filter(([name]) => imported.has(name)));
+  const configured = Object.entries(lock.packages['']?.devDependencies ?? {});
+  const devDependencies = Object.fromEntries(configured.filter(([name]) => imported.has(name)));
   const places = new Set(Object.keys(devDependencies).map((name) => `node_modules/${name}`));
   for (const place of places) {
     const { dependencies, optionalDependencies, peerDependencies, peerDependenciesMeta } = lock.packages[place] ?? {};

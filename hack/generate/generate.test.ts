@@ -89,10 +89,10 @@ describe('the filter folders, lists, documents and samples', () => {
     // Other blocks show data, values of the chart, or a whole object, which docs.test.ts checks.
     const shown = blocks
       .flatMap((block) => ((block as { filters?: unknown }).filters ?? block) as Example | Example[])
-      .filter(({ kind: stated }) => stated !== undefined && stated !== 'GlobalFilter');
+      .filter(({ kind: configured }) => configured !== undefined && configured !== 'GlobalFilter');
     expect(shown.map((filter) => filter.kind)).toContain(kind);
-    for (const { name: _, kind: stated, ...fields } of shown)
-      expect(readFilter(stated, fields, []).findings).toEqual([]);
+    for (const { name: _, kind: configured, ...fields } of shown)
+      expect(readFilter(configured, fields, []).findings).toEqual([]);
   });
 
   it('agree on samples: every kind has one, and no sample has a finding', async () => {

@@ -57,9 +57,9 @@ describe('easegress validate', () => {
   });
 
   it('reads standard input in UTF-16 as in UTF-8', async () => {
-    const told = await run('validate', ['-f', '-']);
-    expect(told.out).toContain('objects, ');
-    expect(await run('validate', ['-f', '-'], Buffer.from(`\ufeff${objects}`, 'utf16le'))).toEqual(told);
+    const reported = await run('validate', ['-f', '-']);
+    expect(reported.out).toContain('objects, ');
+    expect(await run('validate', ['-f', '-'], Buffer.from(`\ufeff${objects}`, 'utf16le'))).toEqual(reported);
   });
 
   it('ignores the files of npm beside a custom filter', async () => {

@@ -99,7 +99,7 @@ describe('compile', () => {
     fc.assert(
       fc.property(world, fc.integer(), (batches, seed) => {
         const compiler = createCompiler();
-        const told = new Map<string, CompiledUnit>();
+        const reported = new Map<string, CompiledUnit>();
         const left = new Map<string, RawObject>();
         for (const [index, batch] of batches.entries()) {
           // Some of the work may be done in advance.
@@ -107,14 +107,14 @@ describe('compile', () => {
           if (early > 0) compiler.prepare(batch);
           if (early > 1) compiler.advance(Math.abs(seed) % 8);
           const delta = compiler.update(early > 0 ? [] : batch);
-          for (const name of delta.removes) expect(told.delete(name)).toBe(true);
-          for (const unit of delta.upserts) told.set(unit.unit.name, unit);
+          for (const name of delta.removes) expect(reported.delete(name)).toBe(true);
+          for (const unit of delta.upserts) reported.set(unit.unit.name, unit);
           for (const one of batch) {
             if (one.type === 'delete') left.delete(one.key);
             else left.set(keyOf(one.object), one.object);
           }
         }
-        expect(told).toEqual(compiler.units());
+        expect(reported).toEqual(compiler.units());
         const shuffled = [...left.values()].toSorted((a, b) => hashed(seed, keyOf(a)) - hashed(seed, keyOf(b)));
         const fresh = createCompiler();
         // Uses copies, so that results cached by object identity are not reused.

@@ -58,8 +58,8 @@ describe.each(cases)('golden case %s', (name) => {
 });
 
 function optionsOf(text: string): TestOptions {
-  const [, stated] = /^# fleet: (.*)$/m.exec(text) ?? [];
-  const read = stated === undefined ? null : readFleetPorts(stated);
+  const [, configured] = /^# fleet: (.*)$/m.exec(text) ?? [];
+  const read = configured === undefined ? null : readFleetPorts(configured);
   if (read === null) return { portMode: 'files', tenancy: /^# tenancy: strict$/m.test(text) ? 'strict' : 'trusted' };
   if ('faults' in read) throw new Error(read.faults.join('; '));
   return { portMode: 'fleet', fleet: { ports: read.ports, defaultCertificate: null, selfMade: false } };
@@ -224,12 +224,12 @@ function isEmpty(value: unknown): boolean {
 }
 
 function statusText({ conditions, diagnostics }: ObjectStatus): unknown {
-  const told = conditions.map(({ type, status, reason }) =>
+  const reported = conditions.map(({ type, status, reason }) =>
     status === 'True' ? `${type}` : `${type} ${status} ${reason}`,
   );
   return diagnostics.length === 0
-    ? told.join(', ')
-    : { conditions: told.join(', '), findings: diagnostics.map(findingText) };
+    ? reported.join(', ')
+    : { conditions: reported.join(', '), findings: diagnostics.map(findingText) };
 }
 
 function findingText({ severity, code, path, message }: ObjectStatus['diagnostics'][number]): string {

@@ -164,7 +164,7 @@ export const certificateHosts: Hook<(read: Reader, secret: string) => readonly s
 export const hostClaimFilters: Hook<(read: Reader, object: Origin) => boolean> = { name: 'host-claim-filters' };
 
 /** The hosts that an object claims, each with its field, for the warnings of the webhook. Null = any host. */
-export const statedHosts: Hook<(object: TypedObject) => readonly { match: HostMatch | null; path: string }[]> = {
+export const configuredHosts: Hook<(object: TypedObject) => readonly { match: HostMatch | null; path: string }[]> = {
   name: 'stated-hosts',
 };
 

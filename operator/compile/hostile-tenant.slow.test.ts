@@ -77,9 +77,9 @@ describe('a host that another namespace also claims', () => {
     );
     expect(bytes).toBeLessThan(maxUnitBytes);
     expect(unit.content.rules[0]).toBe(`rule/Ingress/victim/shop/${host}`);
-    const told = (n: number) => compiler.diagnostics().get(`Ingress/evil/${long}${10_000 + n}`)?.[0]?.message;
-    expect(told(10)).not.toContain('500');
-    expect(told(1400)).toContain('500 Ingresses with precedence also have host shop.test');
+    const reported = (n: number) => compiler.diagnostics().get(`Ingress/evil/${long}${10_000 + n}`)?.[0]?.message;
+    expect(reported(10)).not.toContain('500');
+    expect(reported(1400)).toContain('500 Ingresses with precedence also have host shop.test');
   });
 });
 

@@ -53,17 +53,17 @@ function parse(raw: RawObject, options: CompilerOptions): KnownObject {
   for (const { restrict } of options.hooks) result = restrict?.(result, options) ?? result;
   const { value, diagnostics } = result;
   const source = { origin: { kind, namespace, name }, inputs: inputsOf(raw) };
-  const stated = value?.kind === 'HTTPServer' ? statedFields(raw) : nothingStated;
-  return { object: value, diagnostics: raw.refusedEdit ?? fitted(diagnostics), source, stated, imported, raw };
+  const configured = value?.kind === 'HTTPServer' ? configuredFields(raw) : nothingConfigured;
+  return { object: value, diagnostics: raw.refusedEdit ?? fitted(diagnostics), source, configured, imported, raw };
 }
 
 /** The errors of an object of another class are not ours to report. */
 const ofOtherClass: ParseResult = { value: null, diagnostics: [] };
 
-/** Only HTTPServers need `stated`, and a Set for each of ten thousand Services would waste memory. */
-const nothingStated: ReadonlySet<string> = new Set();
+/** Only HTTPServers need `configured`, and a Set for each of ten thousand Services would waste memory. */
+const nothingConfigured: ReadonlySet<string> = new Set();
 
-function statedFields({ spec }: RawObject): ReadonlySet<string> {
+function configuredFields({ spec }: RawObject): ReadonlySet<string> {
   return new Set(Object.keys(spec).filter((field) => spec[field] !== null));
 }
 

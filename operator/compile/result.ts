@@ -18,12 +18,12 @@ export interface CompiledUnit {
   readonly settings?: {
     readonly policies: readonly Origin[];
     /** The effective settings, from the policies and from the pool itself. */
-    readonly fields: readonly StatedField[];
+    readonly fields: readonly ConfiguredField[];
   };
 }
 
 /** One field that an object states. An empty mapping, as in `compression: {}`, is a value too. */
-export interface StatedField {
+export interface ConfiguredField {
   readonly path: readonly string[];
   readonly value: unknown;
   readonly from: Origin;

@@ -103,7 +103,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
       store,
       print,
       timer,
-      changed: (...told) => writer?.take(...told),
+      changed: (...args) => writer?.take(...args),
       whole: () => writing?.leads() ?? true,
     }),
   );

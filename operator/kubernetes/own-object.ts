@@ -48,7 +48,7 @@ export class OwnObject implements Disposable {
       name,
       metadataOnly: false,
       keep: (object) => object,
-      tell: (changes) => {
+      onChange: (changes) => {
         for (const change of changes) this.follow(change.type === 'upsert' ? change.value : null);
         if (options.backup === true && this.current != null) labelForBackup(this.current, this.path, options);
         this.changed();

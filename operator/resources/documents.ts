@@ -8,7 +8,7 @@ import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { metaOf } from '#proxy/common/primitives/schema/shape.ts';
 import { isOtherGroup } from './api-groups.ts';
 import type { FieldPath } from './validation/finding.ts';
-import { kindStated, ownGroup } from '#operator/resources/index.ts';
+import { findKind, ownGroup } from '#operator/resources/index.ts';
 import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { DocumentFinding, DocumentReading } from './document-reading.ts';
@@ -49,11 +49,11 @@ export function readDocument(value: unknown, location: string, kinds: Kinds): Do
 
 /** Undefined if the kind is unknown, or if the document lacks the label that the kind requires. */
 export function kindOfDocument(document: Mapping, kinds: Kinds): ResourceKind | undefined {
-  const known = kindStated(kinds, String(document['kind']), document['apiVersion']);
+  const known = findKind(kinds, String(document['kind']), document['apiVersion']);
   return known !== undefined && isSelected(known, document) ? known : undefined;
 }
 
-export function statedKinds(kinds: Kinds): string[] {
+export function writableKinds(kinds: Kinds): string[] {
   return [
     ...new Set(
       kinds.all.flatMap(({ kind, apiKind, label, foreign }) =>
@@ -100,12 +100,12 @@ function foreignKind(kind: string, apiVersion: string): DocumentReading {
 /** Kinds of other programs, such as Deployment, are ignored. A misspelt kind of ours is an error. */
 function unknownKind(kind: string, apiVersion: unknown, kinds: Kinds): DocumentReading {
   const called = kind.slice(0, 80);
-  const near = nearest(kind, statedKinds(kinds));
+  const near = nearest(kind, writableKinds(kinds));
   // The groups of Kubernetes also have kinds that the gateway does not read, and one of those resembles a kind that it reads.
   const isUnread = (near === null || kind === 'BackendLBPolicy') && !String(apiVersion).startsWith(`${ownGroup}/`);
   if (typeof apiVersion === 'string' && (isUnread || isOtherGroup(apiVersion, kinds)))
     return foreignKind(kind, apiVersion);
-  const hint = near === null ? `expected one of ${statedKinds(kinds).join(', ')}` : `did you mean \`${near}\`?`;
+  const hint = near === null ? `expected one of ${writableKinds(kinds).join(', ')}` : `did you mean \`${near}\`?`;
   return refuse('UnknownKind', `there is no kind ${JSON.stringify(called)}; ${hint}`, kind);
 }
 
@@ -118,8 +118,8 @@ function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknow
     ...(kind.otherVersions ?? []).map((each) => `${kind.group}/${each}`),
   ];
   if (!kind.foreign && !accepted.includes(value['apiVersion'])) {
-    const stated = JSON.stringify(value['apiVersion'])?.slice(0, 80);
-    const message = `\`apiVersion\` of the ${kind.kind} is ${stated}; expected \`${expected}\``;
+    const declared = JSON.stringify(value['apiVersion'])?.slice(0, 80);
+    const message = `\`apiVersion\` of the ${kind.kind} is ${declared}; expected \`${expected}\``;
     return about('apiVersion', refuse('UnknownKind', message, kind.kind));
   }
   const stray = strayFields(kind, value);
@@ -181,12 +181,12 @@ interface Named {
 export function readName(kind: ResourceKind, from: Mapping, field: string): Named | DocumentFinding {
   const { name, namespace } = from;
   const path = field.split('.');
-  const stated = { kind: kind.kind, ...identity(from), path };
+  const declared = { kind: kind.kind, ...identity(from), path };
   if (name === undefined || name === null || name === '') {
-    return { ...stated, code: 'NotAnObject', message: `the ${kind.kind} has no name; set \`${field}\`` };
+    return { ...declared, code: 'NotAnObject', message: `the ${kind.kind} has no name; set \`${field}\`` };
   }
   const wrong = (what: string, value: unknown): DocumentFinding => ({
-    ...stated,
+    ...declared,
     code: 'InvalidName',
     message: `\`${what}\` is ${JSON.stringify(value)?.slice(0, 120)}; expected at most 253 letters, digits, \`-\`, \`_\`, \`.\` and \`~\``,
   });

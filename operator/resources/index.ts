@@ -82,7 +82,7 @@ export function kindTable(
 }
 
 /** The kind of an object that states these two fields. Undefined for an object of another program. */
-export function kindStated(kinds: Kinds, kind: string, apiVersion: unknown): ResourceKind | undefined {
+export function findKind(kinds: Kinds, kind: string, apiVersion: unknown): ResourceKind | undefined {
   const [group] = String(apiVersion).split('/');
   const candidates = getOrInsert(byApiKind, kinds, () => Map.groupBy(kinds.all, ({ apiKind }) => apiKind)).get(kind);
   const known = candidates?.find((each) => each.group === group) ?? kinds.get(kind);

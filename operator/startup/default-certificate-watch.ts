@@ -28,7 +28,7 @@ export function watchDefaultCertificate(secret: string, deps: CertificateWatchDe
   const object = `Secret ${secret}`;
   let seen: RawObject | null | undefined;
   let checked: CertificateCheck = { fault: null, notAfter: 0 };
-  let told: string | null = null;
+  let logged: string | null = null;
   const look = (): void => {
     const now = store.get(`Secret/${secret}`) ?? null;
     // Objects are frozen, so the same reference means the same content.
@@ -38,8 +38,8 @@ export function watchDefaultCertificate(secret: string, deps: CertificateWatchDe
     const fault = over
       ? `expired on ${new Date(checked.notAfter).toISOString()}; put a new certificate into it`
       : checked.fault;
-    if (fault === told) return;
-    told = fault;
+    if (fault === logged) return;
+    logged = fault;
     if (fault === null) log.info({ object }, 'the default certificate is usable again');
     else log.warn({ object, reason: fault }, 'the default certificate is unusable; proxies keep the previous one');
   };
@@ -55,7 +55,7 @@ export function watchDefaultCertificate(secret: string, deps: CertificateWatchDe
       name: 'easegress_operator_default_certificate_usable',
       help: '0 while the Secret of the default certificate is missing or invalid.',
     },
-    () => (told === null ? 1 : 0),
+    () => (logged === null ? 1 : 0),
   );
   metrics.gauge(
     {

@@ -41,7 +41,7 @@ export async function openAdmission(settings: OperatorSettings, deps: AdmissionD
     await startWebhook({
       address,
       certificate: () => authority.issue(names),
-      validateAdmission: (request, proven) => validateAdmission(request, { ...asked, tellsNames: proven }),
+      validateAdmission: (request, proven) => validateAdmission(request, { ...asked, mayRevealNames: proven }),
       ...deps.webhook,
       proof,
       clock: systemClock,

@@ -40,9 +40,9 @@ function joined(
   let stop = (): void => undefined;
   return {
     start(listener: (events: readonly ObjectEvent[]) => void) {
-      const tell = (): void => listener([{ type: 'upsert', object: secretOf(kept.pair) }]);
-      tell();
-      stop = kept.onChange(tell);
+      const emit = (): void => listener([{ type: 'upsert', object: secretOf(kept.pair) }]);
+      emit();
+      stop = kept.onChange(emit);
       return source.start(listener);
     },
     [Symbol.asyncDispose]() {

@@ -6,14 +6,14 @@ export function policyOf({ protocol, tls, mqtt }: ListenerContent): string {
   return JSON.stringify([protocol, mqtt?.broker, tls === undefined ? null : { ...tls, defaultCertificate: null }]);
 }
 
-export function limitsOf(usual: ConnectionLimits, stated: PortLimits): ConnectionLimits {
+export function limitsOf(usual: ConnectionLimits, configured: PortLimits): ConnectionLimits {
   const {
     headerTimeout = usual.headerTimeout,
     bodyTimeout = usual.bodyTimeout,
     writeTimeout = usual.writeTimeout,
     connectionLifetime = usual.connectionLifetime,
     minBodyRate = usual.minBodyRate,
-  } = stated;
-  const head = stated.headerFields === undefined ? {} : requestHeadLimits(stated.headerFields);
+  } = configured;
+  const head = configured.headerFields === undefined ? {} : requestHeadLimits(configured.headerFields);
   return { ...usual, ...head, headerTimeout, bodyTimeout, writeTimeout, connectionLifetime, minBodyRate };
 }

@@ -113,7 +113,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   private failed(error: unknown): void {
     if (this.ended) return;
     const { now, random } = this.deps;
-    this.warning.tell('a background fetch of a filter failed; retrying', error, now());
+    this.warning.report('a background fetch of a filter failed; retrying', error, now());
     const maxDelayMs = backOff(firstBackOffMs, maxBackOffMs, this.failures++);
     this.again(jittered(maxDelayMs, random));
   }

@@ -16,7 +16,7 @@ export interface ThreadDeps {
   /** Replaces this thread's part of a fleet topic. An empty part withdraws it. */
   readonly report: (topic: TopicName, values: FleetValues) => void;
   /** Sends a value to the main thread's listener for that subject. */
-  readonly tell?: (subject: string, value: unknown) => void;
+  readonly sendToMain?: (subject: string, value: unknown) => void;
 }
 
 export class DataThread {
@@ -42,7 +42,7 @@ export class DataThread {
     this.listeners.set(topic, listener);
   }
 
-  hear(topic: TopicName, values: FleetValues): void {
+  receive(topic: TopicName, values: FleetValues): void {
     this.listeners.get(topic)?.(values);
   }
 }

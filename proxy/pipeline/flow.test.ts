@@ -339,19 +339,19 @@ describe('an abort', () => {
   });
 
   it('is not signalled to a filter that has finished', () => {
-    let told = 0;
+    let reported = 0;
     const { ctx, ends } = startFlow(
       { filters: three },
       {
         a: (context) => {
-          context.defer({ aborted: () => String(told++) });
+          context.defer({ aborted: () => String(reported++) });
           return '';
         },
         b: (context) => context.defer(),
       },
     );
     ctx.abort(gone);
-    expect(told).toBe(0);
+    expect(reported).toBe(0);
     expect(ends).toEqual(['aborted']);
     expect(nodesOf(ctx)).toEqual(['a()', 'b(aborted)']);
   });

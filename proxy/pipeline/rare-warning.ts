@@ -10,7 +10,7 @@ const minuteMs = 60_000;
 export class RareWarning {
   private readonly warn: Warn | undefined;
   private readonly fields: Readonly<Record<string, unknown>>;
-  private toldAt = Number.NEGATIVE_INFINITY;
+  private loggedAt = Number.NEGATIVE_INFINITY;
 
   /** `fields` identify the filter and what it depends on. */
   constructor(fields: Readonly<Record<string, unknown>>, warn: Warn | undefined) {
@@ -18,9 +18,9 @@ export class RareWarning {
     this.warn = warn;
   }
 
-  tell(message: string, error: unknown, now: number): void {
-    if (now - this.toldAt < minuteMs) return;
-    this.toldAt = now;
+  report(message: string, error: unknown, now: number): void {
+    if (now - this.loggedAt < minuteMs) return;
+    this.loggedAt = now;
     const reason = withoutSecrets(messageOf(error));
     this.warn?.({ ...this.fields, reason }, message);
   }

@@ -77,8 +77,8 @@ describe('the longest path', () => {
     const text = fc
       .tuple(fc.array(element, { maxLength: 3 }), fc.boolean())
       .map(([parts, slash]) => `/${parts.join('/')}${slash && parts.length > 0 ? '/' : ''}`);
-    const stated = fc.tuple(fc.constantFrom('', '='), text).map(([kind, value]) => kind + value);
-    const rules = fc.uniqueArray(stated, { maxLength: 8 });
+    const configured = fc.tuple(fc.constantFrom('', '='), text).map(([kind, value]) => kind + value);
+    const rules = fc.uniqueArray(configured, { maxLength: 8 });
     fc.assert(
       fc.property(rules, rules, text, (before, after, target) => {
         const contents = (paths: readonly string[]) => [0, 1].map((half) => paths.filter((_, i) => i % 2 === half));
@@ -107,8 +107,8 @@ describe('the longest path', () => {
     ['/foo', '/', '/foo/', '/'],
     ['/', '/v1', '/a/b', '/v1/a/b'],
     ['=/foo', '/bar', '/foo', '/bar'],
-  ])('%s is rewritten to %s by elements: %s becomes %s', (stated, rewriteTarget, target, expected) => {
-    const router = owner([rule({ paths: [{ ...pathOf(stated), rewriteTarget }] })], { semantics: 'longest' });
+  ])('%s is rewritten to %s by elements: %s becomes %s', (configured, rewriteTarget, target, expected) => {
+    const router = owner([rule({ paths: [{ ...pathOf(configured), rewriteTarget }] })], { semantics: 'longest' });
     const match = new RouteMatch<string>();
     const head = request(target);
     expect(router.route(head, '', match)).toBe(null);
@@ -122,16 +122,16 @@ describe('the longest path', () => {
  * slash.
  */
 function plainly(paths: readonly string[], target: string): string | null {
-  const matching = paths.filter((stated) => {
-    if (stated.startsWith('=')) return stated.slice(1) === target;
-    const elements = stated.split('/').filter((each) => each !== '');
+  const matching = paths.filter((configured) => {
+    if (configured.startsWith('=')) return configured.slice(1) === target;
+    const elements = configured.split('/').filter((each) => each !== '');
     const rest = target.split('/').slice(1);
     return elements.every((each, i) => each === rest[i]);
   });
-  const rank = (stated: string): [number, number] => {
-    const text = stated.replace('=', '');
-    const alias = !stated.startsWith('=') && text.endsWith('/') && text !== '/' && !target.startsWith(text);
-    return [alias ? text.length - 1 : text.length, stated.startsWith('=') ? 2 : alias ? 0 : 1];
+  const rank = (configured: string): [number, number] => {
+    const text = configured.replace('=', '');
+    const alias = !configured.startsWith('=') && text.endsWith('/') && text !== '/' && !target.startsWith(text);
+    return [alias ? text.length - 1 : text.length, configured.startsWith('=') ? 2 : alias ? 0 : 1];
   };
   const [best] = matching.toSorted((a, b) => rank(b)[0] - rank(a)[0] || rank(b)[1] - rank(a)[1]);
   return best ?? null;

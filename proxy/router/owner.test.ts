@@ -139,8 +139,8 @@ describe('hosts of a rule', () => {
     ['IPv6 without brackets in the object', ['::1'], '[::1]', true],
     ['an unclosed bracket', [], '[::1', false],
     ['longer than a name can be', ['~.'], 'a'.repeat(300), false],
-  ])('%s', (_, stated, authority, matches) => {
-    const router = owner([rule({ hosts: hosts(...stated), paths: [path()] })]);
+  ])('%s', (_, configured, authority, matches) => {
+    const router = owner([rule({ hosts: hosts(...configured), paths: [path()] })]);
     expect(ask(router, request('/', { authority }))).toBe(matches ? '0/0' : 'NoRoute');
   });
 });

@@ -59,7 +59,7 @@ export interface ProxyOptions {
   readonly hooks?: RequestHooks;
   readonly log?: Log;
   /** The operator in the same process reports rejected units, so they are not logged here. */
-  readonly tellsRejections?: boolean;
+  readonly callerReportsRejections?: boolean;
   /** If the admin port is in use, a free one on loopback replaces it, so that a second gateway starts on a laptop. */
   readonly adminFallsBack?: boolean;
   /** Whether the data threads warm up before the proxy becomes ready. Default: false. */
@@ -116,7 +116,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
       ...accessLogSettings(settings),
       tracing: proxyTracingOf(settings, settings.name),
       ...(options.hooks === undefined ? {} : { hooks: options.hooks }),
-      ...(options.tellsRejections === true ? { tellsRejections: true } : {}),
+      ...(options.callerReportsRejections === true ? { callerReportsRejections: true } : {}),
     },
     log,
     options.fatal ?? endProcess(log),

@@ -23,18 +23,18 @@ process.once('disconnect', () => process.exit());
 switch (role) {
   case 'bare':
     process.send?.({ port: await startBare() });
-    process.on('message', () => void tellMemory());
+    process.on('message', () => void reportMemory());
     break;
   case 'gateway':
     process.send?.({ port: await startGateway() });
-    process.on('message', () => void tellMemory());
+    process.on('message', () => void reportMemory());
     break;
   case 'clients':
     process.on('message', (message) => void open(message as { port: number; open: number }));
     break;
 }
 
-async function tellMemory(): Promise<void> {
+async function reportMemory(): Promise<void> {
   // Buffers and handles are freed some turns after their owners.
   for (let i = 0; i < 4; i++) {
     await sleep(150);

@@ -107,10 +107,10 @@ class Table {
   /** Returns the id of the entry. */
   put(sent: Entry, expected: 'new' | 'known' | 'any'): string {
     const idField = this.kind.idField || 'name';
-    const stated = sent[idField];
-    if (!isId(stated))
+    const written = sent[idField];
+    if (!isId(written))
       throw new Refusal(400, `an entry has no \`${idField}\`; add it, because it identifies the entry`);
-    const id = String(stated);
+    const id = String(written);
     if (expected === 'new' && this.entries.has(id)) throw exists(id);
     if (expected === 'known' && !this.entries.has(id)) throw new Refusal(404, `not found: ${id}; create it with POST`);
     const password = sent['password'] === redactedText ? this.stored.get(id)?.['password'] : sent['password'];

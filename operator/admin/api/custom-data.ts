@@ -94,19 +94,19 @@ export class CustomData {
   }
 
   /** The entries as written in the manifest. Treating unreadable entries as empty would lose them on the next write. */
-  private stated(kind: Holder, field: 'data' | 'stringData'): Texts {
+  private textsIn(kind: Holder, field: 'data' | 'stringData'): Texts {
     const { success, data } = texts.safeParse(this.holder(kind)?.spec[field]);
     if (success) return data ?? {};
     throw new Refusal(409, `\`${field}\` of the ${kind} \`${name}\` has a value that is no text; correct its manifest`);
   }
 
   private texts(kind: Holder): Texts {
-    if (kind === 'ConfigMap') return this.stated(kind, 'data');
-    const decoded = Object.entries(this.stated(kind, 'data')).map(([key, text]) => [
+    if (kind === 'ConfigMap') return this.textsIn(kind, 'data');
+    const decoded = Object.entries(this.textsIn(kind, 'data')).map(([key, text]) => [
       key,
       Buffer.from(text, 'base64').toString(),
     ]);
-    return { ...(Object.fromEntries(decoded) as Texts), ...this.stated(kind, 'stringData') };
+    return { ...(Object.fromEntries(decoded) as Texts), ...this.textsIn(kind, 'stringData') };
   }
 
   /** Null removes a key. */
@@ -120,10 +120,10 @@ export class CustomData {
     const field = kind === 'Secret' ? 'stringData' : 'data';
     // Other keys of a Secret stay in base64, because they need not be text.
     if (kind === 'Secret' && 'data' in spec) {
-      const others = Object.entries(this.stated(kind, 'data')).filter(([key]) => !Object.hasOwn(changes, key));
+      const others = Object.entries(this.textsIn(kind, 'data')).filter(([key]) => !Object.hasOwn(changes, key));
       spec['data'] = Object.fromEntries(others);
     }
-    const after = Object.entries({ ...this.stated(kind, field), ...changes });
+    const after = Object.entries({ ...this.textsIn(kind, field), ...changes });
     spec[field] = Object.fromEntries(after.filter(([, text]) => text !== null));
     const body = writeYaml(
       holder === undefined

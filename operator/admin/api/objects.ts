@@ -83,9 +83,9 @@ export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kin
     throw new Refusal(400, 'the body is a list; send one object in each request');
   const { namespace = '' } = query;
   if (namespace === '' || object.namespace === '' || namespace === object.namespace) return { object, document: text };
-  const stated = isMapping(value) && (isMapping(value['metadata']) ? value['metadata'] : value)['namespace'];
-  if (typeof stated === 'string' && stated !== '') {
-    throw new Refusal(400, `the object has the namespace ${stated}, and the request ${namespace}; remove one of them`);
+  const written = isMapping(value) && (isMapping(value['metadata']) ? value['metadata'] : value)['namespace'];
+  if (typeof written === 'string' && written !== '') {
+    throw new Refusal(400, `the object has the namespace ${written}, and the request ${namespace}; remove one of them`);
   }
   return sentIn({ body: writeYaml(storedForm({ ...object, namespace }, kinds)), query: {} }, kinds);
 }

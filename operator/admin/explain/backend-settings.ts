@@ -3,7 +3,7 @@
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { redactedText, withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
-import type { CompiledUnit, StatedField } from '#operator/compile/result.ts';
+import type { CompiledUnit, ConfiguredField } from '#operator/compile/result.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 
 export interface EffectiveSetting {
@@ -17,7 +17,7 @@ export interface EffectiveSetting {
 /** Sorted by field. Empty if no policy applies. */
 export function effectiveSettings(units: ReadonlyMap<string, CompiledUnit>, upstream: string): EffectiveSetting[] {
   return (units.get(upstream)?.settings?.fields ?? [])
-    .map((stated) => ({ upstream, field: formatPath(stated.path), value: valueText(stated), from: stated.from }))
+    .map((written) => ({ upstream, field: formatPath(written.path), value: valueText(written), from: written.from }))
     .toSorted((a, b) => (a.field < b.field ? -1 : 1));
 }
 
@@ -28,7 +28,7 @@ export function originText({ kind, namespace, name }: Origin): string {
 /** The request of a health check may carry credentials. */
 const hiddenFields: ReadonlySet<string | undefined> = new Set(['headers', 'body', 'password']);
 
-function valueText({ path, value }: StatedField): string {
+function valueText({ path, value }: ConfiguredField): string {
   if (isMapping(value)) return 'on';
   if (path[0] === 'healthCheck' && hiddenFields.has(path[1])) return redactedText;
   return withoutSecrets(typeof value === 'string' ? value : JSON.stringify(value));

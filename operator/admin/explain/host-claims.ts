@@ -35,7 +35,7 @@ export function claimsByObject(host: string, { objects, compiler, units, statuse
   const why = whyNotOurs(objects, compiler);
   const served = listenersByOrigin(units);
   const asked = hostName(host);
-  const stating = objects.filter((object) => hostsOf(object, compiler.kinds).some((stated) => covers(stated, asked)));
+  const stating = objects.filter((object) => hostsOf(object, compiler.kinds).some((claimed) => covers(claimed, asked)));
   return stating.slice(0, max).map((object) => {
     const reason = why(object);
     if (reason !== null) return { object, reason: `not served here: ${reason}` };
@@ -62,14 +62,14 @@ function listenersByOrigin(units: ClaimSources['units']): Map<string, Set<string
 }
 
 function hostsOf({ kind, spec }: RawObject, kinds: Kinds): string[] {
-  const stated = kinds.get(kind)?.explain?.hosts?.(spec) ?? [];
-  return stated.flatMap((host) => (typeof host === 'string' && host !== '' ? hostName(host) : []));
+  const claimed = kinds.get(kind)?.explain?.hosts?.(spec) ?? [];
+  return claimed.flatMap((host) => (typeof host === 'string' && host !== '' ? hostName(host) : []));
 }
 
 /** All kinds of wildcard match alike, because the result is only a hint about where to look. */
-function covers(stated: string, host: string): boolean {
-  if (stated.startsWith('*')) return host.endsWith(stated.slice(1));
-  return stated.endsWith('*') ? host.startsWith(stated.slice(0, -1)) : stated === host;
+function covers(claimed: string, host: string): boolean {
+  if (claimed.startsWith('*')) return host.endsWith(claimed.slice(1));
+  return claimed.endsWith('*') ? host.startsWith(claimed.slice(0, -1)) : claimed === host;
 }
 
 /** A listener's hosts, shown when the requested one is not among them. */

@@ -55,12 +55,12 @@ export function askListeners(
       (unit) => (port === null || port === publicOf(unit) || port === portOf(unit)) && acceptsScheme(unit, place),
     );
   const bound = at(place.port === null ? null : place.port - portOffset);
-  const stated = statedHost(request);
+  const sent = sentHost(request);
   const others = headers.filter(([name]) => name.toLowerCase() !== 'host');
   const answers = (bound.length > 0 ? bound : at(place.port)).toSorted(byPort).map((listener): ListenerAnswer => {
     const port = place.port ?? publicOf(listener) + portOffset;
     const { protocol: scheme, streams } = listener.content;
-    const authority = stated ?? (port === (scheme === 'https' ? 443 : 80) ? place.host : `${place.host}:${port}`);
+    const authority = sent ?? (port === (scheme === 'https' ? 443 : 80) ? place.host : `${place.host}:${port}`);
     const { target } = place;
     const explanation = explain(units, listener.name, { method, authority, target, scheme, headers: others, ip });
     const functions = callsOf(units.get(explanation.pipeline?.name ?? ''));
@@ -87,11 +87,11 @@ function withoutBackend({ pipeline }: Explanation): Partial<Pick<Explanation, 's
 
 /** The host that the request is for, without a port. */
 export function hostOf(request: Request): string {
-  return placeOf(statedHost(request) ?? '')?.host ?? request.place.host;
+  return placeOf(sentHost(request) ?? '')?.host ?? request.place.host;
 }
 
 /** As with `curl -H 'Host: shop.test' localhost:8080`. */
-function statedHost({ headers }: Request): string | undefined {
+function sentHost({ headers }: Request): string | undefined {
   return headers.find(([name]) => name.toLowerCase() === 'host')?.[1];
 }
 

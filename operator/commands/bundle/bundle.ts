@@ -37,9 +37,9 @@ export async function bundleCommand(argv: readonly string[], terminal: Terminal)
     const [object] = readDocument(document, '', kinds).objects;
     const manifest = object?.imported === true ? asManifest(object, document) : document;
     if (manifest['apiVersion'] === undefined && object === undefined) continue;
-    const stated = mappingOf(manifest['metadata']);
-    const namespace = textOf(stated['namespace']) || settings.namespace;
-    const metadata = namespace === '' ? stated : { ...stated, namespace };
+    const metadataFields = mappingOf(manifest['metadata']);
+    const namespace = textOf(metadataFields['namespace']) || settings.namespace;
+    const metadata = namespace === '' ? metadataFields : { ...metadataFields, namespace };
     const attached = object === undefined ? null : attachFiles(object, store, { ...settings, namespace });
     findings.push(...(attached?.findings ?? []));
     manifests.push(...(attached?.manifests ?? []), {

@@ -77,8 +77,8 @@ function ingressesOf({ objects, checked, compiler }: Input): Ingress[] {
   const options = compiler.ingress?.nginx;
   return objects
     .filter((one) => checked.has(keyOf(one)) && hasNginxClass(one, options))
-    .flatMap(({ namespace, name, spec: stated, annotations }) => {
-      const spec = readIngress(stated, annotations, options).value;
+    .flatMap(({ namespace, name, spec: configured, annotations }) => {
+      const spec = readIngress(configured, annotations, options).value;
       return spec === null ? [] : [{ namespace, name, spec }];
     });
 }

@@ -2,7 +2,7 @@
 // reports on standard error what they cannot express. The command is read-only.
 
 import { z } from 'zod';
-import { statedClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
+import { ingressClassNameOf } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
@@ -94,7 +94,7 @@ function ingressesOf(input: Input, further: readonly string[]): { ingresses: Rea
     if (raw.kind !== 'Ingress') continue;
     const { value, diagnostics } = parseObject(raw, input.compiler);
     if (value?.kind !== 'Ingress') continue;
-    const name = statedClass(raw) ?? input.className;
+    const name = ingressClassNameOf(raw) ?? input.className;
     if (name === input.className || further.includes(name) || value.spec.nginx?.isNginxClass === true) {
       ingresses.push({ raw, spec: value.spec, diagnostics });
     } else if (input.checked.has(keyOf(raw))) others.set(name, (others.get(name) ?? 0) + 1);

@@ -5,7 +5,7 @@ import { anyHost, hostsOfIngress } from '#operator/dialects/ingress/compile/clai
 import type { Translation } from '#operator/dialects/ingress/nginx/annotations/translate.ts';
 import type { IngressSettings } from '#operator/dialects/ingress/resources/annotations.ts';
 import type { ReadIngress, Survey } from './survey.ts';
-import { statedClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
+import { ingressClassNameOf } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { policyTargetsOf } from '#operator/resources/backend-policy.ts';
 import { targetsOf } from '#operator/resources/pipeline/read-pipeline.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -51,7 +51,7 @@ export function obstaclesOf(ingress: ReadIngress, survey: Survey): string[] {
 
 /** The GlobalFilters of the Ingress's class that would not cover its routes. `gateway` is the value of `--gateway`. */
 export function lostGlobalFilters({ raw }: ReadIngress, { globalFilters }: Survey, gateway: string): string[] {
-  const className = statedClass(raw);
+  const className = ingressClassNameOf(raw);
   const parent = gateway.includes('/') ? gateway : `${raw.namespace}/${gateway}`;
   return globalFilters.flatMap(({ namespace, name, spec }) => {
     const targets = targetsOf(spec);
@@ -67,7 +67,7 @@ export function lostGlobalFilters({ raw }: ReadIngress, { globalFilters }: Surve
 
 /** Policies of the Ingress and its class do not reach routes. They protect nothing, so that is only a difference. */
 export function lostBackendPolicies({ raw }: ReadIngress, { backendPolicies }: Survey): string[] {
-  const className = statedClass(raw);
+  const className = ingressClassNameOf(raw);
   return backendPolicies.flatMap(({ namespace, name, spec }) => {
     const applies = policyTargetsOf(spec).some((target) =>
       target.kind === 'Ingress'

@@ -65,8 +65,8 @@ export class RuleWriter {
 
   /** The filters and backends of a rule. Attached filters keep their place between the checks and the rewrites. */
   private actions(backend: IngressBackend, located: Located, rewrites: readonly Fields[]): Fields {
-    const { nginx, filters: stated } = this.ingress.spec;
-    const attached = [...(stated ?? [])];
+    const { nginx, filters: written } = this.ingress.spec;
+    const attached = [...(written ?? [])];
     if (nginx !== null && attached.length > 0) {
       const checks = this.nginxPipeline(nginx.route, { backend, pool: {}, part: 'checks' }, located);
       attached.unshift({ kind: 'Pipeline', name: this.nameOf(checks, 'checks') });

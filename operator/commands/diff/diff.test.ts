@@ -35,9 +35,9 @@ const through = (filters: Fields[], more: Fields = {}, port: Fields = {}) => [
   pipeline('p', filters, more),
 ];
 const listed = (...allowIPs: string[]) => route('/admin', 'open', { ipFilter: { allowIPs } });
-const nginx = (stated: Record<string, string>, name = 'shop') => {
+const nginx = (configured: Record<string, string>, name = 'shop') => {
   const annotations = Object.fromEntries(
-    Object.entries(stated).map(([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value]),
+    Object.entries(configured).map(([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value]),
   );
   return [ingress(name, { ingressClassName: 'nginx', rules: [hostRule('a.test', { '/': 'app' })] }, { annotations })];
 };

@@ -42,10 +42,10 @@ export async function withLocalGateway(
     targetFlags.find((flag) => given.has(flag)) ??
     placeFlags.find((flag) => several.has(flag)) ??
     words[wordsBeforePaths];
-  const isStated = switches.has('--local');
-  if (isStated && other !== undefined)
+  const isRequested = switches.has('--local');
+  if (isRequested && other !== undefined)
     throw new SettingsError(`--local and ${other} exclude each other; keep one of them`);
-  const isAsked = isStated || env['EASEGRESS_LOCAL'] === 'true';
+  const isAsked = isRequested || env['EASEGRESS_LOCAL'] === 'true';
   if (other !== undefined || (!isAsked && (hasCluster(env) || targetVariables.some((name) => env[name])))) return rest;
   const gateway = selectGateway(await runningGateways(env));
   if (gateway === undefined && !isAsked) return rest;

@@ -125,23 +125,25 @@ function inSeconds(then: (seconds: number, draft: Draft) => KeyFacts): Reader {
 
 function peers(field: string): Reader {
   return ifOn((draft) => {
-    const stated = parseList(draft.data['proxy-real-ip-cidr'] ?? '');
-    if (!stated.every(isNetwork))
+    const configured = parseList(draft.data['proxy-real-ip-cidr'] ?? '');
+    if (!configured.every(isNetwork))
       return unsupported('`proxy-real-ip-cidr` is not a list of networks; correct it', protects);
-    const { note } = set(draft, 'proxy', field, stated.length === 0 ? ['0.0.0.0/0'] : stated);
+    const { note } = set(draft, 'proxy', field, configured.length === 0 ? ['0.0.0.0/0'] : configured);
     const open = '; as in ingress-nginx, any peer can set the client address, so narrow it to your load balancer';
-    return works(stated.length === 0 ? note + open : note);
+    return works(configured.length === 0 ? note + open : note);
   });
 }
 
 function readProtocols(value: string, draft: Draft): KeyFacts {
-  const stated = value.split(/\s+/);
-  const [lowest, other] = ['TLSv1.2', 'TLSv1.3'].filter((version) => stated.includes(version));
+  const configured = value.split(/\s+/);
+  const [lowest, other] = ['TLSv1.2', 'TLSv1.3'].filter((version) => configured.includes(version));
   const facts =
     lowest === undefined || other !== undefined
       ? works('needs no value')
       : set(draft, 'tls', lowest === 'TLSv1.3' ? 'minVersion' : 'maxVersion', lowest);
-  return stated.every((version) => /^TLSv1\.[23]$/.test(version)) ? facts : differs('clients need TLS 1.2 or newer');
+  return configured.every((version) => /^TLSv1\.[23]$/.test(version))
+    ? facts
+    : differs('clients need TLS 1.2 or newer');
 }
 
 /** OpenSSL's lists may have expressions such as `HIGH:!aNULL`; the chart only takes names. */

@@ -215,12 +215,12 @@ describe('easegress validate with --nginx-class', () => {
 });
 
 it('turns the options for OpenTelemetry into values', () => {
-  const stated = {
+  const configured = {
     'enable-opentelemetry': 'true',
     'otlp-collector-host': 'otel.ops',
     'otel-sampler': 'TraceIdRatioBased',
   };
-  expect(chartValues(stated).values).toMatchObject({
+  expect(chartValues(configured).values).toMatchObject({
     nginxClass: { config: { 'enable-opentelemetry': 'true' } },
     proxy: { tracing: { endpoint: 'http://otel.ops:4317', protocol: 'grpc', routes: 'selected', sampleRate: 0.01 } },
   });

@@ -2,7 +2,7 @@
 // values for the controller's global options. The command is read-only.
 
 import { z } from 'zod';
-import { hasNginxClass, statedClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
+import { hasNginxClass, ingressClassNameOf } from '#operator/dialects/ingress/nginx/annotations/class.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { optionalValue, SettingsError } from '#proxy/common/process/flags.ts';
@@ -148,11 +148,11 @@ function usesModSecurity({ annotations }: Input['objects'][number]): boolean {
 function uncountedIngresses({ objects, checked, compiler: { ingress } }: Input): RawObject[] {
   return objects
     .filter((one) => one.kind === 'Ingress' && checked.has(keyOf(one)))
-    .filter((one) => !hasNginxClass(one, ingress?.nginx) && statedClass(one) !== ingress?.className);
+    .filter((one) => !hasNginxClass(one, ingress?.nginx) && ingressClassNameOf(one) !== ingress?.className);
 }
 
 function otherClasses(input: Input): string[] {
-  return [...Map.groupBy(uncountedIngresses(input), statedClass)].map(([name, { length }]) => {
+  return [...Map.groupBy(uncountedIngresses(input), ingressClassNameOf)].map(([name, { length }]) => {
     const [which, flag] =
       name === null ? ['without a class', '--nginx-classless'] : [`of class ${name}`, `--nginx-class=${name}`];
     return `not counted: ${length} ${which}; if ingress-nginx serves them, check them with ${flag}`;

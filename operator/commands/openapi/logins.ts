@@ -101,9 +101,9 @@ function isSessionCookie({ type, name, in: place }: Mapping): boolean {
   return type === 'apiKey' && place === 'cookie' && sessionCookie.test(textOf(name));
 }
 
-function keyPlaceOf(stated: Mapping): Mapping | null {
-  const { type, scheme, bearerFormat, name, description, in: place } = stated;
-  if (isSessionCookie(stated)) return null;
+function keyPlaceOf(configured: Mapping): Mapping | null {
+  const { type, scheme, bearerFormat, name, description, in: place } = configured;
+  if (isSessionCookie(configured)) return null;
   // drf-spectacular names the word before the key only in the description.
   const prefix = /required prefix "([\w-]{1,64})"/.exec(textOf(description))?.[1];
   if (type === 'apiKey' && place === 'header' && prefix !== undefined) return { header: textOf(name), scheme: prefix };

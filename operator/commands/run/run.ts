@@ -59,7 +59,7 @@ export async function runGateway(
     log,
     pages,
     source: () => localSource(control.sessions, proxy.name, log, serving.resolve),
-    tellsRejections: true,
+    callerReportsRejections: true,
     adminFallsBack: !given.has('--admin') && env['EASEGRESS_ADMIN'] === undefined,
   });
 }

@@ -35,8 +35,8 @@ export function rowsOfFiles(input: Input, { statuses }: CheckResult): ObjectRow[
     .map(({ object, conditions, diagnostics }) => {
       const notOurs = why.get(keyOf(object)) ?? null;
       // Whether the object runs is unknown here.
-      const told = isOurs(notOurs, diagnostics) ? conditions.filter(({ type }) => type !== 'Programmed') : [];
-      return { ...object, conditions: told, addresses: [], findings: diagnostics, outdated: false, notOurs };
+      const shown = isOurs(notOurs, diagnostics) ? conditions.filter(({ type }) => type !== 'Programmed') : [];
+      return { ...object, conditions: shown, addresses: [], findings: diagnostics, outdated: false, notOurs };
     });
 }
 

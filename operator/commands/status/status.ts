@@ -169,7 +169,7 @@ const objectTitles = ['KIND', 'OBJECT', 'ACCEPTED', 'RESOLVEDREFS', 'PROGRAMMED'
 const proxyTitles = ['PROXY', 'IDENTITY', 'BUILD', 'OPERATOR', 'VERSION', 'REQUESTS/MIN', 'STATE'];
 
 function objectCells({ kind, namespace, name, conditions, addresses, outdated }: ObjectRow): string[] {
-  const told = ['Accepted', 'ResolvedRefs', 'Programmed'].map((type) => {
+  const texts = ['Accepted', 'ResolvedRefs', 'Programmed'].map((type) => {
     // No proxy runs these kinds.
     const shown = ['ServiceRegistry', 'AutoCertManager'].includes(kind) && type === 'Programmed' ? 'Ready' : type;
     const condition = conditions.find((each) => each.type === shown);
@@ -178,7 +178,7 @@ function objectCells({ kind, namespace, name, conditions, addresses, outdated }:
     const said = isPlain ? 'True' : `${condition.status} ${condition.reason}`;
     return outdated ? `${said} (outdated)` : said;
   });
-  return [kind, namespace === '' ? name : `${namespace}/${name}`, ...told, addresses.join(',') || '-'];
+  return [kind, namespace === '' ? name : `${namespace}/${name}`, ...texts, addresses.join(',') || '-'];
 }
 
 function proxyCells({ proxy, identity, build, operator, version, state, requests, rejected }: ProxyRow): string[] {
@@ -192,7 +192,7 @@ function furtherLines({ kind, namespace, name, conditions, findings, outdated, n
   const title = `${kind} ${namespace === '' ? name : `${namespace}/${name}`}`;
   // `Ready` of a function repeats the message of the condition that it summarises.
   const first = conditions.filter(({ message }, at) => conditions.findIndex((one) => one.message === message) === at);
-  const told = first.filter(({ message }) => message !== '').map(({ type, message }) => `${type}: ${message}`);
+  const texts = first.filter(({ message }) => message !== '').map(({ type, message }) => `${type}: ${message}`);
   const more = findings
     .filter(({ code }) => code !== 'AnnotationsWork' && code !== 'AnnotationWithoutMeaning')
     .map(
@@ -202,5 +202,5 @@ function furtherLines({ kind, namespace, name, conditions, findings, outdated, n
     .map(([severity, text, code]) => `${severity}: ${text} [${code}]`);
   const late = outdated ? ['no operator has processed this generation yet'] : [];
   const left = notOurs === null ? [] : [`not served here: ${notOurs}`];
-  return [...left, ...late, ...told, ...more].map((text) => `${title}: ${text}`);
+  return [...left, ...late, ...texts, ...more].map((text) => `${title}: ${text}`);
 }

@@ -103,15 +103,15 @@ function urlOf(text: string): URL {
 
 /** As in curl, a stated header replaces the usual one, and removes it if it is empty. */
 function headersOf(lines: readonly string[], usual: Record<string, string | undefined>): TestRequest['headers'] {
-  const stated = lines.map((line) => {
+  const written = lines.map((line) => {
     const [, name, value = ''] = /^([^:]+):\s*(.*)$/.exec(line) ?? [];
     if (name === undefined) throw new Error("-H needs a header, as in -H 'Name: value'");
     validateHeaderName(name);
     return [name, value] as const;
   });
-  const names = new Set(stated.map(([name]) => name.toLowerCase().replace('transfer-encoding', 'content-length')));
+  const names = new Set(written.map(([name]) => name.toLowerCase().replace('transfer-encoding', 'content-length')));
   const kept = Object.entries(usual).filter(([name]) => !names.has(name.toLowerCase()));
-  return [...kept, ...stated].flatMap(([name, value]) => (value ? [[name, value] as const] : []));
+  return [...kept, ...written].flatMap(([name, value]) => (value ? [[name, value] as const] : []));
 }
 
 function bodyOf(options: readonly [string, string][], file: ReadFile): Buffer | undefined {

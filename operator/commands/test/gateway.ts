@@ -113,7 +113,7 @@ export class TestGateway implements AsyncDisposable {
       sink: (runtime) => this.sinkOf(runtime, runnerService(settings.release).name),
     });
     this.runtime = this.run.use(proxy).runtime;
-    for (const table of this.runtime.memory.accounts.values()) table.countAlone();
+    for (const table of this.runtime.memory.budgets.values()) table.countAlone();
     await until(() => this.awaited(control).length === 0, maxStartMs);
     // A filter answers 503 until it has read its keys or its discovery document.
     await until(() => BackgroundFetch.pending === 0, maxStartMs);

@@ -33,7 +33,7 @@ export async function runTest(
   { gateway, jars, timeoutMs, hide }: Context,
 ): Promise<{ differences: string[]; record: Redacted | undefined }> {
   const { standIns, records } = gateway;
-  const { request, expectations: stated } = test;
+  const { request, expectations: written } = test;
   standIns.begin([...gateway.documents, ...test.scripts, ...shared]);
   records.clear();
   gateway.verdicts.length = 0;
@@ -61,14 +61,14 @@ export async function runTest(
       gateway,
     ),
   };
-  const all = stated.some(({ kind }) => kind === 'status') ? stated : [usualStatus, ...stated];
+  const all = written.some(({ kind }) => kind === 'status') ? written : [usualStatus, ...written];
   const unmet = (): Expectation[] => all.filter((each) => !compare(each, seen)[0]);
   await until(() => unmet().length === 0 || unmet().some(({ of }) => of === null), maxLateMs);
   const differences = unmet().flatMap((each) => [
     `expected: ${hide(each.text)}`,
     `     got: ${abridged(hide(compare(each, seen)[1]), maxShown).replaceAll('\n', '\\n')}`,
   ]);
-  const names = [...test.scripts, ...stated.flatMap(({ of }) => of ?? [])].map(({ server }) => server);
+  const names = [...test.scripts, ...written.flatMap(({ of }) => of ?? [])].map(({ server }) => server);
   return { differences: [...unknownServers(names, standIns), ...differences], record };
 }
 

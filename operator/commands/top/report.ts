@@ -57,9 +57,11 @@ export function problemLines(page: TopPage, now: number): Line[] {
   );
   const brokers = stateLines({ states: page.brokers, proxies: 1, truncated: false }, now);
   const states = stateLines({ ...live, truncated: false }, now);
-  const untold = broken.objects.filter(({ message }) => !problems.some(({ cause }) => cause?.text.endsWith(message)));
-  const count = broken.count - (broken.objects.length - untold.length);
-  const objects = untold.map(({ object, message }) => `${titleOf(object)}: ${message}`);
+  const unexplained = broken.objects.filter(
+    ({ message }) => !problems.some(({ cause }) => cause?.text.endsWith(message)),
+  );
+  const count = broken.count - (broken.objects.length - unexplained.length);
+  const objects = unexplained.map(({ object, message }) => `${titleOf(object)}: ${message}`);
   const rest = 'are listed by `easegress status`';
   const none = proxies === 0 ? [] : [noProblemsLine(page)];
   return [

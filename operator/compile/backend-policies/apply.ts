@@ -9,7 +9,7 @@ import { type SettingName, settingNames } from '#operator/resources/backend-poli
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import { digest, type Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
-import type { CompiledUnit, StatedField } from '../result.ts';
+import type { CompiledUnit, ConfiguredField } from '../result.ts';
 import { policyNamed, type RetryWithReserve } from '../upstreams/policies.ts';
 import { fieldsOf, mergedPolicies, serviceTargets, targetsWithPolicies } from './merge.ts';
 
@@ -38,7 +38,7 @@ export interface AppliedPolicies extends PoolSettings {
   /** The fields that the pool has from BackendPolicies. */
   readonly inherited: Mapping;
   /** All effective settings that an object states. */
-  readonly fields: readonly StatedField[];
+  readonly fields: readonly ConfiguredField[];
   readonly sources: readonly Source[];
 }
 
@@ -59,9 +59,9 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
   if (scope.targets.length === 0) return null;
   const { defaults = [], ignored = [] } = scope;
   const { settings, fields, sources } = mergedPolicies(read, scope.targets);
-  const stated = statedBy(own, defaults);
+  const configured = configuredBy(own, defaults);
   const names = settingNames.filter(
-    (name) => settings[name] !== undefined && stated[name] === undefined && !ignored.includes(name),
+    (name) => settings[name] !== undefined && configured[name] === undefined && !ignored.includes(name),
   );
   const inherited: Record<string, unknown> = {};
   const policies = defaults.includes('failureCodes')
@@ -83,13 +83,13 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
     ...inherited,
     loadBalance: { ...settings.loadBalance, ...loadBalance },
   };
-  const isEffective = ({ path: [name, inner = ''] }: StatedField): boolean =>
+  const isEffective = ({ path: [name, inner = ''] }: ConfiguredField): boolean =>
     name === 'loadBalance' ? !(inner in loadBalance) : names.some((each) => each === name);
   return {
     pool,
     policies,
     inherited,
-    fields: [...fields.filter(isEffective), ...fieldsOf(stated, own.origin)],
+    fields: [...fields.filter(isEffective), ...fieldsOf(configured, own.origin)],
     sources,
   };
 }
@@ -105,9 +105,9 @@ function isResilience(name: SettingName): name is keyof typeof resilienceKinds {
 }
 
 /** What a pool states itself, under the names that a BackendPolicy has. */
-function statedBy({ pool, policies, filter }: OwnPool, defaults: readonly SettingName[]): Mapping {
+function configuredBy({ pool, policies, filter }: OwnPool, defaults: readonly SettingName[]): Mapping {
   const { healthCheck, ...loadBalance } = pool.loadBalance;
-  const stated: Record<string, unknown> = {
+  const configured: Record<string, unknown> = {
     ...pool,
     healthCheck: pool.healthCheck ?? healthCheck,
     loadBalance: Object.keys(loadBalance).length === 0 ? undefined : loadBalance,
@@ -119,9 +119,11 @@ function statedBy({ pool, policies, filter }: OwnPool, defaults: readonly Settin
     const { name: _name, kind: _kind, ...policy } = mappingOf(policyNamed(policies, kind, named));
     const schemaFields = Object.entries(policy).filter(([field]) => !generatedFields.has(field));
     // An empty name switches the setting off.
-    if (named !== undefined) stated[setting] = named === '' ? 'off' : Object.fromEntries(schemaFields);
+    if (named !== undefined) configured[setting] = named === '' ? 'off' : Object.fromEntries(schemaFields);
   }
-  return Object.fromEntries(settingNames.flatMap((name) => (defaults.includes(name) ? [] : [[name, stated[name]]])));
+  return Object.fromEntries(
+    settingNames.flatMap((name) => (defaults.includes(name) ? [] : [[name, configured[name]]])),
+  );
 }
 
 /** Fields of resilience policies that only generated pipelines have. */
@@ -149,7 +151,7 @@ export function withPolicyNote(
 /** Whether the setting at a path such as `loadBalance.slowStart` comes from a policy. */
 export function isInherited({ fields }: AppliedPolicies, path: string): boolean {
   const [name, inner] = path.split('.');
-  const isPart = ({ path: steps }: StatedField): boolean =>
+  const isPart = ({ path: steps }: ConfiguredField): boolean =>
     steps[0] === name && (name !== 'loadBalance' || steps[1] === inner);
   return fields.some((field) => field.from.kind === 'BackendPolicy' && isPart(field));
 }

@@ -42,8 +42,8 @@ export const backendPolicyCell: CellKind<Output> = {
 };
 
 /** The warnings that a pool with these settings would get. They go to the policy instead of to each of its routes. */
-function settingWarnings(stated: Mapping, origin: Origin): Diagnostic[] {
-  const settings = backendSettingsSchema.parse(stated);
+function settingWarnings(configured: Mapping, origin: Origin): Diagnostic[] {
+  const settings = backendSettingsSchema.parse(configured);
   const found: Diagnostic[] = [];
   const warn: Warn = (path, message) => {
     // A less specific policy may choose the way of balancing that uses the key.

@@ -14,20 +14,20 @@ import { type CellKind, type InputKind, levels, type Reader } from '../engine/gr
 import type { Group } from '../engine/group.ts';
 import { find } from '../engine/inputs.ts';
 import type { AddClaim } from '../options.ts';
-import type { StatedField } from '../result.ts';
+import type { ConfiguredField } from '../result.ts';
 import { mayTarget, targetKey } from '../targets.ts';
 import { portNamed, type ServiceReference } from '../tenancy/references.ts';
 
 interface AttachedPolicy {
   readonly source: Source;
-  readonly fields: readonly StatedField[];
+  readonly fields: readonly ConfiguredField[];
   readonly unset: readonly SettingName[];
 }
 
 export interface MergedPolicies {
   /** With the defaults of the schema. */
   readonly settings: BackendSettings;
-  readonly fields: readonly StatedField[];
+  readonly fields: readonly ConfiguredField[];
   readonly sources: readonly Source[];
 }
 
@@ -86,7 +86,7 @@ const mergedCell: CellKind<MergedPolicies> = {
   compute(key, read) {
     // Type-safe because only mergedPolicies() makes these keys.
     const policies = (JSON.parse(key) as string[]).flatMap((target) => policiesOn(read, target).toReversed());
-    let fields: StatedField[] = [];
+    let fields: ConfiguredField[] = [];
     for (const policy of policies) {
       const kept = fields.filter((field) => !overrides(policy, field));
       fields = [...kept, ...policy.fields];
@@ -98,12 +98,12 @@ const mergedCell: CellKind<MergedPolicies> = {
 };
 
 /** Whether `policy` replaces or removes a field of a weaker policy. */
-export function overrides({ fields, unset }: AttachedPolicy, { path }: StatedField): boolean {
+export function overrides({ fields, unset }: AttachedPolicy, { path }: ConfiguredField): boolean {
   return unset.some((name) => name === path[0]) || fields.some((field) => sameValue(field.path, path));
 }
 
 /** Splits mappings into their fields. A list is one value. */
-export function fieldsOf(mapping: Mapping, from: Origin, above: readonly string[] = []): StatedField[] {
+export function fieldsOf(mapping: Mapping, from: Origin, above: readonly string[] = []): ConfiguredField[] {
   return Object.entries(mapping).flatMap(([name, value]) => {
     if (value === undefined) return [];
     const path = [...above, name];
@@ -112,7 +112,7 @@ export function fieldsOf(mapping: Mapping, from: Origin, above: readonly string[
 }
 
 /** The reverse of fieldsOf(). An empty mapping only makes sure that its parent has that mapping. */
-function mappingFrom(fields: readonly StatedField[], depth = 0): Mapping {
+function mappingFrom(fields: readonly ConfiguredField[], depth = 0): Mapping {
   const inner = fields.filter(({ path }) => path.length > depth);
   return Object.fromEntries(
     Array.from(

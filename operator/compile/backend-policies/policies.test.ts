@@ -55,10 +55,10 @@ describe('the most specific policy', () => {
   const onListener = edgeRoute('r', { name: 'main' });
   const parentRefs = [{ name: 'edge', sectionName: 'one' }];
   const routed = { ...onListener, spec: { ...(onListener['spec'] as Fields), parentRefs } };
-  const stated = fc.record({ timeout: fc.boolean(), attempts: fc.boolean(), wait: fc.boolean() });
+  const configured = fc.record({ timeout: fc.boolean(), attempts: fc.boolean(), wait: fc.boolean() });
 
   it('wins field by field, whatever the names of the policies and the order of their arrival', () => {
-    const levels = fc.array(stated, { minLength: targets.length, maxLength: targets.length });
+    const levels = fc.array(configured, { minLength: targets.length, maxLength: targets.length });
     fc.assert(
       fc.property(levels, fc.shuffledSubarray([0, 1, 2, 3, 4, 5], { minLength: 6 }), (all, order) => {
         const policies = all.map(({ timeout, attempts, wait }, level) =>
@@ -213,11 +213,11 @@ describe('a policy', () => {
     ];
     const { facts } = compiler.update(upserts([...service('app', 1), web(), ...rivals]));
     expect(contentsOf(compiler)).toMatchObject([{ timeout: 1000, retry: { attempts: 3 } }]);
-    const told = expect.stringMatching(/default\/a .* `timeout`/);
+    const reported = expect.stringMatching(/default\/a .* `timeout`/);
     expect(['a', 'b', 'c'].map((name) => facts?.get(`BackendPolicy/default/${name}`))).toMatchObject([
       [{ reason: 'Accepted', message: '', ancestorRef: { group: '', ...app, namespace: 'default' } }],
-      [{ reason: 'Conflicted', message: told }],
-      [{ reason: 'Accepted', message: told }],
+      [{ reason: 'Conflicted', message: reported }],
+      [{ reason: 'Accepted', message: reported }],
     ]);
   });
 

@@ -16,7 +16,7 @@ export interface Parsed<K extends TypedKind = TypedKind> {
   readonly diagnostics: readonly Diagnostic[];
   readonly source: Source;
   /** Fields that the object sets, valid or not. */
-  readonly stated: ReadonlySet<string>;
+  readonly configured: ReadonlySet<string>;
   /** Written in Easegress's own format, in which some defaults differ. */
   readonly imported: boolean;
 }
@@ -43,7 +43,7 @@ export interface PortSettings {
 export interface PortClaim {
   readonly settings: PortSettings;
   /** Names of the settings that the object sets itself. The others follow the port. */
-  readonly stated: readonly (keyof PortSettings)[];
+  readonly configured: readonly (keyof PortSettings)[];
   /** A refused server accepts all settings of the port, because it only responds with 503. */
   readonly refused: boolean;
   readonly origin: Origin;

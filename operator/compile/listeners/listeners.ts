@@ -23,11 +23,16 @@ import {
 } from './port-settings.ts';
 import { certificateCell } from './secret-pairs.ts';
 
-export function portClaimOf(spec: HttpServerSpec, { source, stated }: Pick<Parsed, 'source' | 'stated'>): PortClaim {
+export function portClaimOf(
+  spec: HttpServerSpec,
+  { source, configured }: Pick<Parsed, 'source' | 'configured'>,
+): PortClaim {
   return {
     settings: portSettingsOf(spec),
     // Easegress writes `http3: false` into every server, and TCP is served either way.
-    stated: settingNames.filter((name) => (name === 'http3' ? spec.http3 : stated.has(statedBy[name] ?? name))),
+    configured: settingNames.filter((name) =>
+      name === 'http3' ? spec.http3 : configured.has(configuredBy[name] ?? name),
+    ),
     refused: spec.refused,
     origin: source.origin,
   };
@@ -46,8 +51,10 @@ const settingsCell: CellKind<PortSettings | null> = {
   compute(port, read) {
     const fleet = read.get(fleetInput, '');
     if (fleet !== null) {
-      const stated = fleetPort(read, port);
-      return stated === undefined ? null : portSettingsOf({ ...stated, http3: fleet.http3 === true, refused: false });
+      const configured = fleetPort(read, port);
+      return configured === undefined
+        ? null
+        : portSettingsOf({ ...configured, http3: fleet.http3 === true, refused: false });
     }
     return (read.get(portClaims, port)?.first()?.value ?? openerOf(read, port))?.settings ?? null;
   },
@@ -111,7 +118,7 @@ export interface Attachment {
 }
 
 /** The listener for the rules of a server, and whether they are served. */
-export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 'source' | 'stated'>): Attachment {
+export function attach(read: Reader, spec: HttpServerSpec, parsed: Pick<Parsed, 'source' | 'configured'>): Attachment {
   const port = String(spec.port);
   const settings = read.get(settingsCell, port);
   if (settings === null) {
@@ -157,7 +164,7 @@ function notExposed(read: Reader, { port, https }: HttpServerSpec, { source }: P
 }
 
 function differences(claim: PortClaim, settings: PortSettings): readonly (keyof PortSettings)[] {
-  return claim.stated.filter(
+  return claim.configured.filter(
     (name) => claim.settings[name] !== settings[name] && !isFormerDefault(name, claim, settings),
   );
 }
@@ -174,7 +181,7 @@ function isFormerDefault(name: keyof PortSettings, claim: PortClaim, settings: P
 }
 
 /** A server with only a CA expects client certificates to be required. */
-const statedBy: Partial<Record<keyof PortSettings, string>> = { clientAuth: 'caCertBase64' };
+const configuredBy: Partial<Record<keyof PortSettings, string>> = { clientAuth: 'caCertBase64' };
 const pathOf: Partial<Record<keyof PortSettings, string>> = { clientAuth: 'tls.clientAuth' };
 
 /** Names the source of a port's settings, for messages. */

@@ -98,8 +98,8 @@ function textOf(value: unknown): string {
 type TlsPolicy = Omit<TlsContent, 'defaultCertificate'>;
 
 /** TLS settings of a port. For a refused server, only the client authentication is used. */
-function tlsPolicy({ tls: stated, clientCa, clientCrl, refused }: PortFields): TlsPolicy {
-  const tls = refused ? undefined : stated;
+function tlsPolicy({ tls: configured, clientCa, clientCrl, refused }: PortFields): TlsPolicy {
+  const tls = refused ? undefined : configured;
   const { ciphers = [], curves = [] } = tls ?? {};
   return {
     minVersion: tls?.minVersion ?? 'TLSv1.2',

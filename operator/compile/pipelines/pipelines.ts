@@ -371,8 +371,8 @@ function pipelineSizeFinding(
   const sizes = filters.map((filter) => JSON.stringify(filter).length);
   const index = pooled === -1 ? sizes.indexOf(Math.max(...sizes)) : pooled;
   const what = pooled === -1 ? 'the pipeline, with this filter as its largest,' : 'a pool of this filter';
-  const stated = { what, remedy: 'shorten it, or split the pipeline into several' };
-  return sizeFinding(made, { object: source.origin, path: `${path}.filters[${index}]` }, stated);
+  const wording = { what, remedy: 'shorten it, or split the pipeline into several' };
+  return sizeFinding(made, { object: source.origin, path: `${path}.filters[${index}]` }, wording);
 }
 
 /** Errors that only leave a pool without endpoints. It answers 503, but the rest of the pipeline works. */

@@ -5,16 +5,16 @@ import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import type { RuleSpec } from '#operator/resources/http-server/http-server.ts';
 
-interface StatedHost {
+interface ConfiguredHost {
   readonly match: HostMatch;
   /** Inside the rule: `host`, `hosts[1].value`. */
   readonly path: string;
 }
 
-const hostsByRule = new WeakMap<RuleSpec, readonly StatedHost[]>();
+const hostsByRule = new WeakMap<RuleSpec, readonly ConfiguredHost[]>();
 
 /** A rule's configured hosts. A lone `*` matches any host, so it yields an empty list, like a rule without hosts. */
-export function hostsOf(rule: RuleSpec): readonly StatedHost[] {
+export function hostsOf(rule: RuleSpec): readonly ConfiguredHost[] {
   const known = hostsByRule.get(rule);
   if (known !== undefined) return known;
   const hosts = readHosts(rule);
@@ -22,16 +22,17 @@ export function hostsOf(rule: RuleSpec): readonly StatedHost[] {
   return hosts;
 }
 
-function readHosts(rule: RuleSpec): readonly StatedHost[] {
-  const stated: StatedHost[] = [];
-  if (rule.host !== '') stated.push({ match: hostMatch(rule.host), path: 'host' });
-  if (rule.hostRegexp !== '') stated.push({ match: { kind: 'regexp', value: rule.hostRegexp }, path: 'hostRegexp' });
+function readHosts(rule: RuleSpec): readonly ConfiguredHost[] {
+  const configured: ConfiguredHost[] = [];
+  if (rule.host !== '') configured.push({ match: hostMatch(rule.host), path: 'host' });
+  if (rule.hostRegexp !== '')
+    configured.push({ match: { kind: 'regexp', value: rule.hostRegexp }, path: 'hostRegexp' });
   rule.hosts.forEach(({ isRegexp, value }, index) => {
     if (value === '') return;
     const path = `hosts[${index}].value`;
-    stated.push({ match: isRegexp ? { kind: 'regexp', value } : hostMatch(value), path });
+    configured.push({ match: isRegexp ? { kind: 'regexp', value } : hostMatch(value), path });
   });
-  return stated.some(({ match }) => match.kind === 'suffix' && match.value === '') ? [] : stated;
+  return configured.some(({ match }) => match.kind === 'suffix' && match.value === '') ? [] : configured;
 }
 
 /** Converts to the form that the router compares, in which IPv6 addresses have no brackets. */

@@ -67,10 +67,10 @@ export const serverCell: CellKind<Output> = {
 };
 
 /** Not for folders of manifests, which have no better place for keys. */
-function inlineKeys(read: Reader, { source, stated }: Parsed): Diagnostic[] {
+function inlineKeys(read: Reader, { source, configured }: Parsed): Diagnostic[] {
   if (read.get(fleetInput, '') === null) return [];
   return ['keyBase64', 'keys']
-    .filter((field) => stated.has(field))
+    .filter((field) => configured.has(field))
     .map((field) => {
       const message = `everyone who may read this object can read \`${field}\`; put the key and its certificate into a Secret, and refer to it in \`certificateRefs\``;
       return diagnostic('InlineKey', source.origin, `spec.${field}`, message);
@@ -110,11 +110,11 @@ function compileServer(
   const units: CompiledUnit[] = [];
   const rules: CompiledUnit[] = [];
   for (const rule of spec.rules) {
-    const stated =
+    const configured =
       openContent(read, server, rule, global.open) ??
       validatedContent(read, server, rule, { open: global.open, units, diagnostics });
-    const paths = stated.paths.map((path) => withTenantsFormat(read, source.origin, path));
-    const content = { ...stated, paths, hosts: lost === null ? stated.hosts : [...lost.left(rule)] };
+    const paths = configured.paths.map((path) => withTenantsFormat(read, source.origin, path));
+    const content = { ...configured, paths, hosts: lost === null ? configured.hosts : [...lost.left(rule)] };
     // A rule without hosts would match all of them.
     if (lost !== null && content.hosts.length === 0) continue;
     const name = `rule/${owner}/${rule.index}`;
@@ -300,8 +300,8 @@ function globalFilterOf(
 }
 
 function ruleSizeFinding(made: CompiledUnit, { origin }: Source, { index }: RuleSpec): Diagnostic {
-  const stated = { what: 'the rule', remedy: 'split its paths into several rules' };
-  return sizeFinding(made, { object: origin, path: `spec.rules[${index}]` }, stated);
+  const configured = { what: 'the rule', remedy: 'split its paths into several rules' };
+  return sizeFinding(made, { object: origin, path: `spec.rules[${index}]` }, configured);
 }
 
 /** Keeps only the hosts, so that no other server gets their requests and later rules still match. */

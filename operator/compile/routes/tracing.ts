@@ -63,7 +63,7 @@ export function compileTracing(
     diagnostics.push(diagnostic('SuspiciousValue', origin, 'spec.tracing.attributes', message));
   }
   const isOlder = older !== undefined && spec.exporter === undefined;
-  const stated: TracingContent = {
+  const configured: TracingContent = {
     // Spans meant for the server's own collector never go to the proxies' collector.
     collectors: exporters.length > 0 || (isOlder && older.disableReport === true) ? collectors : undefined,
     batchLimits: batchLimits && boundedLimits(batchLimits),
@@ -80,7 +80,7 @@ export function compileTracing(
       attributeCountLimit: spanLimits.attributeCountLimit || 128,
     },
   };
-  const content = Object.fromEntries(Object.entries(stated).filter(([, value]) => value !== undefined));
+  const content = Object.fromEntries(Object.entries(configured).filter(([, value]) => value !== undefined));
   return { content, diagnostics };
 }
 
@@ -137,8 +137,8 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
   const reach = reachOf(read, host, origin, { object: origin, path: '' });
   if ('refused' in reach) return { field, message: reach.refused.message };
   const headers: Record<string, string> = {};
-  for (const [name, stated] of Object.entries(exporter.headers ?? {})) {
-    const value = optionalText(read, stated, origin);
+  for (const [name, configured] of Object.entries(exporter.headers ?? {})) {
+    const value = optionalText(read, configured, origin);
     if (typeof value !== 'string') return { field: `headers.${name}`, message: value.missing };
     // Values from files and Secrets often end with a line break.
     if (!isCollectorHeader(name, value.trim())) {
@@ -161,15 +161,18 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
 /** Zipkin's format repeats them in every span of a batch. */
 const maxAttributeLength = 8192;
 
-function boundedAttributes(stated: Readonly<Record<string, string>>): { kept: Record<string, string>; left: string[] } {
+function boundedAttributes(configured: Readonly<Record<string, string>>): {
+  kept: Record<string, string>;
+  left: string[];
+} {
   let length = 0;
-  const entries = Object.entries(stated);
+  const entries = Object.entries(configured);
   const kept = entries.filter(([name, value]) => (length += name.length + value.length) <= maxAttributeLength);
   return { kept: Object.fromEntries(kept), left: entries.slice(kept.length).map(([name]) => name) };
 }
 
-function boundedLimits(stated: NonNullable<TracingSpec['batchLimits']>): TracingContent['batchLimits'] {
-  const value = (name: keyof typeof stated): number => stated[name] || usualBatchLimits[name];
+function boundedLimits(configured: NonNullable<TracingSpec['batchLimits']>): TracingContent['batchLimits'] {
+  const value = (name: keyof typeof configured): number => configured[name] || usualBatchLimits[name];
   return {
     maxQueueSize: Math.min(value('maxQueueSize'), largestBatchLimits.maxQueueSize),
     maxExportBatchSize: Math.min(value('maxExportBatchSize'), largestBatchLimits.maxExportBatchSize),

@@ -12,13 +12,13 @@ const hosts = ['x.a.t', 'y.a.t', 'x.b.a.t', 'b.a.t', '*.a.t', '*.b.a.t', '*.t', 
 const namespaces = ['a', 'b', 'c'];
 const create = () => createCompiler({ portMode: 'files', tenancy: 'strict' });
 
-interface Stated {
+interface Configured {
   readonly day: number;
   readonly namespace: string;
   readonly hosts: readonly string[];
 }
 
-function objectOf({ day, namespace, hosts: own }: Stated): RawObject {
+function objectOf({ day, namespace, hosts: own }: Configured): RawObject {
   const rules = own.map((host) => ({ host, paths: [] }));
   const createdAt = `2026-01-0${day}T00:00:00Z`;
   return rawObject('HTTPServer', `h${day}`, { port: 80, rules }, { namespace, createdAt });
@@ -36,11 +36,11 @@ function overlap(a: string, b: string): boolean {
 }
 
 /** Returns `day host` for each host that an object does not get. */
-function expected(stated: readonly Stated[], grants: readonly (readonly [string, string])[]): string[] {
+function expected(claimed: readonly Configured[], grants: readonly (readonly [string, string])[]): string[] {
   const mayShare = (from: string, to: string): boolean =>
     from === to || grants.some(([guest, holder]) => guest === from && holder === to);
   const holders = new Map<string, string>();
-  const oldestFirst = stated.toSorted((a, b) => a.day - b.day);
+  const oldestFirst = claimed.toSorted((a, b) => a.day - b.day);
   const claims = oldestFirst.flatMap(({ day, namespace, hosts: own }) => own.map((host) => ({ day, namespace, host })));
   for (const { namespace, host } of claims) {
     const others = [...holders].filter(([known]) => overlap(host, known));
@@ -52,15 +52,15 @@ function expected(stated: readonly Stated[], grants: readonly (readonly [string,
   });
 }
 
-function lostIn(compiler: Compiler, stated: readonly Stated[]): string[] {
-  return stated.flatMap(({ day, namespace, hosts: own }) => {
+function lostIn(compiler: Compiler, claimed: readonly Configured[]): string[] {
+  return claimed.flatMap(({ day, namespace, hosts: own }) => {
     const found = compiler.diagnostics().get(`HTTPServer/${namespace}/h${day}`) ?? [];
     const lost = found.flatMap(({ code, path }) => (code === 'HostNotGranted' ? [/\d+/.exec(path)?.[0]] : []));
     return lost.map((index) => `${day} ${own[Number(index)]}`);
   });
 }
 
-const statedHosts = fc.record({
+const configuredHosts = fc.record({
   namespace: fc.constantFrom(...namespaces),
   hosts: fc.uniqueArray(fc.constantFrom(...hosts), { minLength: 1, maxLength: 3 }),
 });
@@ -68,7 +68,7 @@ const pair = fc.tuple(fc.constantFrom(...namespaces), fc.constantFrom(...namespa
 
 it('each host belongs to the namespace that claimed it first, after any sequence of changes', () => {
   const lists = fc.tuple(
-    fc.array(statedHosts, { minLength: 2, maxLength: 7 }),
+    fc.array(configuredHosts, { minLength: 2, maxLength: 7 }),
     fc.uniqueArray(pair, { maxLength: 3, selector: String }),
   );
   fc.assert(

@@ -24,8 +24,8 @@ function ingress(namespace: string, day: number, ...hosts: readonly string[]): R
 
 function server(namespace: string, day: number, ...rules: readonly (string | object)[]): RawObject {
   const paths = [{ pathPrefix: '/', backend: 'p' }];
-  const stated = rules.map((rule) => ({ ...(typeof rule === 'string' ? { host: rule } : rule), paths }));
-  return rawObject('HTTPServer', `h${day}`, { port: 8080, rules: stated }, at(namespace, day));
+  const configured = rules.map((rule) => ({ ...(typeof rule === 'string' ? { host: rule } : rule), paths }));
+  return rawObject('HTTPServer', `h${day}`, { port: 8080, rules: configured }, at(namespace, day));
 }
 
 /** A grant `from` a kind in a namespace `to` a kind, or to one object of that kind. */
@@ -86,9 +86,11 @@ describe('with `tenancy: strict` a host', () => {
     expect([serves('x.test'), serves('x.test', '/b'), serves('y.test')]).toEqual(['a', 'a', 'b']);
     expect([lost(key), codes(key)]).toEqual([[`spec.${path}`], ['HostNotGranted']]);
     expect(codes(`${older.kind}/a/${older.name}`)).toEqual([]);
-    const [told] = compiler.diagnostics().get(key) ?? [];
-    expect(told?.message).toContain('x.test belongs to namespace a');
-    expect(told?.message).toContain(`ReferenceGrant there from ${younger.kind} in b to ${older.kind} ${older.name}`);
+    const [reported] = compiler.diagnostics().get(key) ?? [];
+    expect(reported?.message).toContain('x.test belongs to namespace a');
+    expect(reported?.message).toContain(
+      `ReferenceGrant there from ${younger.kind} in b to ${older.kind} ${older.name}`,
+    );
   });
 
   it('has the same holder on all ports', () => {

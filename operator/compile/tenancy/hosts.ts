@@ -5,7 +5,7 @@ import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import type { HostMatch, Origin } from '#proxy/common/contract/units/units.ts';
 import type { HttpServerSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
 import type { Reader } from '../engine/graph.ts';
-import { statedHosts } from '../hooks.ts';
+import { configuredHosts } from '../hooks.ts';
 import { hostsOf } from '../routes/host-matches.ts';
 import { type Parsed, apiNamesOf } from '../engine/inputs.ts';
 import { areaOf, areaText, otherHosts, seniority } from './areas.ts';
@@ -99,8 +99,8 @@ export function lostHosts(read: Reader, spec: HttpServerSpec, claimant: Claimant
   const kept = new Map<string, HostMatch>();
   const diagnostics: Diagnostic[] = [];
   for (const rule of spec.rules) {
-    const stated = hostsOf(rule);
-    const places = stated.length === 0 ? [{ match: null, path: '' }] : stated;
+    const claimed = hostsOf(rule);
+    const places = claimed.length === 0 ? [{ match: null, path: '' }] : claimed;
     for (const { match, path } of places) {
       const at = `spec.rules[${rule.index}]${path === '' ? '' : `.${path}`}`;
       const refused = hostRefusal(read, claimant, match, at);
@@ -115,11 +115,11 @@ export function lostHosts(read: Reader, spec: HttpServerSpec, claimant: Claimant
     diagnostics,
     isLost,
     left(rule) {
-      const stated = hostsOf(rule).map(({ match }) => match);
-      const wide = stated.length === 0 ? [null] : stated.filter(isLost);
+      const claimed = hostsOf(rule).map(({ match }) => match);
+      const wide = claimed.length === 0 ? [null] : claimed.filter(isLost);
       // A rule that loses a wider host still applies to the narrower hosts that the server's other rules declare.
       const narrower = [...kept.values()].filter((match) => wide.some((lostOne) => isWithin(match, lostOne)));
-      const left = [...stated.filter((match) => !isLost(match)), ...narrower];
+      const left = [...claimed.filter((match) => !isLost(match)), ...narrower];
       return [...new Map(left.map((match) => [keyOf(match), match])).values()];
     },
   };
@@ -131,8 +131,8 @@ export function lostHostsOf(read: Reader, { object, source }: Parsed): readonly 
   // An object that is being created has no timestamp yet and counts as the newest.
   const claimant = { object: source.origin, createdAt: object.createdAt === '' ? '9999' : object.createdAt };
   if (object.kind === 'HTTPServer') return lostHosts(read, object.spec, claimant)?.diagnostics ?? [];
-  const stated = read.provided(statedHosts).flatMap((hostsIn) => hostsIn(object));
-  return stated.flatMap(({ match, path }) => hostRefusal(read, claimant, match, path) ?? []);
+  const claimed = read.provided(configuredHosts).flatMap((hostsIn) => hostsIn(object));
+  return claimed.flatMap(({ match, path }) => hostRefusal(read, claimant, match, path) ?? []);
 }
 
 function keyOf(match: HostMatch | null): string {

@@ -49,9 +49,9 @@ const grant = rawObject(
 );
 
 /** Compiles a pool in a Pipeline of namespace `team`. */
-function pool(stated: object, { tenancy = 'strict', more = [] }: { tenancy?: Tenancy; more?: RawObject[] } = {}) {
+function pool(configured: object, { tenancy = 'strict', more = [] }: { tenancy?: Tenancy; more?: RawObject[] } = {}) {
   const compiler = createCompiler({ portMode: 'files', tenancy });
-  const filters = [{ name: 'proxy', kind: 'Proxy', pools: [stated] }];
+  const filters = [{ name: 'proxy', kind: 'Proxy', pools: [configured] }];
   const all = [...objects, ...more, rawObject('Pipeline', 'p', { filters }, { namespace: 'team' })];
   compiler.update(all.map((object) => ({ type: 'upsert', object })));
   const content = (name: string) => compiler.units().get(name)?.unit.content;
@@ -75,13 +75,13 @@ describe('with `tenancy: strict` a server', () => {
     '10.96.0.6',
     '10.0.0.6',
   ])('needs a grant to point to a Service or Pod of another namespace: %s', (host) => {
-    const stated = { servers: [{ url: `http://${host}:80` }, { url: 'http://203.0.113.5' }] };
-    expect(pool(stated)).toMatchObject({ servers: ['203.0.113.5 outside'], found: refused });
-    expect(pool(stated, { more: [grant] })).toMatchObject({
+    const configured = { servers: [{ url: `http://${host}:80` }, { url: 'http://203.0.113.5' }] };
+    expect(pool(configured)).toMatchObject({ servers: ['203.0.113.5 outside'], found: refused });
+    expect(pool(configured, { more: [grant] })).toMatchObject({
       servers: [host.toLowerCase(), '203.0.113.5 outside'],
       found: [],
     });
-    expect(pool(stated, { tenancy: 'trusted' })).toMatchObject({
+    expect(pool(configured, { tenancy: 'trusted' })).toMatchObject({
       servers: [host.toLowerCase(), '203.0.113.5'],
       found: [],
     });

@@ -244,7 +244,7 @@ function upstreamOf(
     ...connectionSettings(pool),
     timeout: pool.timeout === undefined ? 0 : durationMs(pool.timeout),
     setUpstreamHost: pool.setUpstreamHost,
-    serverMaxBodySize: stated(pool.serverMaxBodySize) ?? around.serverMaxBodySize ?? 0,
+    serverMaxBodySize: configured(pool.serverMaxBodySize) ?? around.serverMaxBodySize ?? 0,
     ...(around.serverMaxHeaderFields === undefined ? {} : { serverMaxHeaderFields: around.serverMaxHeaderFields }),
     maxIdleConns: around.maxIdleConns ?? 10_240,
     maxIdleConnsPerHost: around.maxIdleConnsPerHost ?? 1024,
@@ -321,7 +321,7 @@ function addressOf(url: string): Pick<Server, 'scheme' | 'protocol' | 'host' | '
 }
 
 /** 0 means not set. */
-function stated(size: number | undefined): number | undefined {
+function configured(size: number | undefined): number | undefined {
   return size === 0 ? undefined : size;
 }
 

@@ -69,7 +69,7 @@ class BundleKeeper implements CaBundle {
       name,
       metadataOnly: false,
       keep: (object) => object,
-      tell: (changes) => {
+      onChange: (changes) => {
         for (const change of changes) this.current = change.type === 'upsert' ? change.value : null;
         this.look();
       },
@@ -161,8 +161,8 @@ function webhookPatch(object: ApiObject, { certificate, path }: WebhookFacts): O
     if (clientConfig === undefined) return [];
     const at = `/webhooks/${index}/clientConfig`;
     const bundled = clientConfig.caBundle === bundle;
-    const told: Operation[] = bundled ? [] : [{ op: 'add', path: `${at}/caBundle`, value: bundle }];
-    return [...told, ...whereTo(clientConfig, at, path)];
+    const bundleOperations: Operation[] = bundled ? [] : [{ op: 'add', path: `${at}/caBundle`, value: bundle }];
+    return [...bundleOperations, ...whereTo(clientConfig, at, path)];
   });
   if (changes.length === 0) return null;
   return [{ op: 'test', path: '/metadata/resourceVersion', value: object.metadata.resourceVersion }, ...changes];

@@ -47,11 +47,11 @@ describe('an edit in a folder', () => {
       'UnknownFlowFilter spec.flow[0].filter',
     ],
   ])('%s is refused', (_, known, edited, finding) => {
-    const told = codes(known, edited);
-    expect(told).toContain(finding);
-    expect(told.at(-1)).toBe('EarlierVersionServed ');
+    const reported = codes(known, edited);
+    expect(reported).toContain(finding);
+    expect(reported.at(-1)).toBe('EarlierVersionServed ');
     // The next edit is compared with what is served, not with what was refused.
-    expect(codes({ ...known, refusedEdit: editValidator(optionsOf())(known, edited) }, edited)).toEqual(told);
+    expect(codes({ ...known, refusedEdit: editValidator(optionsOf())(known, edited) }, edited)).toEqual(reported);
   });
 
   it('is not reported as closing routes that are still served', () => {

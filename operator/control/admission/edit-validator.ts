@@ -25,8 +25,12 @@ export function editValidator(compiling: CompilerOptions): EditValidator {
     const { kind, namespace, name } = edited;
     const message =
       'the last edit has errors, so the previous version is served until the next restart; correct the errors, or delete the object to stop serving it';
-    const told = errors.map((one): Diagnostic => ({ ...one, severity: 'error', message: withoutEffect(one.message) }));
-    return [...told, diagnostic('EarlierVersionServed', { kind, namespace, name }, '', message)];
+    const refusals = errors.map((one): Diagnostic => ({
+      ...one,
+      severity: 'error',
+      message: withoutEffect(one.message),
+    }));
+    return [...refusals, diagnostic('EarlierVersionServed', { kind, namespace, name }, '', message)];
   };
 }
 

@@ -22,7 +22,7 @@ function start(options: Partial<WebhookOptions> = {}): Promise<Webhook> {
         find: () => undefined,
         compiler: optionsOf(),
         compiled: { lostHosts: () => [], preview: () => null },
-        tellsNames: proven,
+        mayRevealNames: proven,
       }),
     proof: () => 'proof',
     clock: new FakeClock(),

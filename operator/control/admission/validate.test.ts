@@ -33,7 +33,7 @@ function depsOf(objects: readonly RawObject[], compiler: TestOptions = { portMod
     find: (key) => table.get(key),
     compiler: optionsOf({ ingress: { ...ingressOfFiles, classByName: false }, ...compiler }),
     compiled,
-    tellsNames: true,
+    mayRevealNames: true,
   };
 }
 
@@ -47,9 +47,9 @@ function objectOf(kind: string, spec: Spec, more: Spec = {}): Spec {
 
 function ask(request: Partial<AdmissionRequest>, deps = depsOf(known)): Verdict {
   const { object, oldObject } = request;
-  const stated = object ?? oldObject;
-  const [group = '', version = ''] = String(stated?.['apiVersion']).split('/');
-  const kind = { group, version, kind: String(stated?.['kind']) };
+  const declared = object ?? oldObject;
+  const [group = '', version = ''] = String(declared?.['apiVersion']).split('/');
+  const kind = { group, version, kind: String(declared?.['kind']) };
   const operation = request.oldObject === undefined ? 'CREATE' : 'UPDATE';
   return validateAdmission(
     { uid: 'u', kind, subResource: '', operation, name: 'web', namespace: 'team', ...request },
@@ -237,7 +237,7 @@ describe('an Ingress', () => {
     const object = objectOf('Ingress', { ...spec, ingressClassName: 'theirs' }, { annotations: keys });
     const verdict = ask(
       { object },
-      { ...depsOf(known), tellsNames: false, compiler: optionsOf({ portMode: 'files', ingress }) },
+      { ...depsOf(known), mayRevealNames: false, compiler: optionsOf({ portMode: 'files', ingress }) },
     );
     expect(verdict).toEqual({
       errors: [],
@@ -293,7 +293,7 @@ it('warns about hosts of other namespaces only if the caller may see names', () 
       expect.stringMatching(/^spec\.rules\[1\]\.host: x\.test belongs to namespace other.* \[HostNotGranted\]$/),
     ],
   });
-  expect(ask({ object }, { ...deps, tellsNames: false })).toEqual({ errors: [], warnings: [] });
+  expect(ask({ object }, { ...deps, mayRevealNames: false })).toEqual({ errors: [], warnings: [] });
 });
 
 describe('an object that depends on others', () => {
@@ -404,7 +404,7 @@ describe('an ineffective protection', () => {
   });
 
   it('reveals nothing about stored objects to an untrusted caller', () => {
-    expect(ask({ object: guarded }, { ...stored, tellsNames: false })).toEqual({ errors: [], warnings: [] });
+    expect(ask({ object: guarded }, { ...stored, mayRevealNames: false })).toEqual({ errors: [], warnings: [] });
   });
 
   it('is denied as a new misspelt field, but does not block updates of an object that has it', () => {

@@ -31,7 +31,7 @@ export interface ValidationDeps {
   /** The compiler that holds the stored objects. */
   readonly compiled: Pick<Compiler, 'lostHosts' | 'preview'>;
   /** Whether to report unresolved references. An untrusted caller could use them to learn which objects exist. */
-  readonly tellsNames: boolean;
+  readonly mayRevealNames: boolean;
 }
 
 export function validateAdmission(request: AdmissionRequest, deps: ValidationDeps): Verdict {
@@ -105,8 +105,8 @@ interface Reading {
 function readObject({ name, namespace }: AdmissionRequest, object: Mapping, kinds: Kinds): Reading {
   const meta = isMapping(object['metadata']) ? object['metadata'] : {};
   // With generateName, the object may not have a name yet.
-  const stated = [meta['name'], name, meta['generateName']].filter((text) => typeof text === 'string');
-  const known = stated.find((text) => text !== '') ?? 'unnamed';
+  const declared = [meta['name'], name, meta['generateName']].filter((text) => typeof text === 'string');
+  const known = declared.find((text) => text !== '') ?? 'unnamed';
   const named = { ...object, metadata: { ...meta, name: known, namespace } };
   const { objects, findings } = readDocument(named, '', kinds);
   const [raw = null] = objects;
@@ -134,8 +134,11 @@ function findingsOf({ object, strays }: Reading, { find, compiler }: ValidationD
 }
 
 function isReviewed({ kind, shared }: ResourceKind, object: Mapping, { find, compiler }: ValidationDeps): boolean {
-  const stated = { spec: mappingOf(object['spec']), annotations: texts(mappingOf(object['metadata'])['annotations']) };
-  return shared?.isOurs(stated, find, compiler) ?? isOurs({ kind, ...stated }, compiler);
+  const declared = {
+    spec: mappingOf(object['spec']),
+    annotations: texts(mappingOf(object['metadata'])['annotations']),
+  };
+  return shared?.isOurs(declared, find, compiler) ?? isOurs({ kind, ...declared }, compiler);
 }
 
 /** Findings about what an administrator can add later: settings of the chart, and objects that are used without a name. */
@@ -159,12 +162,12 @@ const maxPreviewSteps = 500;
 function warningsOf(
   object: RawObject | null,
   found: Findings,
-  { find, compiler, compiled, tellsNames }: ValidationDeps,
+  { find, compiler, compiled, mayRevealNames }: ValidationDeps,
 ): string[] {
   const { own, dependent, strays, errors = [] } = found;
   const texts = (all: readonly Diagnostic[]): string[] =>
     newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
-  if (object === null || !tellsNames) return texts(own);
+  if (object === null || !mayRevealNames) return texts(own);
   // The operator only knows the Secrets and ConfigMaps that are in use. Other missing objects get a milder message.
   const isKnown = ({ message }: Diagnostic): boolean => !/^(?:Secret|ConfigMap) \S+ does not exist/.test(message);
   const stored = compiled.preview(object, maxPreviewSteps)?.filter(isKnown) ?? null;
@@ -187,16 +190,16 @@ const maxReported = 8;
 function missingReferences(object: RawObject, find: FindObject, kinds: Kinds): string[] {
   const { namespace } = object;
   const seen = new Set<string>();
-  const told: string[] = [];
+  const missing: string[] = [];
   for (const { kind, name, path, result } of kinds.get(object.kind)?.namedObjects?.(object.spec) ?? []) {
     const key = keyOf({ kind, namespace, name });
     if (seen.has(key)) continue;
     seen.add(key);
-    if (seen.size > maxNames || told.length >= maxReported) break;
+    if (seen.size > maxNames || missing.length >= maxReported) break;
     if (find(key) !== undefined) continue;
-    told.push(`${path}: ${kind} ${namespace}/${name.slice(0, 253)} does not exist yet; ${result} until it does`);
+    missing.push(`${path}: ${kind} ${namespace}/${name.slice(0, 253)} does not exist yet; ${result} until it does`);
   }
-  return told;
+  return missing;
 }
 
 // Limits on the size of an object under validation. Its author controls the depth and the number of values, and parsing

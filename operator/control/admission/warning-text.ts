@@ -10,8 +10,8 @@ const maxRemedyLength = 200;
 export function warningOf({ code, path, message }: Diagnostic): string {
   // No path is needed if the message starts with the annotation's name.
   const [, annotation] = /^metadata\.annotations\["(.+)"\]$/.exec(path) ?? [];
-  const told = path === '' || (annotation !== undefined && message.startsWith(annotation));
-  return visible(`${told ? '' : `${path}: `}${message} [${code}]`);
+  const namesField = path === '' || (annotation !== undefined && message.startsWith(annotation));
+  return visible(`${namesField ? '' : `${path}: `}${message} [${code}]`);
 }
 
 /** Shortens a long text before its remedy, never in the middle of a character. */

@@ -20,7 +20,7 @@ export function datedReader({ versions, quiet, cluster }: DatedDeps): () => Date
     const seen = { cluster: cluster(), versions: now.seen };
     // With very many namespaces the versions would not fit in a message next to a unit, so they are omitted.
     if (JSON.stringify(seen).length > maxAsOfBytes) return null;
-    last = { seen, holds: { cluster: cluster(), versions: now.told } };
+    last = { seen, holds: { cluster: cluster(), versions: now.emitted } };
     return last;
   };
 }

@@ -22,12 +22,12 @@ interface World {
   readonly compiled: string[][];
   readonly statuses: StatusChange[];
   change(name: string, value: unknown, kind?: string): void;
-  tell(...events: ObjectEvent[]): void;
+  emit(...events: ObjectEvent[]): void;
 }
 
 async function started(...first: RawObject[]): Promise<World> {
   const world = begin(...first);
-  world.tell({ type: 'synced' });
+  world.emit({ type: 'synced' });
   await world.loop.started;
   world.clock.advance(1000);
   world.compiled.length = 0;
@@ -41,12 +41,12 @@ function begin(...first: RawObject[]): World {
   const compiled: string[][] = [];
   const statuses: StatusChange[] = [];
   const { promise, resolve } = Promise.withResolvers<void>();
-  let tell: (events: readonly ObjectEvent[]) => void = () => {};
+  let emit: (events: readonly ObjectEvent[]) => void = () => {};
   const loop = startLoop({
     isLive: (kind) => kind === 'EndpointSlice',
     source: {
       start(listener) {
-        tell = (events) => {
+        emit = (events) => {
           listener(events);
           if (events.some(({ type }) => type === 'synced')) resolve();
         };
@@ -65,9 +65,9 @@ function begin(...first: RawObject[]): World {
     log: silent,
   });
   const change = (name: string, value: unknown, kind?: string): void =>
-    tell([{ type: 'upsert', object: object(name, value, kind) }]);
-  for (const one of first) tell([{ type: 'upsert', object: one }]);
-  return { clock, store, loop, compiled, statuses, change, tell: (...events) => tell(events) };
+    emit([{ type: 'upsert', object: object(name, value, kind) }]);
+  for (const one of first) emit([{ type: 'upsert', object: one }]);
+  return { clock, store, loop, compiled, statuses, change, emit: (...events) => emit(events) };
 }
 
 describe('the loop', () => {
@@ -75,7 +75,7 @@ describe('the loop', () => {
     const world = begin(object('a', 1), object('b', 1));
     world.clock.advance(1000);
     expect(world.compiled).toEqual([]);
-    world.tell({ type: 'synced' });
+    world.emit({ type: 'synced' });
     await world.loop.started;
     expect(world.compiled).toEqual([['a', 'b']]);
   });
@@ -139,7 +139,7 @@ describe('the loop', () => {
 
   it('is settled even if only the findings of a file changed', async () => {
     const world = await started();
-    world.tell({
+    world.emit({
       type: 'diagnostics',
       place: 'web.yaml',
       diagnostics: [

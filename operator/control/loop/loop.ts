@@ -121,7 +121,7 @@ class ReconcileLoop implements Loop {
     // A connecting fleet sends a burst of acks, so batch them into one status update.
     this.cancelAcks ??= this.parts.clock.timer(
       Math.max(this.holdOff.quiet, this.acksResume - this.parts.clock.now()),
-      () => this.tellAcks(),
+      () => this.notifyAcks(),
     );
   }
 
@@ -216,7 +216,7 @@ class ReconcileLoop implements Loop {
     log.debug({ ...fields, durationMs: Math.round((clock.now() - begun) * 10) / 10 }, 'compiled');
   }
 
-  private tellAcks(): void {
+  private notifyAcks(): void {
     this.cancelAcks = null;
     const { acks, ackedUnits } = this;
     this.ackedUnits = new Set();

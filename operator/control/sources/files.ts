@@ -128,10 +128,10 @@ class FileSource implements ObjectSource {
   /** Resolves with true if a watch fires within `ms`. */
   private async woken(ms: number): Promise<boolean> {
     if (this.stopped.signal.aborted) return true;
-    const told = Promise.withResolvers<boolean>();
-    const timer = setTimeout(() => told.resolve(false), ms);
-    this.wake = () => told.resolve(true);
-    const result = await told.promise;
+    const wakeUp = Promise.withResolvers<boolean>();
+    const timer = setTimeout(() => wakeUp.resolve(false), ms);
+    this.wake = () => wakeUp.resolve(true);
+    const result = await wakeUp.promise;
     clearTimeout(timer);
     this.wake = () => {};
     return result;
@@ -178,7 +178,7 @@ class FileSource implements ObjectSource {
       if (due || known !== (await signatureOf(path.join(folder, one)))) changed.push(one);
     }
     addAll(events, await this.readFiles(folder, changed));
-    addAll(events, this.tellProblems(listing.problems));
+    addAll(events, this.problemEvents(listing.problems));
     // Full scans take at most 5% of the time, however many files there are.
     const now = performance.now();
     this.nextLook = now + Math.max(this.pollMs, 20 * (now - started));
@@ -192,7 +192,7 @@ class FileSource implements ObjectSource {
     this.unsettled.clear();
     const kept = this.signatures.size > 0 ? '; its previous objects are kept' : '';
     const problem: FileProblem = { code: 'FileUnreadable', message: `${reason}${kept}` };
-    return this.tellProblems(new Map([[path.basename(this.place), problem]]));
+    return this.problemEvents(new Map([[path.basename(this.place), problem]]));
   }
 
   private async readFiles(folder: string, places: readonly string[]): Promise<ObjectEvent[]> {
@@ -232,7 +232,7 @@ class FileSource implements ObjectSource {
   }
 
   /** Reports findings about paths that are not manifests. */
-  private tellProblems(problems: ReadonlyMap<string, FileProblem>): ObjectEvent[] {
+  private problemEvents(problems: ReadonlyMap<string, FileProblem>): ObjectEvent[] {
     const events: ObjectEvent[] = [];
     for (const place of this.problems.keys()) {
       if (problems.has(place)) continue;

@@ -56,7 +56,7 @@ export interface KubernetesSource extends ObjectSource {
 /** resourceVersions by kind, or by `kind/namespace` where namespaces are watched one by one. */
 export interface ObjectVersions {
   readonly seen: Readonly<Record<string, string>>;
-  readonly told: Readonly<Record<string, string>>;
+  readonly emitted: Readonly<Record<string, string>>;
 }
 
 export function kubernetesSource(options: KubernetesOptions): KubernetesSource {
@@ -69,7 +69,7 @@ interface Watched {
   readonly namespace: string;
   readonly listWatch: Pick<
     ListWatch<unknown>,
-    'run' | 'retry' | 'trouble' | 'stalled' | 'version' | 'told' | 'counts'
+    'run' | 'retry' | 'trouble' | 'stalled' | 'version' | 'emittedVersion' | 'counts'
   > &
     Disposable;
 }
@@ -115,7 +115,7 @@ class ClusterSource implements KubernetesSource {
     });
     this.referenced = new ReferencedObjects({
       fetch: (key, signal) => this.fetch(key, signal),
-      tell: (key, value) =>
+      onChange: (key, value) =>
         this.outbox.push(value === null ? { type: 'delete', key: keyIn(key) } : { type: 'upsert', object: value }),
       settled: (key) => this.released(key),
       failed: (key, error) => this.unreadable(key, error),
@@ -180,14 +180,15 @@ class ClusterSource implements KubernetesSource {
 
   versions(): ObjectVersions | null {
     const listing = this.watched.some(
-      ({ listWatch }) => listWatch.version === '' && listWatch.told !== '' && listWatch.trouble?.kind !== 'forbidden',
+      ({ listWatch }) =>
+        listWatch.version === '' && listWatch.emittedVersion !== '' && listWatch.trouble?.kind !== 'forbidden',
     );
     if (this.held.size > 0 || listing) return null;
     const of = (pick: (one: Watched) => string): Record<string, string> =>
       Object.fromEntries(
         this.watched.map((one): [string, string] => [placeOf(one), pick(one)]).filter(([, version]) => version !== ''),
       );
-    return { seen: of(({ listWatch }) => listWatch.version), told: of(({ listWatch }) => listWatch.told) };
+    return { seen: of(({ listWatch }) => listWatch.version), emitted: of(({ listWatch }) => listWatch.emittedVersion) };
   }
 
   counts(): ReadonlyMap<string, ListWatchCounts> {
@@ -233,20 +234,24 @@ class ClusterSource implements KubernetesSource {
 
   private listWatchOf(
     kind: ResourceKind,
-    shared: Omit<ListWatchOptions<never>, 'keep' | 'tell'>,
+    shared: Omit<ListWatchOptions<never>, 'keep' | 'onChange'>,
   ): Watched['listWatch'] {
     if (kind.kind === namespaceKind.kind) {
       const keep = (object: ApiObject): KeptNamespace => ({
         terminating: isTerminating(object.metadata),
         raw: this.keepsNamespaces ? readKept(kind, object).raw : null,
       });
-      return new ListWatch({ ...shared, keep, tell: (changes) => this.namespacesChanged(changes) });
+      return new ListWatch({ ...shared, keep, onChange: (changes) => this.namespacesChanged(changes) });
     }
     if (kind.fetch === 'referenced') {
-      return new ListWatch({ ...shared, keep: () => null, tell: (changes) => this.referableChanged(kind, changes) });
+      return new ListWatch({
+        ...shared,
+        keep: () => null,
+        onChange: (changes) => this.referableChanged(kind, changes),
+      });
     }
     const keep = (object: ApiObject): KeptObject => readKept(kind, object);
-    return new ListWatch({ ...shared, keep, tell: (changes) => this.objectsChanged(kind, changes) });
+    return new ListWatch({ ...shared, keep, onChange: (changes) => this.objectsChanged(kind, changes) });
   }
 
   /** A deleted namespace stays terminating, so that lagging watches cannot briefly bring its objects back. */

@@ -33,9 +33,9 @@ const naming = (name: string, ...files: string[]) => {
 
 /** The file as a pipeline sees it: its text, or its error. */
 function seen(owner: string, file: string): string | undefined {
-  const told = witness.objects.get(`File//Pipeline/default/${owner} ${file}`);
-  if (told === undefined) return undefined;
-  const { data, fault, remedy } = told.spec as Readonly<Record<string, string>>;
+  const reported = witness.objects.get(`File//Pipeline/default/${owner} ${file}`);
+  if (reported === undefined) return undefined;
+  const { data, fault, remedy } = reported.spec as Readonly<Record<string, string>>;
   return data === undefined ? `${fault}; ${remedy}` : Buffer.from(data, 'base64').toString();
 }
 

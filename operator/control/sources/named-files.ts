@@ -37,7 +37,7 @@ export async function readNamedFiles(
 ): Promise<ObjectEvent[]> {
   const { root, isFolder } = await rootOf(place);
   const typed = isFolder ? place : path.dirname(place);
-  const tell = async (owner: RawObject, reference: FileReference): Promise<ObjectEvent[]> => {
+  const eventsFor = async (owner: RawObject, reference: FileReference): Promise<ObjectEvent[]> => {
     const { file, code } = reference;
     const absolute = path.resolve(root, path.relative(typed, folderOf(owner)), file);
     if (reference.isFolder === true) {
@@ -45,16 +45,16 @@ export async function readNamedFiles(
       const served = events
         .filter(isAboutData)
         .filter((data) => isInside(value.folder, path.resolve(root, path.relative(typed, data.place))));
-      return [...served.map((data) => noManifest(data.place)), told(keyOf(owner), file, value)];
+      return [...served.map((data) => noManifest(data.place)), upsertEvent(keyOf(owner), file, value)];
     }
     const { inputs, value } = leaves(root, file, absolute)
       ? outside
       : await readNamed(root, { absolute, code }, portable);
     const places = ownFiles(inputs).map((input) => path.join(typed, path.relative(root, input)));
-    return [...places.map(noManifest), told(keyOf(owner), file, value)];
+    return [...places.map(noManifest), upsertEvent(keyOf(owner), file, value)];
   };
   const read = events.flatMap((event) =>
-    event.type === 'upsert' ? fileReferences(event.object, kinds).map((file) => tell(event.object, file)) : [],
+    event.type === 'upsert' ? fileReferences(event.object, kinds).map((file) => eventsFor(event.object, file)) : [],
   );
   return (await Promise.all(read)).flat();
 }
@@ -138,8 +138,8 @@ class NamingSource implements ObjectSource {
         (event.type === 'delete' && this.byOwner.has(keyOf(event.key))),
     );
     const forgets = events.some((event) => event.type === 'upsert' && this.byOwner.has(keyOf(event.object)));
-    if (this.waiting === 0 && !names && !forgets) this.tell(this.ofManifests(events));
-    else this.inTurn(async () => this.tell([...(await this.follow(events)), ...this.ofManifests(events)]));
+    if (this.waiting === 0 && !names && !forgets) this.emit(this.ofManifests(events));
+    else this.inTurn(async () => this.emit([...(await this.follow(events)), ...this.ofManifests(events)]));
   }
 
   /** A referenced file, such as a JSON file with keys, must not be reported as a manifest without `kind`. */
@@ -160,7 +160,7 @@ class NamingSource implements ObjectSource {
     });
   }
 
-  private tell(events: readonly ObjectEvent[]): void {
+  private emit(events: readonly ObjectEvent[]): void {
     const all = this.withoutServedData(events);
     if (all.length > 0 && !this.ended.signal.aborted) this.listener(all);
   }
@@ -209,12 +209,12 @@ class NamingSource implements ObjectSource {
       for (const [file, target] of after) {
         if (idOf(before.get(file)) === idOf(target)) continue;
         if (target.folder === undefined && leaves(this.root, file, target.absolute)) {
-          files.push(told(owner, file, outside.value));
+          files.push(upsertEvent(owner, file, outside.value));
           continue;
         }
         const named = this.files.get(idOf(target)) ?? (await this.open(target, files));
         named.names.set(`${owner} ${file}`, { owner, file });
-        files.push(told(owner, file, named.reading.value));
+        files.push(upsertEvent(owner, file, named.reading.value));
       }
     }
     return files;
@@ -285,9 +285,9 @@ class NamingSource implements ObjectSource {
     for (const named of this.files.values()) {
       if (!(await this.isSettled(named))) continue;
       Object.assign(named, await this.read(named, events));
-      for (const { owner, file } of named.names.values()) events.push(told(owner, file, named.reading.value));
+      for (const { owner, file } of named.names.values()) events.push(upsertEvent(owner, file, named.reading.value));
     }
-    this.tell(events);
+    this.emit(events);
     if (this.files.size > 0) this.lookIn(pollMs);
   }
 
@@ -346,7 +346,7 @@ function noManifest(place: string): ObjectEvent {
   return { type: 'diagnostics', place, diagnostics: [] };
 }
 
-function told(owner: string, file: string, spec: FileValue | FolderValue): ObjectEvent {
+function upsertEvent(owner: string, file: string, spec: FileValue | FolderValue): ObjectEvent {
   return fileEvent(namedFileKey(owner, file), spec);
 }
 

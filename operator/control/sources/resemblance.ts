@@ -2,7 +2,7 @@
 // A damaged manifest is an error, whereas another program's file may be skipped.
 
 import { isOtherGroup } from '#operator/resources/api-groups.ts';
-import { statedKinds } from '#operator/resources/documents.ts';
+import { writableKinds } from '#operator/resources/documents.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { isMapping, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -36,12 +36,12 @@ export function resemblesManifestText(text: string, kinds: Kinds): boolean {
     const apiVersion = /^apiVersion: *["']?([\w./-]+)/m.exec(document)?.[1];
     // With a second `apiVersion`, a separator is missing, and the other document may be ours.
     if (isOtherGroup(apiVersion, kinds) && document.match(/^apiVersion:/gm)?.length === 1) return false;
-    const stated = document.matchAll(/(?<![\w-])kind["']?\s*[:=\s]\s*["']?([A-Z]\w+)/g);
-    return [...stated].some(([, kind = '']) => isKnownKind(kind, kinds));
+    const declared = document.matchAll(/(?<![\w-])kind["']?\s*[:=\s]\s*["']?([A-Z]\w+)/g);
+    return [...declared].some(([, kind = '']) => isKnownKind(kind, kinds));
   });
 }
 
 function isKnownKind(kind: string, kinds: Kinds): boolean {
-  const known = [...statedKinds(kinds), 'GRPCServer'];
+  const known = [...writableKinds(kinds), 'GRPCServer'];
   return known.includes(kind) || nearest(kind, known) !== null;
 }

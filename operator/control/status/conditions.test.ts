@@ -29,7 +29,7 @@ const input = (change: Partial<ConditionInput> = {}): ConditionInput => ({
 const sessions = (...list: SessionAcks[]): { acks: AckState } => ({ acks: { sessions: list } });
 const programmed = (conditions: readonly Condition[]): Condition =>
   conditions.find(({ type }) => type === conditionTypes.programmed) as Condition;
-const told = ({ status, reason, message }: Condition): string => `${status} ${reason}: ${message}`;
+const reported = ({ status, reason, message }: Condition): string => `${status} ${reason}: ${message}`;
 const refusal = diagnostic('PortInUse', object, 'spec.port', 'port 8080 is in use');
 const wasTrue = conditionsOf(input());
 
@@ -49,13 +49,13 @@ describe('conditions', () => {
       diagnostic('BackendMissing', object, 'spec.rules[0].paths[0]', 'no backend'),
     ];
     const [accepted, resolved] = conditionsOf(input({ diagnostics }));
-    expect(told(accepted as Condition)).toBe('False InvalidField: spec.port: port is 0 (and 1 more)');
+    expect(reported(accepted as Condition)).toBe('False InvalidField: spec.port: port is 0 (and 1 more)');
     expect(resolved?.status).toBe('True');
   });
 
   it('keep Accepted true for a warning, and report it', () => {
     const diagnostics = [diagnostic('UnknownField', object, 'spec.a', 'no such field')];
-    expect(told(conditionsOf(input({ diagnostics }))[0] as Condition)).toBe(
+    expect(reported(conditionsOf(input({ diagnostics }))[0] as Condition)).toBe(
       'True AcceptedWithWarnings: spec.a: no such field',
     );
   });
@@ -64,14 +64,14 @@ describe('conditions', () => {
     const diagnostics = [diagnostic('PortNotExposed', object, 'spec.port', 'no port 81')];
     const conditions = conditionsOf(input({ diagnostics, units: new Map() }));
     expect(conditions.map(({ status }) => status)).toEqual(['True', 'True', 'False']);
-    expect(told(programmed(conditions))).toBe('False PortNotExposed: spec.port: no port 81');
+    expect(reported(programmed(conditions))).toBe('False PortNotExposed: spec.port: no port 81');
   });
 
   it('have ResolvedRefs false for a dangling reference, and leave Accepted alone', () => {
     const diagnostics = [diagnostic('PipelineNotFound', object, 'spec.rules[0].paths[0].backend', 'no p')];
     const [accepted, resolved] = conditionsOf(input({ diagnostics }));
     expect(accepted?.status).toBe('True');
-    expect(told(resolved as Condition)).toBe('False PipelineNotFound: spec.rules[0].paths[0].backend: no p');
+    expect(reported(resolved as Condition)).toBe('False PipelineNotFound: spec.rules[0].paths[0].backend: no p');
   });
 
   it.each([
@@ -123,7 +123,7 @@ describe('conditions', () => {
       'True Programmed: ',
     ],
   ])('set Programmed correctly when %s', (_, acks, expected) => {
-    expect(told(programmed(conditionsOf(input(acks))))).toBe(expected);
+    expect(reported(programmed(conditionsOf(input(acks))))).toBe(expected);
   });
 
   it('have Programmed false, with a reason, if there is nothing to run', () => {
@@ -155,7 +155,7 @@ describe('conditions', () => {
 
   it('report a rejection even if it has no findings', () => {
     const conditions = conditionsOf(input(sessions(session({ rejected: new Map([[unit, []]]) }))));
-    expect(told(programmed(conditions))).toBe('False BuildFailed: The proxy gave no reason. (1 of 1 proxy)');
+    expect(reported(programmed(conditions))).toBe('False BuildFailed: The proxy gave no reason. (1 of 1 proxy)');
   });
 });
 

@@ -125,12 +125,12 @@ function accepted({ generation, diagnostics }: ConditionInput, refused: readonly
   const about = { type: conditionTypes.accepted, observedGeneration: generation };
   const [first] = refused;
   if (first !== undefined) {
-    return { ...about, status: 'False', reason: conditionReasons.of(first.code), message: told(refused) };
+    return { ...about, status: 'False', reason: conditionReasons.of(first.code), message: formatFindings(refused) };
   }
   const warnings = diagnostics.filter(({ severity }) => severity === 'warning');
   return warnings.length === 0
     ? { ...about, status: 'True', reason: conditionReasons.accepted, message: '' }
-    : { ...about, status: 'True', reason: conditionReasons.acceptedWithWarnings, message: told(warnings) };
+    : { ...about, status: 'True', reason: conditionReasons.acceptedWithWarnings, message: formatFindings(warnings) };
 }
 
 function resolvedRefs({ generation }: ConditionInput, unresolved: readonly Diagnostic[]): Condition {
@@ -138,7 +138,7 @@ function resolvedRefs({ generation }: ConditionInput, unresolved: readonly Diagn
   const [first] = unresolved;
   return first === undefined
     ? { ...about, status: 'True', reason: conditionReasons.resolvedRefs, message: '' }
-    : { ...about, status: 'False', reason: conditionReasons.of(first.code), message: told(unresolved) };
+    : { ...about, status: 'False', reason: conditionReasons.of(first.code), message: formatFindings(unresolved) };
 }
 
 export function programmed(input: ConditionInput, errors: readonly Diagnostic[]): Condition {
@@ -151,13 +151,13 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
     message,
   });
   const unserved = input.diagnostics.find(({ code }) => aboutServing.has(code));
-  if (unserved !== undefined) return no(conditionReasons.of(unserved.code), told([unserved]));
+  if (unserved !== undefined) return no(conditionReasons.of(unserved.code), formatFindings([unserved]));
   const waiting = input.diagnostics.filter(({ code }) => code === 'HostPending');
   if (waiting.length > 0)
-    return { ...about, status: 'Unknown', reason: conditionReasons.pending, message: told(waiting) };
+    return { ...about, status: 'Unknown', reason: conditionReasons.pending, message: formatFindings(waiting) };
   if (input.idle === true) {
     return errors.length > 0
-      ? no(conditionReasons.refused, told(errors))
+      ? no(conditionReasons.refused, formatFindings(errors))
       : no(conditionReasons.unused, 'Not in use: other objects take precedence for all of its requests.');
   }
   if (units.size === 0) {
@@ -175,7 +175,7 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
     const { diagnostics, by } = rejection;
     const [first] = diagnostics;
     const why = first === undefined ? conditionReasons.of('BuildFailed') : conditionReasons.of(first.code);
-    return no(why, `${told(diagnostics)} (${by} of ${counted(proxies, 'proxy', 'proxies')})`);
+    return no(why, `${formatFindings(diagnostics)} (${by} of ${counted(proxies, 'proxy', 'proxies')})`);
   }
   const current = sizeOf(relevant.filter(({ first }) => runsAll(first, units)));
   if (proxies > 0 && current === proxies) {
@@ -235,7 +235,7 @@ function firstRejection(
 }
 
 /** The first finding and the count of the rest, because a condition's message is shown on one line. */
-function told(diagnostics: readonly Diagnostic[]): string {
+function formatFindings(diagnostics: readonly Diagnostic[]): string {
   const [text = 'The proxy gave no reason.', ...more] = new Set(diagnostics.map(findingText));
   return more.length === 0 ? text : `${text} (and ${more.length} more)`;
 }

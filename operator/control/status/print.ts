@@ -40,20 +40,20 @@ function furtherFindings({ diagnostics }: ObjectStatus, state: string, where: (p
 export function conditionsSummary(conditions: readonly Condition[]): string {
   const parts: string[] = [];
   for (const { type, status, reason, message } of conditions) {
-    const told = message === '' ? '' : `, ${message}`;
+    const suffix = message === '' ? '' : `, ${message}`;
     // There is no need to add that a rejected object does not run.
     if (type === conditionTypes.programmed && reason === conditionReasons.refused && parts.length > 0) continue;
-    if (type === conditionTypes.programmed) parts.push(programmedText(status, reason, told));
+    if (type === conditionTypes.programmed) parts.push(programmedText(status, reason, suffix));
     else if (status === 'False')
-      parts.push(`${type === conditionTypes.accepted ? 'not accepted' : 'unresolved'} (${reason})${told}`);
-    else if (message !== '') parts.push(`accepted with warnings${told}`);
+      parts.push(`${type === conditionTypes.accepted ? 'not accepted' : 'unresolved'} (${reason})${suffix}`);
+    else if (message !== '') parts.push(`accepted with warnings${suffix}`);
   }
   return parts.join('; ');
 }
 
-function programmedText(status: Condition['status'], reason: string, told: string): string {
+function programmedText(status: Condition['status'], reason: string, suffix: string): string {
   if (status === 'True') return 'live';
-  return status === 'Unknown' ? `${reason.toLowerCase()}${told}` : `not programmed (${reason})${told}`;
+  return status === 'Unknown' ? `${reason.toLowerCase()}${suffix}` : `not programmed (${reason})${suffix}`;
 }
 
 function titleOf(key: string): string {

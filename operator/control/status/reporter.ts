@@ -35,10 +35,10 @@ const maxLines = 100;
 const clockMs = 3_600_000;
 
 export function startReporter(parts: ReporterParts): Reporter {
-  const { statuses, store, print, timer, changed: tellAlso, whole = () => true } = parts;
+  const { statuses, store, print, timer, changed: onChanged, whole = () => true } = parts;
   const changed = new Map<string, ObjectStatus | null>();
   /** What was printed last, by object or file. */
-  const told = new Map<string, string>();
+  const printed = new Map<string, string>();
   /** Objects edited since their last line was printed. */
   const edited = new Set<string>();
   let cancel: (() => void) | null = null;
@@ -46,7 +46,7 @@ export function startReporter(parts: ReporterParts): Reporter {
   /** How many times each object's report was postponed. */
   const postponed = new Map<string, number>();
 
-  const tell = (): void => {
+  const flush = (): void => {
     cancel = null;
     const objects = new Map<string, ObjectStatus | null>();
     for (const [key, status] of changed) {
@@ -60,8 +60,8 @@ export function startReporter(parts: ReporterParts): Reporter {
       changed.delete(key);
       postponed.delete(key);
     }
-    if (changed.size > 0) cancel = timer(settleMs, tell);
-    const lines = [...fileLines(store, told), ...objectLines(objects, { store, statuses, told, edited })];
+    if (changed.size > 0) cancel = timer(settleMs, flush);
+    const lines = [...fileLines(store, printed), ...objectLines(objects, { store, statuses, printed, edited })];
     for (const line of lines.slice(0, maxLines)) print(line);
     if (lines.length > maxLines) print(`and ${lines.length - maxLines} more`);
   };
@@ -77,8 +77,8 @@ export function startReporter(parts: ReporterParts): Reporter {
       changed.set(key, status);
     }
     for (const [key, status] of updated) changed.set(key, status);
-    tellAlso?.(updated, change);
-    cancel ??= timer(settleMs, tell);
+    onChanged?.(updated, change);
+    cancel ??= timer(settleMs, flush);
   };
   const tick = (): void => {
     update({ clock: true });
@@ -123,9 +123,9 @@ function objectLines(
   {
     store,
     statuses,
-    told,
+    printed,
     edited,
-  }: { store: Store; statuses: StatusTable; told: Map<string, string>; edited: Set<string> },
+  }: { store: Store; statuses: StatusTable; printed: Map<string, string>; edited: Set<string> },
 ): string[] {
   const lines: string[] = [];
   const byKey = [...changed].toSorted(([a], [b]) => (a < b ? -1 : 1));
@@ -143,28 +143,28 @@ function objectLines(
       (one) => statuses.summaryOf(one),
     );
     const anew = edited.delete(key);
-    if ((told.get(key) === line && !anew) || (status === null && !told.has(key))) continue;
-    if (status === null) told.delete(key);
-    else told.set(key, line);
+    if ((printed.get(key) === line && !anew) || (status === null && !printed.has(key))) continue;
+    if (status === null) printed.delete(key);
+    else printed.set(key, line);
     lines.push(line);
   }
   return lines;
 }
 
 /** Findings about input that is not an object. File keys have no kind prefix, so they cannot collide. */
-function fileLines(store: Store, told: Map<string, string>): string[] {
+function fileLines(store: Store, printed: Map<string, string>): string[] {
   const lines: string[] = [];
   const now = store.placeDiagnostics();
-  for (const key of told.keys()) {
+  for (const key of printed.keys()) {
     if (!key.startsWith(filePrefix) || now.has(key.slice(filePrefix.length))) continue;
-    told.delete(key);
+    printed.delete(key);
     lines.push(visible(`${key.slice(filePrefix.length)}: readable again`));
   }
   for (const [place, diagnostics] of now) {
     // A file name is untrusted text too.
     const line = diagnostics.map(({ code, message }) => visible(`${placed(place, message)} (${code})`)).join('\n');
-    if (told.get(filePrefix + place) === line) continue;
-    told.set(filePrefix + place, line);
+    if (printed.get(filePrefix + place) === line) continue;
+    printed.set(filePrefix + place, line);
     lines.push(line);
   }
   return lines;

@@ -376,8 +376,8 @@ describe('an administrator', () => {
 describe('whatever the tenants claim', () => {
   const hosts = ['x.a.t', 'y.a.t', 'x.b.a.t', 'b.a.t', '*.a.t', '*.b.a.t', '*.t', 'x.u'];
   const namespace = fc.constantFrom('a', 'b', 'c');
-  const stated = fc.uniqueArray(fc.constantFrom(...hosts), { minLength: 1, maxLength: 3 });
-  const servers = fc.array(fc.tuple(namespace, stated), { minLength: 2, maxLength: 6 });
+  const claimed = fc.uniqueArray(fc.constantFrom(...hosts), { minLength: 1, maxLength: 3 });
+  const servers = fc.array(fc.tuple(namespace, claimed), { minLength: 2, maxLength: 6 });
   const grants = fc.array(fc.tuple(namespace, namespace), { maxLength: 3 });
   const edits = fc.array(fc.tuple(fc.nat(5), fc.constantFrom(...hosts)), { maxLength: 4 });
 

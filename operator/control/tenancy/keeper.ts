@@ -58,7 +58,7 @@ export class HostKeeper implements Disposable {
   failedWrites = 0;
   private readonly deps: KeeperDeps;
   private readonly slots: readonly Slot[];
-  private tell: (index: number, shard: RecordShard) => void = () => undefined;
+  private onShard: (index: number, shard: RecordShard) => void = () => undefined;
   private state: 'new' | 'idle' | 'writing' | 'ended' = 'new';
   private failures = 0;
   private next: { readonly at: number; readonly cancel: () => void } | null = null;
@@ -96,10 +96,10 @@ export class HostKeeper implements Disposable {
     return counts;
   }
 
-  /** Calls `tell` with each shard, now and when it changes. Once started, compile must have the shard when `tell` returns. */
-  follow(tell: (index: number, shard: RecordShard) => void): void {
-    this.tell = tell;
-    for (const [index, { shard }] of this.slots.entries()) if (shard !== null) tell(index, shard);
+  /** Calls `onShard` with each shard, now and when it changes. Once started, compile must have the shard when `onShard` returns. */
+  follow(onShard: (index: number, shard: RecordShard) => void): void {
+    this.onShard = onShard;
+    for (const [index, { shard }] of this.slots.entries()) if (shard !== null) onShard(index, shard);
   }
 
   take(claims: ReadonlyMap<string, HostClaim | null>): void {
@@ -149,7 +149,7 @@ export class HostKeeper implements Disposable {
     if (shard !== null) {
       if (slot.shard !== null) this.logChanges(slot.shard, shard);
       slot.shard = shard;
-      this.tell(index, shard);
+      this.onShard(index, shard);
     }
     this.schedule(0);
   }

@@ -82,8 +82,8 @@ function claims(object: TypedObject, { add, source, tenancy }: ClaimContext): vo
 
 function whyNotOurClass({ annotations }: RawObject, served: string | null): string | null {
   if (served === null) return 'Knative Ingresses are not read; set `knative.enabled: true` in the values of the chart';
-  const stated = knativeClassOf(annotations);
-  if (stated === served) return null;
-  const reason = stated === '' ? 'it has no class' : `its class is ${quotedClass(stated)}`;
+  const configured = knativeClassOf(annotations);
+  if (configured === served) return null;
+  const reason = configured === '' ? 'it has no class' : `its class is ${quotedClass(configured)}`;
   return `${reason}; set the annotation ${knativeClassAnnotation} to ${served} to have it served here`;
 }

@@ -76,7 +76,7 @@ function translate(spec: KnativeIngressSpec, namespace: string): KnativeRoutes {
     );
   }
   let room = knativeBounds.hosts;
-  const rules = spec.rules.flatMap(({ hosts: stated, visibility, http }, index): KnativeRule[] => {
+  const rules = spec.rules.flatMap(({ hosts: configured, visibility, http }, index): KnativeRule[] => {
     if (room <= 0) return [];
     const at = ['spec', 'rules', index];
     const isPublic = visibility === '' || visibility === 'ExternalIP';
@@ -84,8 +84,8 @@ function translate(spec: KnativeIngressSpec, namespace: string): KnativeRoutes {
       const message = `${quoted(visibility)} is unknown, so the rule is not public; use ExternalIP or ClusterLocal`;
       refuse([...at, 'visibility'], message);
     }
-    const hosts = hostsOf(stated.slice(0, room), [...at, 'hosts'], refuse);
-    room -= Math.max(1, stated.length);
+    const hosts = hostsOf(configured.slice(0, room), [...at, 'hosts'], refuse);
+    room -= Math.max(1, configured.length);
     const written = http?.paths ?? [];
     if (written.length === 0) refuse([...at, 'http'], 'there is no path, so the hosts answer 503; add one to `paths`');
     const paths =
@@ -110,9 +110,9 @@ function excessOf({ rules }: KnativeIngressSpec): string | null {
   return over === undefined ? null : `there are ${over[1]} ${over[0]}, and the limit is ${over[2]}`;
 }
 
-function hostsOf(stated: readonly string[], at: FieldPath, refuse: Refuse): string[] {
-  if (stated.length === 0) refuse(at, 'there is no host, so the rule is not served; add one');
-  const hosts = stated.flatMap((written, index) => {
+function hostsOf(configured: readonly string[], at: FieldPath, refuse: Refuse): string[] {
+  if (configured.length === 0) refuse(at, 'there is no host, so the rule is not served; add one');
+  const hosts = configured.flatMap((written, index) => {
     const host = hostName(written);
     if (host.length <= 253 && /^(\*\.)?[-\w]+(\.[-\w]+)*$/.test(host)) return [host];
     refuse([...at, index], `${quoted(written)} is not a host name; use one such as shop.example.com, without a port`);

@@ -26,10 +26,10 @@ export function issuerOf({ directoryURL, profile = '' }: ManagerSpec): string {
 function renewalTime({ notBefore, notAfter, suggestedAt, at }: Issued, { renewBefore }: ManagerSpec): number {
   const lifetime = notAfter - notBefore;
   const usual = suggestedAt ?? notAfter - lifetime / (lifetime < 10 * day ? 2 : 3);
-  const stated = notAfter - Math.min(durationMs(renewBefore ?? '0s'), lifetime / 2);
+  const configured = notAfter - Math.min(durationMs(renewBefore ?? '0s'), lifetime / 2);
   // The lower bound keeps a CA whose clock or advice is wrong from causing a loop.
   return Math.max(
-    Math.min(usual, stated, notAfter - lifetime / 10),
+    Math.min(usual, configured, notAfter - lifetime / 10),
     at + Math.min(Math.max(lifetime / 10, 1000), hour),
   );
 }

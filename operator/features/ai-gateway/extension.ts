@@ -60,8 +60,8 @@ export const aiGateway: Extension = {
   options: (settings) => ({ aiGateway: settings.aiGateway }),
   compile: {
     outputs: { AIGatewayController: controllerCell },
-    claims({ kind: stated, namespace, name, createdAt }, { add }) {
-      if (stated === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
+    claims({ kind: configured, namespace, name, createdAt }, { add }) {
+      if (configured === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
     },
     provides: [provide(filterExpansions, expansion)],
   },

@@ -10,7 +10,7 @@ import { revisionClaim, functionRevisions } from './compile/revisions.ts';
 import { functionTarget } from './compile/target.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { routeChecks } from '#operator/compile/routes/age-warnings.ts';
-import { filterExpansions, statedHosts, functionTargets } from '#operator/compile/hooks.ts';
+import { filterExpansions, configuredHosts, functionTargets } from '#operator/compile/hooks.ts';
 import { hostMatches } from '#operator/dialects/ingress/compile/claims.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import { addMember } from '#operator/dialects/ingress/compile/compile.ts';
@@ -91,7 +91,7 @@ const compile: CompileHooks = {
       if (object.kind !== 'FunctionSpec') return [];
       return [{ restricts: false, through: [{ kind: 'Pipeline', name: object.spec.route.pipelineRef?.name ?? '' }] }];
     }),
-    provide(statedHosts, (object) =>
+    provide(configuredHosts, (object) =>
       (object.kind === 'FunctionSpec' ? functionMember(object).hosts : []).map(({ host, field }) => ({
         match: hostMatches(host)[0] ?? null,
         path: field,

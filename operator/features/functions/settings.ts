@@ -15,7 +15,7 @@ export const functionFields = {
     .prefault('')
     .describe('namespaces of the cluster in which functions may run, comma-separated; default: none'),
   functionRuntimes: names(/^(inline|container|knative)$/, 'inline, container or knative, separated by commas')
-    .transform((stated) => runtimes.filter((runtime) => stated.includes(runtime)))
+    .transform((configured) => runtimes.filter((runtime) => configured.includes(runtime)))
     .prefault('inline')
     .describe('runtimes that functions may use there, comma-separated: inline, container, knative'),
   functionServiceAccounts: names(/^[a-z0-9][-.a-z0-9]{0,252}$/, 'names of ServiceAccounts, separated by commas')

@@ -79,7 +79,7 @@ export async function startFunctions(context: StartContext): Promise<Running> {
       if (fleet === null) return;
       registerFunctionMetrics(metrics, functions);
       if (backend !== null) registerScalingMetrics(metrics, backend.scaling);
-      fleet.sharing.listens('functions', (report) => backend?.scaling.hear(report));
+      fleet.sharing.listens('functions', (report) => backend?.scaling.onReport(report));
       fleet.sharing.listens('runners', (report) => {
         if (sameValue(runners.get(report.fleet), report.values)) return;
         runners.set(report.fleet, report.values);
@@ -104,9 +104,9 @@ function gatewayOf(ingress: IngressOptions, host: string, offset = 0): Gateway {
 
 function policyFlags(settings: ConnectSettings): string[] {
   const { restrictUpstreams, allowUpstreams, refuseUpstreams = [], clusterNetworks = [] } = settings;
-  const stated = Object.entries({ allowUpstreams, refuseUpstreams, clusterNetworks }).filter(
+  const configured = Object.entries({ allowUpstreams, refuseUpstreams, clusterNetworks }).filter(
     ([, list]) => list.length > 0,
   );
-  const lists = stated.map(([key, list]) => `${flagOf(key)}=${list.join(',')}`);
+  const lists = configured.map(([key, list]) => `${flagOf(key)}=${list.join(',')}`);
   return restrictUpstreams ? ['--restrict-upstreams', ...lists] : lists;
 }

@@ -33,7 +33,7 @@ export function assumedPods(objects: readonly RawObject[], className: string | u
   return objects.flatMap(({ kind, namespace, name, spec }) => {
     const service = kind === 'Service' && labelled.has(namespace) ? serviceSchema.safeParse(spec).data : undefined;
     if (service === undefined) return [];
-    const [account] = accountsOf(statedService(objects, { namespace, name }) ?? { name });
+    const [account] = accountsOf(configuredService(objects, { namespace, name }) ?? { name });
     const ports = service.ports.flatMap(({ targetPort, port }) =>
       typeof targetPort === 'string' ? { name: targetPort, port } : [],
     );
@@ -153,10 +153,10 @@ function receiverOf(
   const pod = pods.find(({ namespace, services }) => services.some((name) => `${namespace}/${name}` === service));
   const object = objects.find(({ kind, namespace, name }) => kind === 'Service' && `${namespace}/${name}` === service);
   const spec = serviceSchema.safeParse(object?.spec).data;
-  const stated =
+  const configured =
     spec?.clusterIPs[0] === 'None' ? { targetPort: number } : spec?.ports.find(({ port }) => port === number);
-  if (pod === undefined || stated === undefined) return null;
-  const { targetPort = number } = stated;
+  if (pod === undefined || configured === undefined) return null;
+  const { targetPort = number } = configured;
   const port =
     typeof targetPort === 'number' ? targetPort : pod.spec.ports.find(({ name }) => name === targetPort)?.port;
   return port === undefined ? null : { pod, port };
@@ -171,7 +171,7 @@ function withOnlyRule(units: Units, names: Readonly<Record<'listener' | 'owner' 
     .set(rule.name, { ...rule, content: { ...rule.content, hosts: [] } });
 }
 
-export function statedService(
+export function configuredService(
   objects: readonly RawObject[],
   { namespace, name }: MeshServiceName,
 ): MeshService | undefined {

@@ -3,7 +3,7 @@
 import { workloadId } from '#proxy/common/contract/mesh-identity.ts';
 import { type MeshServiceName, sidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
-import { askIntercepting, asSeenBy, type Call, statedService, type Units } from './explain-interception.ts';
+import { askIntercepting, asSeenBy, type Call, configuredService, type Units } from './explain-interception.ts';
 import { accountsOf, referredService } from './resources/service-mesh.ts';
 import { type Explain, hostOf, type ListenerAnswer } from '#operator/admin/explain/request.ts';
 
@@ -22,7 +22,7 @@ export function askSidecars(units: Units, { from, request, objects }: Call, expl
   const [, namespace, name] =
     /^pipeline\/ServiceMesh\/([^/]+)\/([^/]+)\/outgoing/.exec(sent.pipeline?.name ?? '') ?? [];
   if (namespace === undefined || name === undefined) return [sent];
-  const [account = ''] = accountsOf(statedService(objects, caller) ?? { name: caller.name });
+  const [account = ''] = accountsOf(configuredService(objects, caller) ?? { name: caller.name });
   const seen = asSeenBy(units, `rule/mesh/${namespace}/${name}/incoming`, workloadId(caller.namespace, account));
   const received = { url, ...explain(seen, sidecarListener({ namespace, name }, 'incoming'), question) };
   if (received.pipeline?.name.endsWith('/incoming/forbidden') !== true) return [sent, received];

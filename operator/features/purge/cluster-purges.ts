@@ -82,15 +82,15 @@ async function confirm(
   const { kind, namespace, name } = object;
   const { group = '', version = '' } = kinds.get(kind) ?? {};
   const complete = receipt.failures.length === 0;
-  const told = {
+  const draft = {
     about: { apiVersion: `${group}/${version}`, kind, namespace, name, uid: uidOf(keyOf(object)) },
     reason: complete ? 'CachePurged' : 'CachePurgeIncomplete',
     action: 'Purge',
     note: noteOf([summaryOf(receipt), ...receipt.failures].join('; ')),
   };
-  const key = eventKey(told, `${id} ${className} ${replica}`);
+  const key = eventKey(draft, `${id} ${className} ${replica}`);
   const body = {
-    ...eventBody(key, told, { now: client.serverClock.now(), instance: podName || 'operator' }),
+    ...eventBody(key, draft, { now: client.serverClock.now(), instance: podName || 'operator' }),
     type: complete ? 'Normal' : 'Warning',
     metadata: { name: eventName(key), labels: { [purgeKey]: id }, annotations: { [purgeKey]: JSON.stringify(full) } },
   };

@@ -45,9 +45,9 @@ export const registries: Extension = {
   kinds: [kind],
   rbac: [readerOf(kind), statusWriterOf(kind, 'ServiceRegistries get no conditions')],
   fromDocument(document, location, kinds) {
-    const stated = String(document['kind']);
-    const isRegistry = isEasegressRegistry(stated) && !isOtherGroup(document['apiVersion'], kinds);
-    return isRegistry ? readDocument(serviceRegistryOf(stated, document), location, kinds) : null;
+    const declared = String(document['kind']);
+    const isRegistry = isEasegressRegistry(declared) && !isOtherGroup(document['apiVersion'], kinds);
+    return isRegistry ? readDocument(serviceRegistryOf(declared, document), location, kinds) : null;
   },
   flags: { operator: registryFields },
   options: (settings) => ({ registries: settings.registries }),

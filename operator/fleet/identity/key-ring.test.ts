@@ -55,12 +55,12 @@ describe('the rotation of a CA', () => {
     // It does not issue until it is announced, however long that takes, because proxies would not know it.
     expect(turned(asked, { ...facts, now: start + day, announced: old.certificate })).toBe(asked);
 
-    const told = turned(asked, { ...facts, announced: bundleOf(asked) });
-    expect(told.nextFrom).toBe(start + overlapMs);
-    expect(turned(told, { ...facts, now: start + overlapMs - 1 })).toBe(told);
-    expect(bundleOf(told)).toBe(bundleOf(asked));
+    const reported = turned(asked, { ...facts, announced: bundleOf(asked) });
+    expect(reported.nextFrom).toBe(start + overlapMs);
+    expect(turned(reported, { ...facts, now: start + overlapMs - 1 })).toBe(reported);
+    expect(bundleOf(reported)).toBe(bundleOf(asked));
 
-    const issuing = turned(told, { ...facts, now: start + overlapMs });
+    const issuing = turned(reported, { ...facts, now: start + overlapMs });
     expect(issuing.issuing).toBe(asked.next);
     expect(certificates(issuing)).toEqual([asked.next?.certificate, old.certificate]);
     expect(turned(issuing, { ...facts, now: start + 2 * overlapMs - 1 })).toBe(issuing);

@@ -122,10 +122,10 @@ describe('a hostile proxy', () => {
     const [row] = operator.sessions.rows();
     expect(row?.version).toBe(version);
     const session = operator.sessions.find(row?.session ?? '');
-    const told = [...(session?.rejected ?? [])];
-    expect(told.map(([unit]) => unit)).toEqual(['rule/a']);
-    expect(told[0]?.[1]).toHaveLength(8);
-    expect(told[0]?.[1][0]?.message).toHaveLength(2048);
+    const reported = [...(session?.rejected ?? [])];
+    expect(reported.map(([unit]) => unit)).toEqual(['rule/a']);
+    expect(reported[0]?.[1]).toHaveLength(8);
+    expect(reported[0]?.[1][0]?.message).toHaveLength(2048);
   });
 
   it('is disconnected long before memory runs out if it sends an endless table', async () => {

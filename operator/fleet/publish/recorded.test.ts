@@ -35,14 +35,14 @@ describe.each(readdirSync(folder))('the recorded session %s', (file) => {
     const sessions = new Sessions({ log: silent, build: '0.1.0' });
     sessions.publish(delta(unitsOf(lines)));
     sessions.shareTickets({ epoch: 41_000, bytes: Buffer.alloc(32, 7) });
-    const heard: ToProxy[] = [];
-    const outlet = { send: (message: ToProxy) => heard.push(structuredClone(message)) > 0, close: () => {} };
+    const received: ToProxy[] = [];
+    const outlet = { send: (message: ToProxy) => received.push(structuredClone(message)) > 0, close: () => {} };
     const identity = { name: 'p', audiences: ['default'], validForMs: null };
     const session = sessions.open(identity, outlet, () => Promise.resolve(identity));
     for (const { from, message } of lines) if (from === 'proxy') session?.receive(message);
     const recorded = lines.flatMap(({ from, message }) => (from === 'operator' ? [message] : []));
     session?.end('session lifetime');
-    expect(heard.map(withoutChance)).toEqual(recorded.map(withoutChance));
+    expect(received.map(withoutChance)).toEqual(recorded.map(withoutChance));
   });
 });
 

@@ -19,13 +19,15 @@ function operator() {
   sessions.publish(delta([...listeners, ownerUnit('owner/a', 'listener/default/*:80'), ...functions]));
   const join = (audience: string, uid = audience) => {
     const identity = { name: uid, audiences: [audience], validForMs: null, pod: { namespace: 'n', name: uid, uid } };
-    const heard: ToProxy[] = [];
-    const outlet = { send: (message: ToProxy) => heard.push(message) > 0, close: () => {} };
+    const received: ToProxy[] = [];
+    const outlet = { send: (message: ToProxy) => received.push(message) > 0, close: () => {} };
     const session = sessions.open(identity, outlet, () => Promise.resolve(identity));
     const self = { build: 'b', proxy: uid, unitKinds: ['listener', 'certificate', 'function'], filterKinds: [] };
     session?.receive({ type: 'hello', protocol: protocolVersion, ...self, version: '', digest: '0-0' });
-    const units = heard.flatMap((message) => (message.type === 'units' ? message.units.map(({ name }) => name) : []));
-    return { session, heard, units };
+    const units = received.flatMap((message) =>
+      message.type === 'units' ? message.units.map(({ name }) => name) : [],
+    );
+    return { session, received, units };
   };
   return { sessions, changes, join, [Symbol.dispose]: () => sessions.end('over') };
 }
@@ -36,7 +38,7 @@ describe('the session of a runner', () => {
     const [runner, proxy] = [world.join(shop, 'r'), world.join('default')];
     world.sessions.shareTickets({ epoch: 2, bytes: Buffer.alloc(32, 8) });
     expect(runner.units).toEqual(['function/shop/a-00001']);
-    expect(runner.heard.map(({ type }) => type)).toEqual(['welcome', 'delta', 'units', 'commit']);
+    expect(runner.received.map(({ type }) => type)).toEqual(['welcome', 'delta', 'units', 'commit']);
     expect(proxy.units.toSorted()).toEqual(['listener/default/*:80', 'owner/a']);
   });
 

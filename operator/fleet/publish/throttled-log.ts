@@ -37,9 +37,9 @@ export class ThrottledLog {
     if (known === undefined && this.byAddress.size >= this.maxEntries) return;
     this.byAddress.delete(address);
     this.byAddress.set(address, { at: now, untold: 0 });
-    const untold = known === undefined ? {} : { untold: known.untold };
+    const suppressedField = known === undefined ? {} : { untold: known.untold };
     // The address of a connection reset by its peer is unavailable, so all such connections share a line.
-    this.log.warn({ ...(address === '' ? {} : { address }), ...fields, ...untold }, message);
+    this.log.warn({ ...(address === '' ? {} : { address }), ...fields, ...suppressedField }, message);
   }
 
   /** Evicts entries older than a minute, which no longer suppress anything. */

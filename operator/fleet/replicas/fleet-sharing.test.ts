@@ -35,7 +35,7 @@ class Proxy extends FakeSink {
     this.fleet.reports('requests', () => this.load);
   }
 
-  get heard(): unknown {
+  get received(): unknown {
     return this.fleet.state('requests')?.values;
   }
 }
@@ -73,7 +73,7 @@ it.runIf(isLinux)(
     await connect(p, leader);
     const source = await connect(q, follower);
     const sum = { web: 3, api: 10 };
-    for (const proxy of [p, q]) await until('it has heard of both', () => same(proxy.heard, sum));
+    for (const proxy of [p, q]) await until('it has heard of both', () => same(proxy.received, sum));
     expect(q.fleet.state('requests')?.proxies).toBe(2);
 
     const metrics = createMetrics(silent);
@@ -84,19 +84,19 @@ it.runIf(isLinux)(
     expect(page).toContain('easegress_operator_fleet_keys_dropped{topic="requests"} 0');
 
     q.load = { web: 5 };
-    await until('the change has come to the other one', () => same(p.heard, { web: 6, api: 10 }));
+    await until('the change has come to the other one', () => same(p.received, { web: 6, api: 10 }));
 
     // The other operator takes the lead, and the previous leader reports to it.
     lead(follower);
     p.load = { web: 7 };
-    await until('the new leader merges', () => same(q.heard, { web: 12 }));
+    await until('the new leader merges', () => same(q.received, { web: 12 }));
 
     // Without a leader, the last values received are kept.
     for (const each of replicas) each.election.decide('', each.identity);
     await source[Symbol.asyncDispose]();
     p.load = { web: 100 };
     await until('many rounds have gone by', () => (p.fleet.state('requests')?.ageMs ?? 0) > 1_000);
-    expect([p.heard, q.heard]).toEqual([{ web: 12 }, { web: 12 }]);
+    expect([p.received, q.received]).toEqual([{ web: 12 }, { web: 12 }]);
   },
 );
 

@@ -35,9 +35,9 @@ const urgentGapMs = 20;
 export interface Replicas {
   readonly leading: boolean;
   /** Used by the leader. */
-  tellAll(message: FleetMessage): void;
+  sendToAll(message: FleetMessage): void;
   /** Used by followers. */
-  tellLeader(message: FleetMessage): void;
+  sendToLeader(message: FleetMessage): void;
 }
 
 type OwnProxies = Pick<Sessions, 'reported' | 'share'>;
@@ -92,11 +92,11 @@ export class FleetSharing implements Disposable {
     this.others.relays.set(topic, listener);
     sessions.reported.relays.set(topic, (place, values) => {
       if (replicas === null || replicas.leading) listener(place, values);
-      else replicas.tellLeader(messageOf({ place, values, proxies: 1, dropped: 0 }));
+      else replicas.sendToLeader(messageOf({ place, values, proxies: 1, dropped: 0 }));
     });
     return (place, values) => {
       sessions.share(place, { values, proxies: 1 });
-      replicas?.tellAll(messageOf({ place, values, proxies: 1, dropped: 0 }));
+      replicas?.sendToAll(messageOf({ place, values, proxies: 1, dropped: 0 }));
     };
   }
 
@@ -111,7 +111,7 @@ export class FleetSharing implements Disposable {
   }
 
   /** The leader's result. */
-  heard({ topic, audiences, values, proxies }: FleetMessage): void {
+  onMessage({ topic, audiences, values, proxies }: FleetMessage): void {
     if (isTopic(topic)) this.share({ fleet: fleetOf(audiences), topic }, { values, proxies });
   }
 
@@ -168,7 +168,7 @@ export class FleetSharing implements Disposable {
       if (!isDue(topic)) continue;
       this.dropped.set(topic, (this.dropped.get(topic) ?? 0) + state.dropped);
       this.share(state.place, state);
-      if (!isForLeader(topic)) replicas?.tellAll(messageOf(state));
+      if (!isForLeader(topic)) replicas?.sendToAll(messageOf(state));
     }
   }
 
@@ -178,7 +178,7 @@ export class FleetSharing implements Disposable {
     for (const [key, { place }] of states) this.forwarded.set(key, place);
     for (const [key, place] of this.forwarded) {
       if (isFast(place.topic) !== fast || !takes(place.topic)) continue;
-      replicas.tellLeader(messageOf(states.get(key) ?? { place, values: {}, proxies: 0, dropped: 0 }));
+      replicas.sendToLeader(messageOf(states.get(key) ?? { place, values: {}, proxies: 0, dropped: 0 }));
       if (!states.has(key)) this.forwarded.delete(key);
     }
   }

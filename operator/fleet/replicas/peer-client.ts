@@ -26,7 +26,7 @@ export interface PeerClientOptions {
   readonly build: string;
   readonly report: FleetReport;
   /** Receives the leader's merged result of all proxies' reports. */
-  readonly heard: (message: FleetMessage) => void;
+  readonly onMessage: (message: FleetMessage) => void;
   /** PEM. */
   readonly readCa: () => string;
   readonly readToken: () => Promise<string>;
@@ -52,7 +52,7 @@ export class PeerClient implements AsyncDisposable {
   private link: PeerLink | null = null;
   private failures = 0;
   private cancelWait: (() => void) | null = null;
-  private toldFailure = '';
+  private loggedFailure = '';
 
   constructor(options: PeerClientOptions) {
     this.options = options;
@@ -73,8 +73,8 @@ export class PeerClient implements AsyncDisposable {
   }
 
   /** Lossy. */
-  tellFleet(message: FleetMessage): void {
-    this.link?.tellFleet(message);
+  sendFleet(message: FleetMessage): void {
+    this.link?.sendFleet(message);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -105,7 +105,7 @@ export class PeerClient implements AsyncDisposable {
       const accepted = (): void => {
         this.connected = address;
         this.failures = 0;
-        this.toldFailure = '';
+        this.loggedFailure = '';
         log.info({ leader: address }, 'reports to the leader');
       };
       const sent = (bytes: number): void => void (this.counts.bytesOut += bytes);
@@ -120,8 +120,8 @@ export class PeerClient implements AsyncDisposable {
     if (this.holder !== holder) return this.tryLater(0);
     this.counts.failures++;
     this.failures++;
-    if (reason !== this.toldFailure) log.warn({ leader: address, reason }, 'cannot report our proxies to the leader');
-    this.toldFailure = reason;
+    if (reason !== this.loggedFailure) log.warn({ leader: address, reason }, 'cannot report our proxies to the leader');
+    this.loggedFailure = reason;
     this.tryLater(backOff(firstWaitMs, maxWaitMs, this.failures) * this.options.random());
   }
 }
@@ -165,7 +165,7 @@ class PeerLink {
       },
       take: (message) => {
         if (message.type === 'welcome') this.minor = message.protocol.minor;
-        else options.heard(message);
+        else options.onMessage(message);
       },
       drained: () => {
         if (this.state !== 'full') return;
@@ -189,7 +189,7 @@ class PeerLink {
     });
   }
 
-  tellFleet(message: FleetMessage): void {
+  sendFleet(message: FleetMessage): void {
     if (this.state === 'open' && this.minor >= fleetSince) this.send(message);
   }
 

@@ -17,7 +17,7 @@ import { peerHandler } from './peer-handler.ts';
 import { RemoteSessions } from './remote-sessions.ts';
 import { FleetReport } from './report.ts';
 
-export interface PeersOptions extends Omit<PeerClientOptions, 'report' | 'heard'> {
+export interface PeersOptions extends Omit<PeerClientOptions, 'report' | 'onMessage'> {
   readonly election: Pick<Election, 'leading' | 'holder' | 'former' | 'onChange' | 'onHolder'>;
   readonly sessions: Sessions;
   readonly verifier: IdentityVerifier;
@@ -64,10 +64,10 @@ class ReplicaPeers implements Peers {
       get leading() {
         return election.leading;
       },
-      tellAll: (message) => replicas.forEach((tell) => tell(message)),
-      tellLeader: (message) => this.client.tellFleet(message),
+      sendToAll: (message) => replicas.forEach((send) => send(message)),
+      sendToLeader: (message) => this.client.sendFleet(message),
     });
-    this.client = new PeerClient({ ...options, report, heard: (message) => this.fleet.heard(message) });
+    this.client = new PeerClient({ ...options, report, onMessage: (message) => this.fleet.onMessage(message) });
     this.remote = new RemoteSessions({
       views: sessions.views,
       clock,
@@ -100,8 +100,8 @@ class ReplicaPeers implements Peers {
   get complete(): boolean {
     const { awaited } = this;
     if (awaited === null) return false;
-    const heard = new Set(this.remote.reported().map(hostIn));
-    return [...awaited].every((host) => heard.has(host));
+    const received = new Set(this.remote.reported().map(hostIn));
+    return [...awaited].every((host) => received.has(host));
   }
 
   onComplete(listener: () => void): () => void {

@@ -10,7 +10,7 @@ const unit = 'pipeline/p';
 class Leader {
   readonly views = new Views();
   readonly clock = new FakeClock();
-  readonly told: (readonly string[] | 'all')[] = [];
+  readonly reported: (readonly string[] | 'all')[] = [];
   readonly remote: RemoteSessions;
 
   constructor() {
@@ -22,7 +22,7 @@ class Leader {
       pipelineUnit(unit),
     ];
     this.views.update(delta(units));
-    const changed = (units: readonly string[] | 'all'): void => void this.told.push(units);
+    const changed = (units: readonly string[] | 'all'): void => void this.reported.push(units);
     this.remote = new RemoteSessions({ views: this.views, clock: this.clock, changed });
   }
 
@@ -57,9 +57,9 @@ describe('proxies of another replica', () => {
     const leader = new Leader();
     const { say } = leader.replica('a');
     say(sessions(session('s1'), session('s2', { behind: [unit] })), units('i1'));
-    expect([leader.remote.acks(), leader.remote.reported(), leader.told]).toEqual([[], [], []]);
+    expect([leader.remote.acks(), leader.remote.reported(), leader.reported]).toEqual([[], [], []]);
     say(complete);
-    expect([leader.applied(), leader.remote.reported(), leader.told]).toEqual([['i1', undefined], ['a'], ['all']]);
+    expect([leader.applied(), leader.remote.reported(), leader.reported]).toEqual([['i1', undefined], ['a'], ['all']]);
   });
 
   it('hold the units that the leader assigns, and have applied what their replica reports', () => {
@@ -73,14 +73,14 @@ describe('proxies of another replica', () => {
     const leader = new Leader();
     const { say } = leader.replica('a');
     say(sessions(session('s1'), session('s2', { behind: null })), units('i1'), complete);
-    leader.told.length = 0;
+    leader.reported.length = 0;
     say(sessions(session('s1', { behind: ['x', unit] })));
     say(sessions(session('s1', { behind: ['x'] })));
     say(units('i2'), units('i2'));
     say(sessions(session('s2', { behind: [] })));
     say(sessions(session('s2', { behind: [], quarantined: true })));
     say({ type: 'sessions', sessions: [], removes: ['s1'] });
-    expect(leader.told).toEqual([['x', unit], [unit], [unit], 'all', 'all', 'all']);
+    expect(leader.reported).toEqual([['x', unit], [unit], [unit], 'all', 'all', 'all']);
     expect(leader.remote.acks().map(({ id, quarantined }) => [id, quarantined])).toEqual([['s2', true]]);
   });
 

@@ -20,7 +20,7 @@ const maxFindings = 8;
 export class FleetReport {
   private readonly sessions: Sessions;
   /** Session → its last reported state. */
-  private readonly told = new Map<string, string>();
+  private readonly lastSent = new Map<string, string>();
   private readonly owed = new Set<string>();
   /** Endpoints that have, or had, addresses. */
   private readonly reached = new Set<string>();
@@ -50,7 +50,7 @@ export class FleetReport {
   stop(): void {
     this.active = false;
     this.complete = false;
-    this.told.clear();
+    this.lastSent.clear();
     this.owed.clear();
   }
 
@@ -101,13 +101,13 @@ export class FleetReport {
       if (size > messageBytes) continue;
       const report = reportOf(session, behind.of(session));
       const text = JSON.stringify(report);
-      if (this.told.get(session.id) === text) continue;
-      this.told.set(session.id, text);
+      if (this.lastSent.get(session.id) === text) continue;
+      this.lastSent.set(session.id, text);
       sessions.push(report);
       size += text.length;
     }
-    const removes = [...this.told.keys()].filter((id) => !present.has(id));
-    for (const id of removes) this.told.delete(id);
+    const removes = [...this.lastSent.keys()].filter((id) => !present.has(id));
+    for (const id of removes) this.lastSent.delete(id);
     for (const name of behind.everywhere()) this.filled.delete(name);
     return sessions.length + removes.length === 0 ? null : { type: 'sessions', sessions, removes };
   }

@@ -11,30 +11,30 @@ import { FleetSharing } from './fleet-sharing.ts';
 function replicas() {
   const clock = new FakeClock();
   const sent: unknown[] = [];
-  const heard: FleetValues[] = [];
+  const received: FleetValues[] = [];
   const sessions = () => ({ reported: new FleetParts(clock.now), share: (place: unknown) => void sent.push(place) });
-  const tellAll = (message: unknown): void => void sent.push(message);
-  const leader = new FleetSharing(sessions(), clock, { leading: true, tellAll, tellLeader() {} });
-  leader.listens('functions', ({ values }) => heard.push(values));
+  const sendToAll = (message: unknown): void => void sent.push(message);
+  const leader = new FleetSharing(sessions(), clock, { leading: true, sendToAll, sendToLeader() {} });
+  leader.listens('functions', ({ values }) => received.push(values));
   const own = sessions();
   const follower = new FleetSharing(own, clock, {
     leading: false,
-    tellAll,
-    tellLeader: (message) => leader.reported({ name: 'follower', connection: follower }, message),
+    sendToAll,
+    sendToLeader: (message) => leader.reported({ name: 'follower', connection: follower }, message),
   });
   const report = (name: string, demand?: Partial<Demand>): void => {
     const values = { [heartbeatKey]: noDemand, ...(demand && { 'shop/a-1': { ...noDemand, ...demand } }) };
     own.reported.take({ name, connection: own }, { fleet: 'default', topic: 'functions' }, { values, proxies: 1 });
   };
   const leave = (name: string): void => own.reported.leave(name, own);
-  return { clock, sent, heard, report, leave, last: () => demandOf(heard.at(-1) ?? {}) };
+  return { clock, sent, received, report, leave, last: () => demandOf(received.at(-1) ?? {}) };
 }
 
 it('reaches the leader without waiting for a round when a request waits, and goes no further', () => {
-  const { clock, sent, heard, report, last } = replicas();
+  const { clock, sent, received, report, last } = replicas();
   report('p', { load: 2 });
   clock.advance(100);
-  expect(heard).toEqual([]);
+  expect(received).toEqual([]);
   report('q', { load: 1, waiting: 1 });
   clock.advance(0);
   expect(last().revisions.get('shop/a-1')).toMatchObject({ load: 3, waiting: 1 });

@@ -120,7 +120,7 @@ class Client implements ApiClient {
     using flight = this.flights.begin(request.silenceMs === 0);
     let refused: unknown = null;
     const guarded = (chunk: Buffer): void => {
-      flight.heard();
+      flight.markReceived();
       this.reach.answered();
       try {
         take(chunk);
@@ -140,7 +140,7 @@ class Client implements ApiClient {
       const status = response.statusCode ?? 0;
       if (status === 401) this.cluster.forget();
       if (status < 200 || status >= 300) throw await refusal(status, response);
-      flight.heard();
+      flight.markReceived();
       this.reach.answered();
       opened?.();
       await drain(response, guarded);
@@ -159,12 +159,13 @@ class Client implements ApiClient {
   }
 
   /** Updates the API server's reachability from a request's outcome. */
-  private note(error: unknown, signal: AbortSignal | undefined, { heardAt, connected }: Flight): void {
+  private note(error: unknown, signal: AbortSignal | undefined, { receivedAt, connected }: Flight): void {
     // A cancellation says nothing about the server, but a timeout does.
     const cause: unknown = signal?.aborted === true ? signal.reason : error;
     if (signal?.aborted === true && !(cause instanceof AnswerError)) return;
-    if (cause instanceof SilentError && connected) this.reach.waited(cause, heardAt);
-    else if (!(cause instanceof ApiError)) this.reach.failed(cause, cause instanceof SilentError ? heardAt : undefined);
+    if (cause instanceof SilentError && connected) this.reach.waited(cause, receivedAt);
+    else if (!(cause instanceof ApiError))
+      this.reach.failed(cause, cause instanceof SilentError ? receivedAt : undefined);
     else if (cause.status >= 500) this.reach.faltered(cause);
   }
 

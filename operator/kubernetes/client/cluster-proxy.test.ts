@@ -19,8 +19,8 @@ it.each([
   ['none for an exempt network', 'https://10.1.2.3:6443', '', { HTTPS_PROXY, NO_PROXY: '10.0.0.0/8' }, ''],
   ['none for an exempt IPv6 address', 'https://[fd00::1]:6443', '', { HTTPS_PROXY, NO_PROXY: '[fd00::1]:6443' }, ''],
   ['none for this machine', 'https://127.0.0.1:6443', '', { HTTPS_PROXY }, ''],
-])('the proxy to a cluster is %s', (...[, url, stated, env, expected]) => {
-  expect(clusterProxy(url, stated, env)).toBe(expected);
+])('the proxy to a cluster is %s', (...[, url, configured, env, expected]) => {
+  expect(clusterProxy(url, configured, env)).toBe(expected);
 });
 
 it('sends requests through the proxy', async () => {

@@ -9,8 +9,8 @@ import { ClusterError } from './cluster.ts';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** `` = the server is reached directly. */
-export function clusterProxy(server: string, stated: string, env: Environment): string {
-  if (stated !== '') return checked(stated, "proxy-url of the kubeconfig's cluster");
+export function clusterProxy(server: string, configured: string, env: Environment): string {
+  if (configured !== '') return checked(configured, "proxy-url of the kubeconfig's cluster");
   const url = new URL(server);
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
   const proxy = valueOf(env, name);

@@ -99,6 +99,6 @@ function readAnswer(plugin: ExecPlugin, text: string): { credential: Credential;
     key: field('clientKeyData'),
   };
   if (credential.token === '' && credential.certificate === '') throw wrong;
-  const stated = Date.parse(field('expirationTimestamp'));
-  return { credential, expires: Number.isNaN(stated) ? Number.POSITIVE_INFINITY : stated };
+  const written = Date.parse(field('expirationTimestamp'));
+  return { credential, expires: Number.isNaN(written) ? Number.POSITIVE_INFINITY : written };
 }

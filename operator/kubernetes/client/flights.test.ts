@@ -6,12 +6,12 @@ it('aborts requests that were silent throughout an outage, but not those that re
   const clock = new FakeClock();
   const flights = new Flights(clock);
   const lost: string[] = [];
-  const begin = (name: string): { heard(): void } => {
+  const begin = (name: string): { markReceived(): void } => {
     const flight = flights.begin(name.includes('watch'));
     flight.onLost(() => void lost.push(name));
     return flight;
   };
-  begin('a watch over a dead connection').heard();
+  begin('a watch over a dead connection').markReceived();
   const living = begin('a watch that lives');
   using over = flights.begin(false);
   over.onLost(() => void lost.push('one that is over'));
@@ -21,7 +21,7 @@ it('aborts requests that were silent throughout an outage, but not those that re
   clock.advance(5_000);
   begin('one that got no connection');
   clock.advance(5_000);
-  living.heard();
+  living.markReceived();
   begin('one that is young');
   flights.lose(since, new Error('silent'), false);
   expect(lost).toEqual(['a watch over a dead connection']);

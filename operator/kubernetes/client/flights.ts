@@ -4,10 +4,10 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 
 export interface Flight extends Disposable {
   /** When data last arrived, or the request started. */
-  readonly heardAt: number;
+  readonly receivedAt: number;
   readonly connected: boolean;
   /** Records that data arrived. */
-  heard(): void;
+  markReceived(): void;
   connect(): void;
   /** Sets the function that aborts the request in its current phase. */
   onLost(end: (error: Error) => void): void;
@@ -40,7 +40,7 @@ export class Flights {
     for (const flight of this.all) {
       if (!outage && !flight.patient) continue;
       // Also abort later requests that received nothing at all, since their first packet may wait for half a minute.
-      const silent = flight.heardAt < since || flight.heardAt === flight.begun;
+      const silent = flight.receivedAt < since || flight.receivedAt === flight.begun;
       if (silent && flight.begun < young) flight.end(error);
     }
   }
@@ -48,7 +48,7 @@ export class Flights {
 
 class OneFlight implements Flight {
   readonly begun: number;
-  heardAt: number;
+  receivedAt: number;
   connected = false;
   end: (error: Error) => void = () => undefined;
   readonly patient: boolean;
@@ -60,16 +60,16 @@ class OneFlight implements Flight {
     this.patient = patient;
     this.over = over;
     this.begun = clock.now();
-    this.heardAt = this.begun;
+    this.receivedAt = this.begun;
   }
 
-  heard(): void {
-    this.heardAt = this.clock.now();
+  markReceived(): void {
+    this.receivedAt = this.clock.now();
   }
 
   connect(): void {
     this.connected = true;
-    this.heard();
+    this.markReceived();
   }
 
   onLost(end: (error: Error) => void): void {

@@ -111,8 +111,8 @@ describe('a kubeconfig', () => {
 
   it('distinguishes a missing plugin from a failing one', async () => {
     const cluster = await open(await config({ exec: { command: 'no-such-plugin', installHint: 'install it with x' } }));
-    const told = 'no-such-plugin is not installed, or not in PATH; install it with x';
-    await expect(cluster.access()).rejects.toThrow(told);
+    const reported = 'no-such-plugin is not installed, or not in PATH; install it with x';
+    await expect(cluster.access()).rejects.toThrow(reported);
   });
 
   it('passes cluster information to a plugin, finds the plugin beside the file, and shows its messages to the user', async () => {

@@ -49,7 +49,7 @@ class ReachKeeper implements Disposable {
   constructor(options: ReachOptions) {
     this.options = options;
     const { reach, serverClock } = options.client;
-    this.stops = [reach.onChange(() => this.look()), serverClock.onChange(() => this.tellClock())];
+    this.stops = [reach.onChange(() => this.look()), serverClock.onChange(() => this.logClockSkew())];
     this.look();
   }
 
@@ -119,7 +119,7 @@ class ReachKeeper implements Disposable {
     }
   }
 
-  private tellClock(): void {
+  private logClockSkew(): void {
     const { client, log } = this.options;
     const seconds = Math.round(client.serverClock.offsetMs / 1000);
     if (Math.abs(seconds) < clockSeconds) return;

@@ -217,22 +217,22 @@ describe('a caller that waits for the API server', () => {
 describe('connections that were silent', () => {
   it('are distrusted after an outage, or after two seconds of doubt', async () => {
     using world = new World();
-    const told: number[] = [];
-    world.reach.onSilence((since) => void told.push(since));
+    const reported: number[] = [];
+    world.reach.onSilence((since) => void reported.push(since));
     await world.fail(refused);
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     world.answer = undefined;
     const since = world.clock.now();
     await world.fail(refused);
     await world.pass(2_500);
     world.reach.answered();
-    expect(told).toEqual([since]);
+    expect(reported).toEqual([since]);
   });
 
   it('are distrusted from the start of an unanswered request, if no other request got a response meanwhile', async () => {
     using world = new World();
-    const told: number[] = [];
-    world.reach.onSilence((since) => void told.push(since));
+    const reported: number[] = [];
+    world.reach.onSilence((since) => void reported.push(since));
     const { clock, reach } = world;
     reach.answered();
     await world.pass(10_000);
@@ -240,13 +240,13 @@ describe('connections that were silent', () => {
     await world.pass(5_000);
     reach.failed(refused, begun);
     await settle();
-    expect(told).toEqual([begun]);
+    expect(reported).toEqual([begun]);
     const slow = clock.now();
     await world.pass(3_000);
     reach.answered();
     await world.pass(2_000);
     reach.failed(refused, slow);
     await settle();
-    expect([told, reach.state]).toEqual([[begun], 'reached']);
+    expect([reported, reach.state]).toEqual([[begun], 'reached']);
   });
 });

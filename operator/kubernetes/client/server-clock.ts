@@ -23,9 +23,9 @@ export function createServerClock(wallClock: () => number): ServerClock {
       return offsetMs;
     },
     saw(date) {
-      const told = Date.parse(date ?? '');
-      if (Number.isNaN(told)) return;
-      const seen = told + 500 - wallClock();
+      const serverTime = Date.parse(date ?? '');
+      if (Number.isNaN(serverTime)) return;
+      const seen = serverTime + 500 - wallClock();
       const offset = Math.abs(seen) < momentMs ? 0 : seen;
       if (Math.abs(offset - offsetMs) < momentMs) return;
       offsetMs = offset;

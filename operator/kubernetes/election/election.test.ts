@@ -161,8 +161,8 @@ describe('an election', () => {
   it('ends a term 10 s after the last renewal, reports it, and continues as a candidate', async () => {
     await using candidates = new Candidates();
     const election = await candidates.join('a');
-    const told: boolean[] = [];
-    election.onChange((leading) => told.push(leading));
+    const reported: boolean[] = [];
+    election.onChange((leading) => reported.push(leading));
     const { term } = election;
     candidates.api.refuse = new ApiError(500, {});
     await candidates.pass(9_500);
@@ -171,7 +171,7 @@ describe('an election', () => {
     expect([election.leading, election.mayWrite(), term.aborted]).toEqual([false, false, true]);
     candidates.api.refuse = null;
     await candidates.pass(2_000);
-    expect([election.leading, told, election.term.aborted]).toEqual([true, [false, true], false]);
+    expect([election.leading, reported, election.term.aborted]).toEqual([true, [false, true], false]);
   });
 
   it('counts a term from when the renewal was sent, not from when the response arrived', async () => {

@@ -107,7 +107,7 @@ class LeaseElection implements Election {
   private askedAbout = '';
   /** Until this time, the Lease is left to other replicas. */
   private resignedUntil = Number.NEGATIVE_INFINITY;
-  private toldTrouble = '';
+  private reportedTrouble = '';
   /** Consecutive attempts without a response while other requests got one. */
   private unanswered = 0;
 
@@ -170,7 +170,7 @@ class LeaseElection implements Election {
     using limit = new Limit(this.options.clock, this.times.renew / 2);
     try {
       await this.tryHold(AbortSignal.any([signal, limit.signal]));
-      this.tellTrouble('');
+      this.reportTrouble('');
       this.unanswered = 0;
     } catch (error) {
       if (signal.aborted) return;
@@ -316,7 +316,7 @@ class LeaseElection implements Election {
     if (this.options.client.reach.state === 'away') return;
     const trouble = troubleOf(error);
     if (trouble.kind === 'unreachable' && ++this.unanswered < enough) return;
-    this.tellTrouble(this.lineOf(trouble));
+    this.reportTrouble(this.lineOf(trouble));
   }
 
   private lineOf({ kind, message }: Trouble): string {
@@ -326,9 +326,9 @@ class LeaseElection implements Election {
     return `${line}; grant \`get, create and update\` on leases.coordination.k8s.io in namespace ${namespace}`;
   }
 
-  private tellTrouble(line: string): void {
-    if (line === this.toldTrouble) return;
-    this.toldTrouble = line;
+  private reportTrouble(line: string): void {
+    if (line === this.reportedTrouble) return;
+    this.reportedTrouble = line;
     if (line !== '') this.options.log.warn({ leading: this.leading }, line);
   }
 }

@@ -14,7 +14,7 @@ import type { Trouble } from './trouble.ts';
 
 /** Waits are recorded and end at once. The timeout of a silent watch fires only when a test triggers it. */
 class ListWatchRun implements AsyncDisposable {
-  readonly told: string[][] = [];
+  readonly reported: string[][] = [];
   readonly troubles: (Trouble['kind'] | 'none')[] = [];
   readonly waits: number[] = [];
   lists = 0;
@@ -34,7 +34,7 @@ class ListWatchRun implements AsyncDisposable {
       path: '/api/v1/services',
       metadataOnly,
       keep: ({ metadata }) => `${metadata.name}@${metadata.resourceVersion}`,
-      tell: (changes) => void this.told.push(changes.map(textOf)),
+      onChange: (changes) => void this.reported.push(changes.map(textOf)),
       listed: () => void this.lists++,
       restored: () => void this.restored++,
       troubled: (trouble) => void this.troubles.push(trouble?.kind ?? 'none'),
@@ -109,7 +109,7 @@ describe('a list-watch', () => {
     expect(await run.from(3)).toBe('7');
     const second = await run.api.request(2);
     expect([second.searchParams.get('limit'), second.searchParams.get('continue')]).toEqual(['500', 'more']);
-    await expect.poll(() => run.told).toEqual([['+a@1', '+b@2'], ['+c@3'], ['+d@8', '+a@9']]);
+    await expect.poll(() => run.reported).toEqual([['+a@1', '+b@2'], ['+c@3'], ['+d@8', '+a@9']]);
     expect(run.lists).toBe(1);
   });
 
@@ -122,7 +122,7 @@ describe('a list-watch', () => {
       watchOf([]),
     ]);
     expect(await run.from(5)).toBe('30');
-    expect(run.told).toEqual([['+a@1'], ['+b@20', '+c@21', '-default/a']]);
+    expect(run.reported).toEqual([['+a@1'], ['+b@20', '+c@21', '-default/a']]);
   });
 
   it('resumes after a disconnect from the last version it saw, including bookmarks', async () => {
@@ -143,7 +143,7 @@ describe('a list-watch', () => {
       watchOf([]),
     ]);
     expect(await run.from(4)).toBe('30');
-    expect(run.told).toEqual([
+    expect(run.reported).toEqual([
       ['+a@1', '+b@2', '+c@3'],
       ['+c@29', '-default/b'],
     ]);
@@ -166,7 +166,7 @@ describe('a list-watch', () => {
     const third = await run.api.request(3);
     expect([...third.searchParams]).toEqual([]);
     await run.from(4);
-    expect(run.told).toEqual([['+a@1'], ['+b@2', '-default/a']]);
+    expect(run.reported).toEqual([['+a@1'], ['+b@2', '-default/a']]);
   });
 
   it.each([
@@ -183,7 +183,7 @@ describe('a list-watch', () => {
     ]);
     expect(await run.from(3)).toBeNull();
     expect(await run.from(4)).toBe('12');
-    expect(run.told.flat().toSorted()).toEqual(['+a@9', '+b@8']);
+    expect(run.reported.flat().toSorted()).toEqual(['+a@9', '+b@8']);
     expect(run.watch.counts.malformed + run.watch.counts.disordered).toBe(1);
   });
 
@@ -210,7 +210,7 @@ describe('a list-watch', () => {
     await using run = await ListWatchRun.start([listOf('7', [apiObject('a', '1')]), ...steps, later, watchOf([])]);
     const last = steps.length + 1;
     expect([await run.from(last), await run.from(last + 1), await run.from(last + 2)]).toEqual(['7', null, '30']);
-    expect(run.told).toEqual([['+a@1'], ['+b@20', '-default/a']]);
+    expect(run.reported).toEqual([['+a@1'], ['+b@20', '-default/a']]);
   });
 
   it('reports no problem if a watch is cut off once', async () => {
@@ -240,7 +240,7 @@ describe('a list-watch', () => {
       ]),
     ]);
     await expect.poll(() => run.watch.version).toBe('11');
-    expect(run.told).toEqual([['+a@5'], ['+a@8', '-default/a', '+a@10']]);
+    expect(run.reported).toEqual([['+a@5'], ['+a@8', '-default/a', '+a@10']]);
     expect(run.watch.counts).toMatchObject({ repeated: 5, lists: 1, failures: 0 });
   });
 
@@ -255,7 +255,7 @@ describe('a list-watch', () => {
     run.silent();
     expect((await run.api.request(3)).searchParams.get('limit')).toBe('1');
     expect([await run.from(4), run.lists]).toEqual(['7', 1]);
-    expect([run.watch.stalled, run.watch.counts.stalled, run.told]).toEqual([false, 1, [['+a@1']]]);
+    expect([run.watch.stalled, run.watch.counts.stalled, run.reported]).toEqual([false, 1, [['+a@1']]]);
     expect(run.troubles).toEqual([]);
   });
 
@@ -339,7 +339,7 @@ describe('a list-watch', () => {
     expect(await run.from(4)).toBe(from);
     if (from !== null) return;
     expect(await run.from(5)).toBe('20');
-    expect(run.told.at(-1)).toEqual(['+b@20', '-default/a']);
+    expect(run.reported.at(-1)).toEqual(['+b@20', '-default/a']);
   });
 
   it('checks the version of the store even after an outage too short to be reported', async () => {
@@ -354,7 +354,7 @@ describe('a list-watch', () => {
     ]);
     expect((await run.api.request(4)).searchParams.get('limit')).toBe('1');
     expect(await run.from(6)).toBe('20');
-    expect(run.told.at(-1)).toEqual(['+b@20', '-default/a']);
+    expect(run.reported.at(-1)).toEqual(['+b@20', '-default/a']);
   });
 
   const restoredTo = [apiObject('a', '12'), apiObject('c', '10')];
@@ -374,11 +374,11 @@ describe('a list-watch', () => {
         watchOf([]),
       ]);
       await run.api.request(2);
-      await expect.poll(() => run.watch.told).toBe('30');
+      await expect.poll(() => run.watch.emittedVersion).toBe('30');
       notice(run);
       await run.api.request(steps.length + 3);
-      expect([run.told.at(-1), run.restored]).toEqual([['+a@12', '+c@10', '-default/b'], 1]);
-      expect(run.watch.told).toBe(run.watch.version);
+      expect([run.reported.at(-1), run.restored]).toEqual([['+a@12', '+c@10', '-default/b'], 1]);
+      expect(run.watch.emittedVersion).toBe(run.watch.version);
       expect(Number(run.watch.version)).toBeLessThan(51);
     },
   );
@@ -386,7 +386,7 @@ describe('a list-watch', () => {
   it('finds a kind that is installed later', async () => {
     await using run = await ListWatchRun.start([refuses(404), refuses(404), listOf('7', [apiObject('a', '1')])]);
     await run.from(4);
-    expect([run.troubles, run.told]).toEqual([['absent', 'none'], [['+a@1']]]);
+    expect([run.troubles, run.reported]).toEqual([['absent', 'none'], [['+a@1']]]);
   });
 
   it('emits no deletions when it loses permission to read', async () => {
@@ -398,7 +398,7 @@ describe('a list-watch', () => {
       listOf('9', [apiObject('a', '1')]),
     ]);
     await run.from(6);
-    expect([run.troubles, run.told]).toEqual([['forbidden', 'absent', 'none'], [['+a@1']]]);
+    expect([run.troubles, run.reported]).toEqual([['forbidden', 'absent', 'none'], [['+a@1']]]);
   });
 
   it('requests only metadata, in small pages, if nothing else is needed', async () => {

@@ -43,7 +43,7 @@ export interface ListWatchOptions<T> {
   /** Extracts the part of an object to keep. Throws AnswerError if the value is not an object of this kind. */
   readonly keep: (object: ApiObject) => T;
   /** Receives the changes of one list or batch of events; for the first list, those of each page. Never empty. */
-  readonly tell: (changes: readonly Change<T>[]) => void;
+  readonly onChange: (changes: readonly Change<T>[]) => void;
   /** Called after each list, even an empty one. */
   readonly listed: () => void;
   /** Called when earlier versions have become invalid, before every object is reported again. */
@@ -93,7 +93,7 @@ const maxRetryAfterMs = 60_000;
  * Consecutive failures of each type before they are reported. A watch that resumes immediately is not a problem, and
  * the API server's reachability is probed meanwhile. A refusal is reported the first time.
  */
-const worthTelling: Readonly<Record<Trouble['kind'], number>> = {
+const failuresBeforeReport: Readonly<Record<Trouble['kind'], number>> = {
   absent: 1,
   forbidden: 1,
   unauthorized: 1,
@@ -128,7 +128,7 @@ export class ListWatch<T> implements Disposable {
   /** Latest resourceVersion seen; `` = a list is needed. */
   version = '';
   /** Version of the last reported change. Deletions before the first list are unknown. */
-  told = '';
+  emittedVersion = '';
   trouble: Trouble | null = null;
   private readonly options: ListWatchOptions<T>;
   /** Like `version`, but kept while a relist is pending. */
@@ -144,7 +144,7 @@ export class ListWatch<T> implements Disposable {
   private silence: 'none' | 'cut' | 'refused' = 'none';
   /** When the current run of failures began; null = the last request succeeded. */
   private failingSince: number | null = null;
-  private toldTrouble: Trouble | null = null;
+  private reportedTrouble: Trouble | null = null;
   private running: Silence | null = null;
   /** Whether to check that `version` is not ahead of the API server. */
   private doubtful = false;
@@ -212,7 +212,7 @@ export class ListWatch<T> implements Disposable {
     let next = '';
     // Report the first list page by page, so that parsing overlaps with fetching. Later lists are reported whole,
     // because a deletion and its replacement belong together.
-    const first = this.told === '' && this.known.size === 0;
+    const first = this.emittedVersion === '' && this.known.size === 0;
     do {
       const page = await this.page(next, signal);
       if (this.isOlder(page)) {
@@ -229,27 +229,27 @@ export class ListWatch<T> implements Disposable {
         changes.push({ type: 'upsert', key, version: resourceVersion, value: this.options.keep(object) });
       }
       ({ version, next } = page);
-      if (first && next !== '') this.tell(changes.splice(0), version);
+      if (first && next !== '') this.emit(changes.splice(0), version);
     } while (next !== '');
     for (const key of this.known.keys()) if (!seen.has(key)) changes.push({ type: 'delete', key });
     this.paged = true;
     this.doubtful = false;
-    if (this.followed === '') this.told = '';
+    if (this.followed === '') this.emittedVersion = '';
     this.version = this.followed = version;
     this.gone.clear();
-    this.tell(changes, version);
-    this.heard();
+    this.emit(changes, version);
+    this.markReceived();
     this.options.listed();
   }
 
-  private tell(changes: readonly Change<T>[], version: string): void {
+  private emit(changes: readonly Change<T>[], version: string): void {
     for (const change of changes) {
       if (change.type === 'delete') this.known.delete(change.key);
       else this.known.set(change.key, change.version);
       // For an object missing from a list, we know only that it was deleted before the list's version.
-      this.told = latest(this.told, change.type === 'delete' ? version : change.version);
+      this.emittedVersion = latest(this.emittedVersion, change.type === 'delete' ? version : change.version);
     }
-    if (changes.length > 0) this.options.tell(changes);
+    if (changes.length > 0) this.options.onChange(changes);
   }
 
   /** A list is never older than earlier events unless the API server's store was replaced. */
@@ -307,14 +307,14 @@ export class ListWatch<T> implements Disposable {
       timeoutSeconds: String(seconds),
     };
     const accept = metadataOnly ? metadataType : 'application/json';
-    let heard = false;
+    let hadEvent = false;
     const take = (chunk: Buffer): void => {
       timer.broken();
       const complete = lines.take(chunk);
       if (complete.length === 0) return;
-      heard = true;
+      hadEvent = true;
       this.take(complete);
-      this.heard();
+      this.markReceived();
     };
     try {
       const opened = (): void => {
@@ -338,11 +338,11 @@ export class ListWatch<T> implements Disposable {
       if (clock.now() - begun >= steadyMs) this.failures = 0;
     }
     // After a normal end the next watch starts immediately. A watch that ends right away counts as a failure.
-    if (!heard && clock.now() - begun < steadyMs) {
+    if (!hadEvent && clock.now() - begun < steadyMs) {
       if (++this.refusedWatches >= watchesUntilList) this.version = '';
       throw new AnswerError('the watch ended immediately');
     }
-    this.tellTrouble(null);
+    this.reportTrouble(null);
   }
 
   private selector(): Record<string, string> {
@@ -359,7 +359,7 @@ export class ListWatch<T> implements Disposable {
       for (const line of lines) this.takeLine(line, changes);
     } finally {
       // Report these even after an invalid line, because every known change must have been reported.
-      if (changes.length > 0) this.options.tell(changes);
+      if (changes.length > 0) this.options.onChange(changes);
     }
   }
 
@@ -375,7 +375,7 @@ export class ListWatch<T> implements Disposable {
       // Events arrive in version order. If they do not, some may have been missed.
       if (isBefore(resourceVersion, this.version)) throw new DisorderError();
       const key = keyIn(object);
-      this.told = resourceVersion;
+      this.emittedVersion = resourceVersion;
       if (type === 'DELETED') {
         changes.push({ type: 'delete', key });
         this.bury(key, resourceVersion);
@@ -407,11 +407,11 @@ export class ListWatch<T> implements Disposable {
     if (oldest !== undefined) this.gone.delete(oldest);
   }
 
-  private heard(): void {
+  private markReceived(): void {
     this.refusedWatches = 0;
     this.silence = 'none';
     this.failingSince = null;
-    this.tellTrouble(null);
+    this.reportTrouble(null);
   }
 
   /** Returns the milliseconds to wait. */
@@ -437,20 +437,20 @@ export class ListWatch<T> implements Disposable {
     const trouble = troubleOf(error);
     this.alike = trouble.kind === this.trouble?.kind ? this.alike + 1 : 1;
     this.trouble = trouble;
-    if (this.alike >= worthTelling[trouble.kind]) this.tellTrouble(trouble);
+    if (this.alike >= failuresBeforeReport[trouble.kind]) this.reportTrouble(trouble);
     if (trouble.kind === 'absent' || trouble.kind === 'forbidden') this.options.refused?.(trouble);
     const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, maxRetryAfterMs) : 0;
     const wait = backOffMs(this.failures, this.options.random);
     return Math.max(asked, trouble.kind === 'absent' && this.options.isRare !== true ? Math.min(wait, absentMs) : wait);
   }
 
-  private tellTrouble(trouble: Trouble | null): void {
+  private reportTrouble(trouble: Trouble | null): void {
     this.trouble = trouble;
     // An outage is reported once rather than per kind, and an API server that has just started forbids everything.
     if (trouble !== null && this.options.client.reach.state === 'away') return;
-    if (trouble === null && this.toldTrouble === null) return;
-    const same = this.toldTrouble?.kind === trouble?.kind && this.toldTrouble?.message === trouble?.message;
-    this.toldTrouble = trouble;
+    if (trouble === null && this.reportedTrouble === null) return;
+    const same = this.reportedTrouble?.kind === trouble?.kind && this.reportedTrouble?.message === trouble?.message;
+    this.reportedTrouble = trouble;
     if (!same) this.options.troubled(trouble);
   }
 }

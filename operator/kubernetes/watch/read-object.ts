@@ -67,9 +67,9 @@ const noTexts: Readonly<Record<string, string>> = Object.freeze({});
 function marks(kind: ResourceKind, metadata: Mapping): Pick<RawObject, 'labels' | 'annotations'> {
   const labels = textsOf(metadata['labels']);
   if (kind.annotations === 'unused') return { labels, annotations: noTexts };
-  const stated = textsOf(metadata['annotations']);
-  if (stated[lastApplied] === undefined) return { labels, annotations: stated };
-  const { [lastApplied]: _copy, ...annotations } = stated;
+  const declared = textsOf(metadata['annotations']);
+  if (declared[lastApplied] === undefined) return { labels, annotations: declared };
+  const { [lastApplied]: _copy, ...annotations } = declared;
   return { labels, annotations };
 }
 

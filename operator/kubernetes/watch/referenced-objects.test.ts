@@ -9,7 +9,7 @@ type Fetch = ReturnType<typeof Promise.withResolvers<{ version: string; value: s
 /** Fetches complete when the test resolves them. */
 function world() {
   const fetches: { key: string; result: Fetch }[] = [];
-  const told: string[] = [];
+  const reported: string[] = [];
   const failures: string[] = [];
   const clock = new FakeClock();
   const reach = createReach(clock);
@@ -19,8 +19,8 @@ function world() {
       fetches.push({ key, result });
       return result.promise;
     },
-    tell: (key, value) => void told.push(`${key}=${value}`),
-    settled: (key) => void told.push(`${key} settled`),
+    onChange: (key, value) => void reported.push(`${key}=${value}`),
+    settled: (key) => void reported.push(`${key} settled`),
     failed: (key) => void failures.push(key),
     clock,
     random: () => 0,
@@ -34,7 +34,7 @@ function world() {
     fetches[index]?.result.reject(error);
     await new Promise(setImmediate);
   };
-  return { fetches, told, failures, clock, reach, objects, answer, refuse };
+  return { fetches, reported, failures, clock, reach, objects, answer, refuse };
 }
 
 describe('referenced objects', () => {
@@ -51,7 +51,7 @@ describe('referenced objects', () => {
   });
 
   it('are fetched again when they change, even during a fetch, but not for a known version', async () => {
-    const { objects, fetches, told, answer } = world();
+    const { objects, fetches, reported, answer } = world();
     objects.refer('owner', ['a/x']);
     objects.changed('a/x', '1');
     await answer(0, '1');
@@ -62,23 +62,23 @@ describe('referenced objects', () => {
     objects.changed('a/x', '3');
     await answer(1, '2');
     await answer(2, '3');
-    expect([fetches.length, told]).toEqual([
+    expect([fetches.length, reported]).toEqual([
       3,
       ['a/x=1', 'a/x settled', 'a/x=2', 'a/x settled', 'a/x=3', 'a/x settled'],
     ]);
   });
 
   it('are reported as deleted when they are removed, even during a fetch', async () => {
-    const { objects, told, answer, refuse } = world();
+    const { objects, reported, answer, refuse } = world();
     objects.refer('owner', ['a/x']);
     objects.changed('a/x', null);
     await answer(0, '1');
     await refuse(1, new ApiError(404, {}));
-    expect(told).toEqual(['a/x=1', 'a/x settled', 'a/x=null', 'a/x settled']);
+    expect(reported).toEqual(['a/x=1', 'a/x settled', 'a/x=null', 'a/x settled']);
   });
 
   it('are retried with back-off while they cannot be read', async () => {
-    const { objects, fetches, told, failures, clock, answer, refuse } = world();
+    const { objects, fetches, reported, failures, clock, answer, refuse } = world();
     objects.refer('owner', ['a/x']);
     await refuse(0, new Error('cut off'));
     clock.advance(99);
@@ -89,31 +89,31 @@ describe('referenced objects', () => {
     expect(fetches).toHaveLength(2);
     clock.advance(1);
     await answer(2, '1');
-    expect([told, failures]).toEqual([['a/x=1', 'a/x settled'], ['a/x']]);
+    expect([reported, failures]).toEqual([['a/x=1', 'a/x settled'], ['a/x']]);
   });
 
   it('are awaited only briefly if they cannot be read', async () => {
-    const { objects, fetches, told, clock, refuse } = world();
+    const { objects, fetches, reported, clock, refuse } = world();
     objects.refer('owner', ['a/x']);
     await refuse(0, new ApiError(429, {}));
-    expect([objects.isSettled('owner'), objects.allSettled, told]).toEqual([false, false, []]);
+    expect([objects.isSettled('owner'), objects.allSettled, reported]).toEqual([false, false, []]);
     const begun = clock.now();
     for (let n = 1; !objects.allSettled; n++) {
       while (fetches.length === n) clock.advance(100);
       await refuse(n, new ApiError(429, {}));
     }
-    expect([clock.now() - begun, told]).toEqual([3_100, ['a/x settled']]);
+    expect([clock.now() - begun, reported]).toEqual([3_100, ['a/x settled']]);
   });
 
   it('are dropped with their last reference, and a fetch in flight is discarded', async () => {
-    const { objects, told, answer } = world();
+    const { objects, reported, answer } = world();
     objects.refer('one', ['a/x', 'a/y']);
     objects.refer('two', ['a/x']);
     await answer(0, '1');
     objects.refer('one', []);
     await answer(1, '1');
-    expect([told, [...objects.keys]]).toEqual([['a/x=1', 'a/x settled'], ['a/x']]);
+    expect([reported, [...objects.keys]]).toEqual([['a/x=1', 'a/x settled'], ['a/x']]);
     objects.refer('two', ['a/z']);
-    expect([told.at(-1), [...objects.keys]]).toEqual(['a/x=null', ['a/z']]);
+    expect([reported.at(-1), [...objects.keys]]).toEqual(['a/x=null', ['a/z']]);
   });
 });

@@ -10,7 +10,7 @@ import type { Reach } from '../client/reach.ts';
 export interface ReferencedOptions<T> {
   /** Key is `kind/namespace/name`. Rejects with ApiError 404 when there is none. */
   readonly fetch: (key: string, signal: AbortSignal) => Promise<{ version: string; value: T }>;
-  readonly tell: (key: string, value: T | null) => void;
+  readonly onChange: (key: string, value: T | null) => void;
   /** Called when a key settles: its object was reported, or is currently unavailable. */
   readonly settled: (key: string) => void;
   /** Called on the first failure for a key. The fetch is retried until it succeeds. */
@@ -133,7 +133,7 @@ export class ReferencedObjects<T> implements Disposable {
     entry.cancelRetry?.();
     this.queue.delete(key);
     this.entries.delete(key);
-    if (entry.value !== null) this.options.tell(key, null);
+    if (entry.value !== null) this.options.onChange(key, null);
   }
 
   private want(key: string, entry: Entry<T>): void {
@@ -178,9 +178,9 @@ export class ReferencedObjects<T> implements Disposable {
     entry.state = 'settled';
     entry.failures = 0;
     entry.version = found?.version ?? '';
-    const told = entry.value !== null;
+    const wasReported = entry.value !== null;
     entry.value = found?.value ?? null;
-    if (found !== null || told) this.options.tell(key, entry.value);
+    if (found !== null || wasReported) this.options.onChange(key, entry.value);
     this.options.settled(key);
     // The object changed during the fetch, and the result does not include that change.
     if (entry.said !== null && entry.said !== entry.version) this.want(key, entry);

@@ -9,7 +9,7 @@ import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import type { Json } from '../json.ts';
 
 /** An Event's content, without its time. */
-export interface Told {
+export interface EventDraft {
   readonly about: { readonly apiVersion: string; readonly uid: string } & ObjectKey;
   readonly reason: string;
   readonly action: string;
@@ -27,24 +27,28 @@ export function eventsPath(namespace: string): string {
 }
 
 /** `now`: milliseconds since 1970. */
-export function eventBody(key: string, told: Told, { now, instance }: { now: number; instance: string }): Mapping {
+export function eventBody(
+  key: string,
+  event: EventDraft,
+  { now, instance }: { now: number; instance: string },
+): Mapping {
   return {
     apiVersion: 'events.k8s.io/v1',
     kind: 'Event',
-    metadata: { name: eventName(key), namespace: told.about.namespace },
+    metadata: { name: eventName(key), namespace: event.about.namespace },
     eventTime: microTime(now),
     reportingController: 'easegress.megaease.com/operator',
     reportingInstance: instance.slice(0, 128),
-    type: told.type ?? 'Warning',
-    regarding: told.about,
-    reason: told.reason,
-    action: told.action,
-    note: told.note,
+    type: event.type ?? 'Warning',
+    regarding: event.about,
+    reason: event.reason,
+    action: event.action,
+    note: event.note,
   } satisfies Json<EventsV1Event>;
 }
 
 /** `said` distinguishes this Event from others and defaults to its note. Names have at most 253 characters. */
-export function eventKey({ about, reason, note }: Told, said = note): string {
+export function eventKey({ about, reason, note }: EventDraft, said = note): string {
   const digest = sha256(JSON.stringify([about.uid, reason, said])).toString('hex', 0, 8);
   return `${eventPrefix}${about.namespace}/${about.name.slice(0, 200).replace(/[^a-z0-9]+$/, '')}.${digest}`;
 }

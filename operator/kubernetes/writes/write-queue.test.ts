@@ -11,11 +11,11 @@ class World {
   readonly attempts = new Map<string, Attempt>();
   readonly open: { readonly key: string; readonly answer: PromiseWithResolvers<void> }[] = [];
   readonly begun: string[] = [];
-  readonly told: string[] = [];
+  readonly reported: string[] = [];
   readonly queue = new WriteQueue({
     mayWrite: () => this.mayWrite,
     attempt: (key) => this.attempts.get(key) ?? { kind: 'write', run: () => this.request(key) },
-    failed: (key) => void this.told.push(key),
+    failed: (key) => void this.reported.push(key),
     givesWay: (key) => key.startsWith('Event/'),
     clock: this.clock,
     random: () => 1,
@@ -100,7 +100,7 @@ describe('a queue of writes', () => {
     expect(world.begun).toHaveLength(2);
     await world.pass(1);
     expect(world.begun).toHaveLength(3);
-    expect([world.queue.counts.conflicts, world.told]).toEqual([2, []]);
+    expect([world.queue.counts.conflicts, world.reported]).toEqual([2, []]);
   });
 
   it('checks later whether an object that was not found is deleted, and backs off on refused writes', async () => {
@@ -118,7 +118,7 @@ describe('a queue of writes', () => {
     await world.answer(new ApiError(422, {}));
     await world.pass(6_399);
     expect(world.begun).toHaveLength(4);
-    expect([world.queue.counts.refused, world.told]).toEqual([2, ['refused']]);
+    expect([world.queue.counts.refused, world.reported]).toEqual([2, ['refused']]);
   });
 
   it('pauses all writes for a while if there is no connection', async () => {
@@ -131,7 +131,7 @@ describe('a queue of writes', () => {
     expect(world.begun).toHaveLength(4);
     await world.pass(1);
     expect(world.begun.slice(4)).toEqual(['e', 'a', 'f']);
-    expect([world.queue.counts.failed, world.told]).toEqual([1, ['a']]);
+    expect([world.queue.counts.failed, world.reported]).toEqual([1, ['a']]);
   });
 
   it.each<readonly [string, Error, number]>([
@@ -150,7 +150,7 @@ describe('a queue of writes', () => {
     expect(world.begun).toHaveLength(3);
     await world.pass(1);
     expect(world.begun.slice(3).toSorted()).toEqual(['Ingress/a/1', 'Ingress/a/2']);
-    expect([world.queue.counts.failed, world.told]).toEqual([1, ['Ingress/a/1']]);
+    expect([world.queue.counts.failed, world.reported]).toEqual([1, ['Ingress/a/1']]);
   });
 
   it('backs off on a write that always fails, and handles the rest of its namespace as usual', async () => {
@@ -206,7 +206,7 @@ describe('a queue of writes', () => {
     expect(world.begun).toHaveLength(7);
     for (let i = 0; i < 2; i++) await world.answer(forbidden);
     await world.pass(6_399);
-    expect([world.begun.length, world.told]).toEqual([7, ['Ingress/a/0']]);
+    expect([world.begun.length, world.reported]).toEqual([7, ['Ingress/a/0']]);
     await world.pass(1);
     while (world.open.length > 0) await world.answer();
     expect(new Set(world.begun).size).toBe(101);
@@ -220,7 +220,7 @@ describe('a queue of writes', () => {
       await world.pass(60_000);
       await world.answer(new ApiError(404, {}));
     }
-    expect([world.told, world.queue.counts.missing]).toEqual([[], 0]);
+    expect([world.reported, world.queue.counts.missing]).toEqual([[], 0]);
   });
 
   it('reports once that a kind has no status to write, and retries occasionally', async () => {
@@ -230,11 +230,11 @@ describe('a queue of writes', () => {
       while (world.open.length > 0) await world.answer(new ApiError(404, {}));
       await world.pass(60_000);
     }
-    expect([world.told, world.queue.counts.missing]).toEqual([['Filter/a/0'], 4]);
+    expect([world.reported, world.queue.counts.missing]).toEqual([['Filter/a/0'], 4]);
     const before = world.begun.length;
     while (world.open.length > 0) await world.answer(new ApiError(404, {}));
     await world.pass(30_000);
-    expect([world.begun.length - before, world.told.length]).toEqual([2, 1]);
+    expect([world.begun.length - before, world.reported.length]).toEqual([2, 1]);
     while (world.open.length > 0) await world.answer();
     await world.pass(60_000);
     while (world.open.length > 0) await world.answer();
@@ -256,7 +256,7 @@ describe('a queue of writes', () => {
     const before = world.begun.length;
     await world.mark('Event/other/a', 'Event/fine/b', 'Ingress/fine/b');
     expect(world.begun.slice(before)).toEqual(['Ingress/fine/b']);
-    expect(world.told).toEqual(['Event/n0/a']);
+    expect(world.reported).toEqual(['Event/n0/a']);
   });
 
   it('starves no namespace when many refuse writes: each gets its turn, and healthy ones stay unaffected', async () => {
@@ -295,7 +295,7 @@ describe('a queue of writes', () => {
     await world.mark('Ingress/other/a');
     await world.answer(forbidden);
     // It is reported again, and is the only namespace on hold.
-    expect(world.told).toEqual(['Ingress/n0/a', 'Ingress/other/a']);
+    expect(world.reported).toEqual(['Ingress/n0/a', 'Ingress/other/a']);
     await world.mark('Ingress/fine/a');
     expect(world.begun.at(-1)).toBe('Ingress/fine/a');
   });
@@ -330,7 +330,7 @@ describe('a queue of writes', () => {
     expect(waits[2]).toBeGreaterThan(waits[0] ?? 0);
     await world.pass(30_000);
     expect(world.queue.inFlight).toBe(4);
-    expect(world.told).toHaveLength(1);
+    expect(world.reported).toHaveLength(1);
   });
 
   it('starts nothing while it may not write, not even writes that are already due', async () => {

@@ -18,8 +18,10 @@ function closedHosts(value: HttpServerSpec | null): string[] {
   return (value?.rules ?? []).flatMap((rule) => {
     expect(rule.paths.length).toBeGreaterThan(0);
     expect(rule.paths.every(({ refused }) => refused)).toBe(true);
-    const stated = [rule.host, rule.hostRegexp, ...rule.hosts.map((host) => host.value)].filter((host) => host !== '');
-    return stated.length === 0 ? ['any'] : stated;
+    const configured = [rule.host, rule.hostRegexp, ...rule.hosts.map((host) => host.value)].filter(
+      (host) => host !== '',
+    );
+    return configured.length === 0 ? ['any'] : configured;
   });
 }
 

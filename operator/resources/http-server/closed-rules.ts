@@ -31,9 +31,9 @@ export function closedRules(rules: unknown): RuleSpec[] {
   const mayTry = trying();
   let any = false;
   for (const rule of listOf(rules)) {
-    const stated = statedBy(rule);
-    any ||= isMapping(rule) && (stated.length === 0 || stated.some(isAny));
-    for (const each of stated) {
+    const configured = configuredBy(rule);
+    any ||= isMapping(rule) && (configured.length === 0 || configured.some(isAny));
+    for (const each of configured) {
       const { value, isRegexp } = each;
       const key = `${isRegexp} ${String(value)}`;
       if (typeof value !== 'string' || isAny(each) || hosts.has(key)) continue;
@@ -45,7 +45,7 @@ export function closedRules(rules: unknown): RuleSpec[] {
   return [...groups, ...(any ? [[]] : [])].map(closedRule);
 }
 
-function isAny({ value, isRegexp }: StatedHost): boolean {
+function isAny({ value, isRegexp }: ConfiguredHost): boolean {
   return !isRegexp && typeof value === 'string' && hostName(value) === '*';
 }
 
@@ -84,7 +84,7 @@ export function inGroups<T>(hosts: readonly T[]): T[][] {
   return groups;
 }
 
-interface StatedHost {
+interface ConfiguredHost {
   readonly value: unknown;
   readonly isRegexp: boolean;
 }
@@ -93,12 +93,12 @@ interface StatedHost {
 function countHosts(rule: unknown): number {
   if (!isMapping(rule)) return 0;
   const { host, hostRegexp, hosts } = rule;
-  return listOf(hosts).length + Number(isStated(host)) + Number(isStated(hostRegexp));
+  return listOf(hosts).length + Number(isSet(host)) + Number(isSet(hostRegexp));
 }
 
-const unreadable: StatedHost = { value: 0, isRegexp: false };
+const unreadable: ConfiguredHost = { value: 0, isRegexp: false };
 
-function statedBy(rule: unknown): StatedHost[] {
+function configuredBy(rule: unknown): ConfiguredHost[] {
   if (!isMapping(rule)) return [];
   const { host, hostRegexp, hosts } = rule;
   return [
@@ -107,9 +107,9 @@ function statedBy(rule: unknown): StatedHost[] {
     ...listOf(hosts).map((each) =>
       isMapping(each) ? { value: each['value'], isRegexp: each['isRegexp'] === true } : unreadable,
     ),
-  ].filter(({ value }) => isStated(value));
+  ].filter(({ value }) => isSet(value));
 }
 
-function isStated(value: unknown): boolean {
+function isSet(value: unknown): boolean {
   return value !== undefined && value !== null && value !== '';
 }

@@ -71,9 +71,9 @@ export const usualPorts = [
 
 /** Reads JSON; `` means ports 80, and 443 with TLS. Each fault is a line that names field, value and remedy. */
 export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | { faults: readonly string[] } {
-  const stated = text === '' ? usualPorts : tryJson(text);
-  if (stated === undefined) return { faults: ['a JSON list such as [{"name":"http","port":80}]'] };
-  const { value, findings } = readFields(fleetSchema, { ports: stated }, { at: [] });
+  const configured = text === '' ? usualPorts : tryJson(text);
+  if (configured === undefined) return { faults: ['a JSON list such as [{"name":"http","port":80}]'] };
+  const { value, findings } = readFields(fleetSchema, { ports: configured }, { at: [] });
   const faults = findings.map(({ path, message }) => `${formatPath(path)}: ${message}`);
   if (value === null || faults.length > 0) return { faults };
   const ports = value.ports.map((port, index): FleetPort => {
@@ -92,7 +92,7 @@ export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | 
     }
     if (port.mqttNamespace !== undefined) {
       // The schema has accepted it as a list of objects.
-      const fields = Object.keys((stated as object[])[index] ?? {});
+      const fields = Object.keys((configured as object[])[index] ?? {});
       for (const field of fields.filter((each) => !mqttFields.has(each))) {
         faults.push(`ports[${index}]: a port for MQTT takes its settings from the MQTTProxy; move \`${field}\` there`);
       }

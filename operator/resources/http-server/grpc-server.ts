@@ -62,6 +62,6 @@ function ruleOf(rule: unknown): unknown {
 function pathOf(method: unknown): unknown {
   if (!isMapping(method)) return method;
   const { method: path, methodPrefix: pathPrefix, methodRegexp: pathRegexp, ...rest } = method;
-  const stated = Object.entries({ path, pathPrefix, pathRegexp }).filter(([, value]) => value !== undefined);
-  return { ...rest, ...Object.fromEntries(stated) };
+  const configured = Object.entries({ path, pathPrefix, pathRegexp }).filter(([, value]) => value !== undefined);
+  return { ...rest, ...Object.fromEntries(configured) };
 }

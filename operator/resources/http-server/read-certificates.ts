@@ -65,7 +65,7 @@ export function readCertificates(
 /** Configuring certificates implies TLS. Serving cleartext would be less secure than intended. */
 function withoutTls(fields: Fields, unreadable: ReadonlySet<string>): CertificateReading {
   const { certBase64 = '', keyBase64 = '', certs, keys, caCertBase64 = '', tls } = fields;
-  const stated = {
+  const configured = {
     certBase64: certBase64 !== '',
     keyBase64: keyBase64 !== '',
     certs: Object.keys(certs).length > 0,
@@ -76,7 +76,7 @@ function withoutTls(fields: Fields, unreadable: ReadonlySet<string>): Certificat
     tls: tls !== undefined,
     http3: fields.http3 === true,
   };
-  const field = Object.entries(stated).find(([, is]) => is)?.[0];
+  const field = Object.entries(configured).find(([, is]) => is)?.[0];
   const without = { certificates: [], unusable: [], clientCa: '', clientCrl: '', findings: [], refused: false };
   if (field === undefined || unreadable.has('https')) return without;
   const finding = invalidField(['spec', field], `\`${field}\` requires TLS; set \`https: true\``);

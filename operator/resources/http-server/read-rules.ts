@@ -25,12 +25,12 @@ const shellSchema = httpServerSchema.extend({
 /** Equivalent to validating the whole object with its schema, except for the order of findings. */
 export function readServerFields(raw: Readonly<Record<string, unknown>>): Read<HttpServerFields> {
   const shell = readFields(shellSchema, raw, { at, root: httpServerSchema });
-  const stated = (shell.cleaned as { readonly rules?: unknown }).rules;
-  if (!Array.isArray(stated)) {
+  const configured = (shell.cleaned as { readonly rules?: unknown }).rules;
+  if (!Array.isArray(configured)) {
     const value = shell.value === null ? null : { ...shell.value, rules: [] };
     return { ...shell, value };
   }
-  const readings = stated.map(readRule);
+  const readings = configured.map(readRule);
   const rules = readings.flatMap(({ value }) => (value === null ? [] : [value]));
   return {
     value: shell.value === null || rules.length < readings.length ? null : { ...shell.value, rules },

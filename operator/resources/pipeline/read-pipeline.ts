@@ -46,10 +46,10 @@ const maxTargetsRead = 256;
 
 /** The targets that an unvalidated spec means, even if it misspells the field or a kind. */
 export function targetsOf(spec: unknown): PolicyTarget[] {
-  const stated = Object.entries(mappingOf(spec)).flatMap(([field, value]) =>
+  const configured = Object.entries(mappingOf(spec)).flatMap(([field, value]) =>
     nearest(field, ['targetRefs']) === null ? [] : value,
   );
-  return stated
+  return configured
     .slice(0, maxTargetsRead)
     .map(mappingOf)
     .flatMap(({ kind: written, name, sectionName }, index) => {
@@ -67,8 +67,8 @@ function readSides(raw: unknown, at: FieldPath): Reading<Omit<GlobalFilterSpec, 
   const { value, cleaned, findings } = readFields(globalFilterSchema, raw, { at });
   // Reads both sides again as pipelines, which only adds findings about their filters.
   const sides = (['beforePipeline', 'afterPipeline'] as const).map((side): Reading<PipelineSpec> | null => {
-    const stated = (cleaned as Record<string, unknown> | null)?.[side];
-    return stated === undefined ? null : readPipeline(stated, [...at, side]);
+    const configured = (cleaned as Record<string, unknown> | null)?.[side];
+    return configured === undefined ? null : readPipeline(configured, [...at, side]);
   });
   const known = new Set(findings.map((finding) => `${finding.code} ${finding.path.join('/')}`));
   const all = [

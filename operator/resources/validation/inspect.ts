@@ -137,12 +137,12 @@ function inspectMembers(
     }
     kept.push([name, inspectNode(walk, field, member, inner)]);
   }
-  const stated = Object.fromEntries(kept);
+  const written = Object.fromEntries(kept);
   for (const [name, field] of fieldsWithWeakDefault(shape)) {
-    const message = Object.hasOwn(stated, name) ? null : (metaOf(field).whenAbsent?.(stated) ?? null);
+    const message = Object.hasOwn(written, name) ? null : (metaOf(field).whenAbsent?.(written) ?? null);
     if (message !== null) walk.findings.push({ code: 'WeakDefault', path: place.path, message });
   }
-  return stated;
+  return written;
 }
 
 const weakDefaults = new WeakMap<ObjectShape, readonly [string, z.ZodType][]>();

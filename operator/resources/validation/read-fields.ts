@@ -45,14 +45,14 @@ export function readFields<S extends z.ZodType>(schema: S, value: unknown, optio
 
 /** Reports errors inside a reference once, on the field that contains it. */
 function wholeIssues(root: z.ZodType, value: unknown, issues: readonly Issue[]): Issue[] {
-  const told = new Set<string>();
+  const reported = new Set<string>();
   return issues.flatMap((issue): Issue[] => {
     const field = issue.path.findIndex((_, end) => isSourced(locate(root, value, issue.path.slice(0, end)).schema));
     if (field === -1) return [issue];
     const path = issue.path.slice(0, field);
     const id = path.join('/');
-    if (told.has(id)) return [];
-    told.add(id);
+    if (reported.has(id)) return [];
+    reported.add(id);
     return [{ code: 'invalid_union', errors: [], path, message: '' }];
   });
 }

@@ -114,11 +114,11 @@ const reasons: Readonly<Record<string, string>> = {
   "expected the node content, but found ','": 'there is no value before this comma; remove the comma',
 };
 
-function fromAll(said: readonly string[], told: string): Record<string, string> {
-  return Object.fromEntries(said.map((reason) => [reason, told]));
+function fromAll(said: readonly string[], explanation: string): Record<string, string> {
+  return Object.fromEntries(said.map((reason) => [reason, explanation]));
 }
 
-const reasonsWithNames: readonly (readonly [form: RegExp, told: (name: string) => string])[] = [
+const reasonsWithNames: readonly (readonly [form: RegExp, explain: (name: string) => string])[] = [
   [
     /^unidentified alias "(.*)"$/s,
     (name) =>
@@ -143,9 +143,9 @@ const reasonsWithNames: readonly (readonly [form: RegExp, told: (name: string) =
 ];
 
 function reasonOf(reason: string): string {
-  for (const [form, told] of reasonsWithNames) {
+  for (const [form, explanation] of reasonsWithNames) {
     const found = form.exec(reason);
-    if (found !== null) return told((found[1] ?? '').slice(0, 80));
+    if (found !== null) return explanation((found[1] ?? '').slice(0, 80));
   }
   return vague.get(reason) ?? reasons[reason] ?? reason;
 }

@@ -10,8 +10,8 @@ describe('flags for the address of Ingresses', () => {
     const none = { publishService: '', publishStatusAddress: [], publishNodeAddresses: false };
     expect(read('--kubernetes')).toMatchObject(none);
     expect(read('--kubernetes', '--publish-service', 'edge/proxy')).toMatchObject({ publishService: 'edge/proxy' });
-    const stated = read('--kubernetes', '--publish-status-address', '203.0.113.7,lb.example.org');
-    expect(stated.publishStatusAddress).toEqual(['203.0.113.7', 'lb.example.org']);
+    const configured = read('--kubernetes', '--publish-status-address', '203.0.113.7,lb.example.org');
+    expect(configured.publishStatusAddress).toEqual(['203.0.113.7', 'lb.example.org']);
     const nodes = read('--kubernetes', '--publish-node-addresses', '--pod-namespace', 'edge');
     expect(nodes.publishNodeAddresses).toBe(true);
   });

@@ -34,17 +34,17 @@ export function publishFault(settings: {
   readonly publishNodeAddresses: boolean;
 }): FlagFault | null {
   const { kubernetes, podNamespace, publishService, publishStatusAddress, publishNodeAddresses } = settings;
-  const stated = [
+  const configured = [
     ...(publishService === '' ? [] : ['publishService']),
     ...(publishStatusAddress.length === 0 ? [] : ['publishStatusAddress']),
     ...(publishNodeAddresses ? ['publishNodeAddresses'] : []),
   ];
-  const [first] = stated;
+  const [first] = configured;
   if (first === undefined) return null;
   if (!kubernetes) return { path: [first], message: 'together with --kubernetes only' };
-  if (stated.length > 1) {
+  if (configured.length > 1) {
     const message = 'one of --publish-service, --publish-status-address and --publish-node-addresses';
-    return { path: [stated[1] ?? first], message };
+    return { path: [configured[1] ?? first], message };
   }
   if (publishNodeAddresses && podNamespace === '') {
     return { path: [first], message: 'together with --pod-namespace, where the proxies are' };

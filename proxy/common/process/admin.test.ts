@@ -11,10 +11,10 @@ let admin: Admin | null = null;
 let reason: string | null = null;
 
 /** `level page` of each line that the pages have logged. */
-let told: string[] = [];
+let reported: string[] = [];
 
 async function start(debugPort: number | null = 0, traffic: Collector = () => []): Promise<Admin> {
-  const log = logTo((level, { page }) => void told.push(`${level} ${String(page)}`));
+  const log = logTo((level, { page }) => void reported.push(`${level} ${String(page)}`));
   const metrics = createMetrics(log);
   metrics.gauge({ name: 'easegress_x', help: 'X.' }, () => 1);
   metrics.collect(traffic);
@@ -45,7 +45,7 @@ afterEach(async () => {
   await admin?.[Symbol.asyncDispose]();
   admin = null;
   reason = null;
-  told = [];
+  reported = [];
 });
 
 describe('the admin pages', () => {
@@ -86,7 +86,7 @@ describe('the admin pages', () => {
     await expect(fetch(`http://127.0.0.1:${port}/metrics`).then((response) => response.text())).rejects.toThrow(
       /terminated|fetch failed/,
     );
-    await expect.poll(() => told).toEqual(['error /metrics']);
+    await expect.poll(() => reported).toEqual(['error /metrics']);
   });
 
   it.each(['gzip', 'identity'])('stop rendering for a scraper that has left (%s)', async (encoding) => {
@@ -104,7 +104,7 @@ describe('the admin pages', () => {
     socket.resetAndDestroy();
     await stopped.promise;
     expect((await get(port, '/healthz')).status).toBe(200);
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
   });
 
   it('survive when the machine has no descriptor or memory left for a connection', async () => {
@@ -182,13 +182,13 @@ describe('the admin pages', () => {
       expect(await get(debugPort, '/debug/x')).toEqual(failed);
     }
     expect((await get(port, '/healthz')).status).toBe(200);
-    expect(told).toEqual(['error /metrics', 'error /debug/x']);
+    expect(reported).toEqual(['error /metrics', 'error /debug/x']);
     broken = false;
     expect((await get(port, '/metrics')).body).toContain('easegress_x 1\n');
     expect((await get(debugPort, '/debug/x')).status).toBe(200);
     broken = true;
     expect((await get(port, '/metrics')).status).toBe(500);
-    expect(told).toHaveLength(3);
+    expect(reported).toHaveLength(3);
   });
 
   it('have no debug listener when it is off', async () => {

@@ -4,14 +4,14 @@ import { logTo } from './log.ts';
 
 describe('a shortage of descriptors', () => {
   it('is logged once each time it starts, and once when it ends', async () => {
-    const told = await toldOf([10, 95, 100, 85, 92, 10, 10, 99, 90, 0]);
-    expect(told).toEqual(['error 95', 'info 10', 'error 99', 'info 0']);
+    const reported = await reportsOf([10, 95, 100, 85, 92, 10, 10, 99, 90, 0]);
+    expect(reported).toEqual(['error 95', 'info 10', 'error 99', 'info 0']);
   });
 
   it('is also logged when clients have used up their share', async () => {
     const clients = [0, 50, 46, 49, 50, 40, 50];
-    const told = await toldOf([20, 20, 20, 20, 20, 20, 20], clients);
-    expect(told).toEqual(['error 20', 'info 20', 'error 20']);
+    const reported = await reportsOf([20, 20, 20, 20, 20, 20, 20], clients);
+    expect(reported).toEqual(['error 20', 'info 20', 'error 20']);
   });
 });
 
@@ -26,21 +26,21 @@ describe('client connections', () => {
   ])(
     'get half of what remains of %i descriptors with %i threads, or all but 4,096, and a low limit is logged',
     (limit, threads, clients, lines) => {
-      const told: string[] = [];
+      const reported: string[] = [];
       expect(
         clientsFor(
           limit,
           threads,
-          logTo((level) => told.push(level)),
+          logTo((level) => reported.push(level)),
         ),
       ).toBe(clients);
-      expect(told).toHaveLength(lines);
+      expect(reported).toHaveLength(lines);
     },
   );
 });
 
 /** The log lines for successive samples of open descriptors (out of 100) and client connections (out of 50). */
-async function toldOf(open: readonly number[], clients: readonly number[] = []): Promise<string[]> {
+async function reportsOf(open: readonly number[], clients: readonly number[] = []): Promise<string[]> {
   const lines: string[] = [];
   const use = { open: 0, max: 50 };
   const left = [...clients];

@@ -112,18 +112,18 @@ export function settingsOf<S extends z.ZodObject>(
 ): z.infer<S> {
   const values: Record<string, string> = {};
   // The flag or variable that set each value, for error messages.
-  const stated: Record<string, string> = {};
+  const written: Record<string, string> = {};
   for (const key of Object.keys(schema.shape)) {
     const flag = flagOf(key);
     const variable = `EASEGRESS_${flag.slice(2).toUpperCase().replaceAll('-', '_')}`;
     const value = given.get(flag) ?? env[variable];
     if (value === undefined) continue;
     values[key] = value;
-    stated[key] = given.has(flag) ? flag : variable;
+    written[key] = given.has(flag) ? flag : variable;
   }
   const parsed = schema.safeParse(values);
   if (parsed.success) return parsed.data;
-  throw new SettingsError(parsed.error.issues.map((issue) => faultOf(issue, values, stated)).join('\n'));
+  throw new SettingsError(parsed.error.issues.map((issue) => faultOf(issue, values, written)).join('\n'));
 }
 
 const optionalForms = new WeakMap<object, RegExp>();
@@ -163,19 +163,19 @@ export function flagLines(schema: z.ZodObject, without: readonly string[] = []):
 function faultOf(
   { path: [key], message }: z.core.$ZodIssue,
   values: Readonly<Record<string, string>>,
-  stated: Readonly<Record<string, string>>,
+  written: Readonly<Record<string, string>>,
 ): string {
   const value = values[String(key)];
   const typed = value === undefined ? '' : `${JSON.stringify(value)} is invalid; expected `;
-  return `${stated[String(key)] ?? flagOf(String(key))}: ${typed}${message}`;
+  return `${written[String(key)] ?? flagOf(String(key))}: ${typed}${message}`;
 }
 
 /** A setting's description and its default, written as a user would type it. */
 function descriptionOf(field: unknown): string {
   const text = (field as z.ZodType).description ?? '';
   const typed = field instanceof z.ZodPipe ? field.in : field;
-  const unstated = typed instanceof z.ZodPrefault ? typed.def.defaultValue : '';
-  return typeof unstated === 'string' && unstated !== '' ? `${text} (default ${unstated})` : text;
+  const defaultValue = typed instanceof z.ZodPrefault ? typed.def.defaultValue : '';
+  return typeof defaultValue === 'string' && defaultValue !== '' ? `${text} (default ${defaultValue})` : text;
 }
 
 /** `stateDir` is --state-dir. */

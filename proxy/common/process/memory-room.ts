@@ -9,9 +9,9 @@ const fewestBytes = 4 * mebibyte;
 /** The rest is for code, units, and what the collector has not freed yet. */
 const ofLimit = 1 / 8;
 
-/** Bytes per data thread. If `stated` is 0 it is derived from `limit` (bytes; Infinity = none). */
-export function memoryFor(stated: number, limit: number, threads: number, log: Log): number {
-  if (stated > 0) return stated;
+/** Bytes per data thread. If `configured` is 0 it is derived from `limit` (bytes; Infinity = none). */
+export function memoryFor(configured: number, limit: number, threads: number, log: Log): number {
+  if (configured > 0) return configured;
   const share = (limit * ofLimit) / Math.max(1, threads);
   const bytes = Math.min(maxBytes, Math.max(fewestBytes, Math.floor(share)));
   if (bytes < maxBytes) {

@@ -189,8 +189,8 @@ async function readBody(response: IncomingMessage, maxBytes: number): Promise<Bu
 }
 
 /** Object stores and CDNs send files as they were stored, even unasked and without declaring the coding. */
-function decompressed(body: Buffer, stated = ''): Buffer {
-  const coding = isGzip(body) ? 'gzip' : stated;
+function decompressed(body: Buffer, encodingHeader = ''): Buffer {
+  const coding = isGzip(body) ? 'gzip' : encodingHeader;
   const decode = contentDecoders.get(coding.toLowerCase());
   if (decode === undefined || body.length === 0) return body;
   try {

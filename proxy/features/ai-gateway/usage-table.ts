@@ -19,14 +19,14 @@ export class UsageTable {
   }
 
   add(additions: readonly usage.UsageRow[]): void {
-    for (const { labels: stated, cells } of additions) {
-      const { controller = '', consumer = '', error = '' } = stated;
+    for (const { labels: given, cells } of additions) {
+      const { controller = '', consumer = '', error = '' } = given;
       const rows = getOrInsert(this.byController, controller, () => new Map());
       const fits = (labels: object, times: number): boolean =>
         (this.size < times * limits.rows && rows.size < times * limits.rowsOfController) ||
         rows.has(JSON.stringify(labels));
       const coarse = { controller, consumer, ...other, error: error === '' ? '' : '(other)' };
-      const labels = fits(stated, 1) ? stated : fits(coarse, 2) ? coarse : { ...coarse, consumer: '(other)', error };
+      const labels = fits(given, 1) ? given : fits(coarse, 2) ? coarse : { ...coarse, consumer: '(other)', error };
       const row = getOrInsert(rows, JSON.stringify(labels), () => ({ labels, cells: [], usedAt: 0 }));
       if (row.cells.length === 0) this.size++;
       row.usedAt = this.now();

@@ -86,12 +86,15 @@ describe('a function in TypeScript', () => {
 
   it('sees its request and context, but not the header that selected it', async () => {
     const headers = { 'x-forwarded-proto': 'https', 'x-request-id': 'r1' };
-    const told = JSON.parse(await runner.text('app', '/request?a=1', { headers })) as { headers: object; left: number };
-    expect(told).toMatchObject({ url: `https://127.0.0.1:${runner.port}/request?a=1`, method: 'GET', headers });
-    expect(told).toMatchObject({ name: 'app', namespace: 'shop', revision: 'app', requestId: 'r1' });
-    expect(told).toHaveProperty('env', env);
-    expect(told.headers).not.toHaveProperty('easegress-revision');
-    expect(told.left).toBeGreaterThan(0);
+    const reported = JSON.parse(await runner.text('app', '/request?a=1', { headers })) as {
+      headers: object;
+      left: number;
+    };
+    expect(reported).toMatchObject({ url: `https://127.0.0.1:${runner.port}/request?a=1`, method: 'GET', headers });
+    expect(reported).toMatchObject({ name: 'app', namespace: 'shop', revision: 'app', requestId: 'r1' });
+    expect(reported).toHaveProperty('env', env);
+    expect(reported.headers).not.toHaveProperty('easegress-revision');
+    expect(reported.left).toBeGreaterThan(0);
   });
 
   it('has all members of Request and Response', async () => {

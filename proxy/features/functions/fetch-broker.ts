@@ -89,8 +89,8 @@ export class FetchBroker implements Disposable {
       answered = true;
       const empty = method === 'HEAD' || withoutBody.has(status);
       // Node's parser refuses a response that has both this header and a transfer coding.
-      const stated = Number(response.headers['content-length']);
-      const length = Number.isSafeInteger(stated) ? stated : -1;
+      const declaredLength = Number(response.headers['content-length']);
+      const length = Number.isSafeInteger(declaredLength) ? declaredLength : -1;
       post({ type: 'fetched', id, answer: { status, statusText, headers, body: empty ? null : true, length } });
       if (empty) response.resume();
       else bodies.push(id, bodyOf(response));

@@ -44,7 +44,7 @@ export class Functions implements UnitSink, Disposable {
   readonly fleet: FleetMember = {
     report: null,
     connected: () => void (this.reported = { text: '', at: 0 }),
-    hear: () => {},
+    receive: () => {},
     answer: (question) => Promise.reject(new Error(`a runner does not answer the question ${question}`)),
   };
   private readonly workers: Workers;

@@ -25,9 +25,8 @@ export function functionNetwork(policy: ConnectPolicy, confinedTo: string | null
 /** The name to resolve, if `name` stands for a Service of the namespace or one of its Pods. */
 export function ownService(name: string, namespace: string): string | null {
   if (/^[a-z][a-z\d-]*$/.test(name) && name !== 'localhost') return `${name}.${namespace}.svc`;
-  const [, service, stated] =
-    /^((?:[a-z\d-]+\.)?[a-z\d-]+)\.([a-z\d-]+)\.svc(?:\.cluster\.local\.?)?$/.exec(name) ?? [];
-  if (service !== undefined) return stated === namespace ? name : null;
+  const [, service, given] = /^((?:[a-z\d-]+\.)?[a-z\d-]+)\.([a-z\d-]+)\.svc(?:\.cluster\.local\.?)?$/.exec(name) ?? [];
+  if (service !== undefined) return given === namespace ? name : null;
   const [first = '', second, ...more] = name.split('.');
   return second === namespace && more.length === 0 ? `${first}.${namespace}.svc` : null;
 }

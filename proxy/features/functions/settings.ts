@@ -54,14 +54,15 @@ export function readRunnerSettings(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): RunnerSettings {
-  const stated = readSettings(runnerSettingsSchema, argv, env);
+  const configured = readSettings(runnerSettingsSchema, argv, env);
   const limit = memoryLimit();
-  const memory = stated.memory > 0 ? stated.memory * mebibyte : limit === Infinity ? withoutLimit : limit * ofLimit;
+  const memory =
+    configured.memory > 0 ? configured.memory * mebibyte : limit === Infinity ? withoutLimit : limit * ofLimit;
   const apiServer = env['KUBERNETES_SERVICE_HOST'] ?? '';
   return {
-    ...stated,
+    ...configured,
     memory,
-    functionMemory: stated.functionMemory * mebibyte,
-    refuseUpstreams: [...stated.refuseUpstreams, ...(isIP(apiServer) === 0 ? [] : [apiServer])],
+    functionMemory: configured.functionMemory * mebibyte,
+    refuseUpstreams: [...configured.refuseUpstreams, ...(isIP(apiServer) === 0 ? [] : [apiServer])],
   };
 }

@@ -123,12 +123,12 @@ export class SocketBroker implements Disposable {
     }
   }
 
-  private secure(id: number, connection: Connection, stated: TlsOptions): void {
-    const names = tlsOptionNames.filter((name) => stated[name] !== undefined);
+  private secure(id: number, connection: Connection, given: TlsOptions): void {
+    const names = tlsOptionNames.filter((name) => given[name] !== undefined);
     const socket = connectSecurely({
-      ...Object.fromEntries(names.map((name) => [name, stated[name]])),
-      ...(stated.checksName ? { checkServerIdentity: () => undefined } : {}),
-      host: stated.host ?? connection.host,
+      ...Object.fromEntries(names.map((name) => [name, given[name]])),
+      ...(given.checksName ? { checkServerIdentity: () => undefined } : {}),
+      host: given.host ?? connection.host,
       socket: connection.socket.removeAllListeners('data').removeAllListeners('end'),
     });
     connection.socket = socket;

@@ -33,7 +33,7 @@ export function createBroker(options: BrokerOptions): Broker {
     opening: 0,
     bufferedBytes: 0,
     counters: newCounters(),
-    fairQueue: new TurnScheduler(),
+    scheduler: new TurnScheduler(),
     encoder: new PublishEncoder(),
     connectRate: new RateWindow(),
     links: new Map(),

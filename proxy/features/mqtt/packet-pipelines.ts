@@ -121,7 +121,7 @@ class PacketPipeline {
   }
 
   private unavailable(reason: string): Verdict {
-    this.warning.tell('MQTT packets are refused because their pipeline fails', reason, performance.now());
+    this.warning.report('MQTT packets are refused because their pipeline fails', reason, performance.now());
     return { kind: 'refuse', reason: 'unavailable' };
   }
 }

@@ -21,7 +21,7 @@ import { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 import { aiControllerFields } from './fields.ts';
 import { baseUrlOf } from './providers/presets.ts';
 
-const stated = z.strictObject({
+const shape = z.strictObject({
   controller: requiredText(
     "`name` or `namespace/name` of an AIGatewayController. Default: the oldest in the pipeline's namespace, or else in the operator's.",
     512,
@@ -37,7 +37,7 @@ const stated = z.strictObject({
   ),
 });
 
-const expanded = stated.omit({ middlewares: true }).extend({
+const expanded = shape.omit({ middlewares: true }).extend({
   controller: requiredText('`namespace/name` of the controller.', 512),
   keysOnly: flag('The pipeline is in another namespace, so identities do not count.').optional(),
   ...aiControllerFields,
@@ -115,7 +115,7 @@ export const expandedAiGatewaySchema = defineFilterSchema({
 
 export const aiGatewayProxySchema = defineFilterSchema({
   ...common,
-  spec: stated,
+  spec: shape,
   check: ({ middlewares }) =>
     middlewares.length === 0
       ? []

@@ -43,10 +43,10 @@ export function readDefinition(value: unknown): OwnDefinition {
   return exported as unknown as OwnDefinition;
 }
 
-/** `stated` is the `spec` of the manifest. */
+/** `given` is the `spec` of the manifest. */
 export async function createFilter(
   definition: OwnDefinition,
-  stated: Readonly<Record<string, unknown>>,
+  given: Readonly<Record<string, unknown>>,
   scope: Pick<FilterScope, 'name' | 'counter'>,
 ): Promise<Filter> {
   const { metrics = [], spec: fields = {} } = definition;
@@ -56,7 +56,7 @@ export async function createFilter(
     if (add === undefined) throw new Error(`${JSON.stringify(event)} is not among \`metrics\``);
     add?.();
   };
-  return readFilter(await definition.create(readSpec(fields, stated), { name: scope.name, count }));
+  return readFilter(await definition.create(readSpec(fields, given), { name: scope.name, count }));
 }
 
 /** Checks what `handle` returned. */
@@ -76,9 +76,9 @@ function readFilter(created: unknown): Filter {
 /** The configured values, with defaults. */
 function readSpec(
   fields: Readonly<Record<string, Field>>,
-  stated: Readonly<Record<string, unknown>>,
+  given: Readonly<Record<string, unknown>>,
 ): Values<Readonly<Record<string, Field>>> {
-  for (const name of Object.keys(stated)) {
+  for (const name of Object.keys(given)) {
     if (Object.hasOwn(fields, name)) continue;
     const near = nearest(name, Object.keys(fields));
     const hint = near === null ? 'remove it, or declare it in `spec` of the module' : `did you mean \`${near}\`?`;
@@ -86,7 +86,7 @@ function readSpec(
   }
   const values = Object.fromEntries(
     Object.entries(fields).map(([name, { type, default: otherwise }]) => {
-      const value = Object.hasOwn(stated, name) ? stated[name] : otherwise;
+      const value = Object.hasOwn(given, name) ? given[name] : otherwise;
       if (value === undefined) throw new Error(`\`spec.${name}\` is missing; the module needs ${typeNames[type]}`);
       if (!isOfType(value, type)) throw new Error(`\`spec.${name}\` must be ${typeNames[type]}`);
       return [name, value];

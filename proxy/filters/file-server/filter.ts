@@ -129,8 +129,8 @@ class FileServer implements FilterInstance<Result> {
       status === 416
         ? 'the file has none of the requested ranges'
         : 'the If-Match or If-Unmodified-Since precondition failed';
-    const stated = status === 416 ? HeaderList.of(['Content-Range', `bytes */${size}`]) : undefined;
-    reject(ctx, rejection(this.scope, status, reason), stated);
+    const rangeHeaders = status === 416 ? HeaderList.of(['Content-Range', `bytes */${size}`]) : undefined;
+    reject(ctx, rejection(this.scope, status, reason), rangeHeaders);
     return 'clientError';
   }
 

@@ -28,24 +28,24 @@ export type NoFile = 'missing' | 'folder' | 'outside' | 'denied';
 export class RootError extends Error {}
 
 export class RootFolder {
-  private readonly stated: string;
+  private readonly configuredPath: string;
   private readonly allowed: readonly string[] | null;
 
   /** `allowed`: folders that the root must be inside; null allows any. Throws a RootError. */
   constructor(root: string, allowed: readonly string[] | null) {
-    this.stated = path.resolve(root);
+    this.configuredPath = path.resolve(root);
     this.allowed = allowed?.map((folder) => path.resolve(folder)) ?? null;
-    if (this.allowed?.some((folder) => isWithin(folder, this.stated)) === false) throw forbidden(root);
+    if (this.allowed?.some((folder) => isWithin(folder, this.configuredPath)) === false) throw forbidden(root);
   }
 
   /** The current real path of the folder. It may be a link that the next release replaces. */
   async locate(): Promise<string> {
-    const real = await this.realPath(this.stated);
+    const real = await this.realPath(this.configuredPath);
     if (this.allowed === null) return real;
     // An allowed folder that does not exist is ignored.
     const folders = await Promise.allSettled(this.allowed.map((folder) => realpath(folder)));
     if (folders.some((found) => found.status === 'fulfilled' && isWithin(found.value, real))) return real;
-    throw forbidden(this.stated);
+    throw forbidden(this.configuredPath);
   }
 
   private async realPath(folder: string): Promise<string> {

@@ -78,8 +78,8 @@ export class Site {
     this.precompressed = wordsOf(spec.precompressed).map((name) => codings[name] as FileCoding);
     this.tries = tryFiles.filter((entry) => !entry.startsWith('='));
     this.appPage = this.tries.find((entry, at) => at > 0 && !entry.includes('{path}') && isPage(entry));
-    const stated = tryFiles.map(responseOf).find((response) => response !== null);
-    this.lastly = stated === undefined ? notFound : { ...stated, reason: 'none of `tryFiles` exists' };
+    const fields = tryFiles.map(responseOf).find((response) => response !== null);
+    this.lastly = fields === undefined ? notFound : { ...fields, reason: 'none of `tryFiles` exists' };
     const { match, replacement } = rewriteOf(rewrite);
     this.rewrite = rewrite === '' ? null : { match: compile(match), replacement };
     this.hidden = new HiddenFiles(hidden);
@@ -164,9 +164,9 @@ export class Site {
   }
 
   private async serve(open: OpenFile, { name, key, folder }: Wanted, coding: FileCoding | null): Promise<Served> {
-    const { handle, ...stated } = open;
+    const { handle, ...fields } = open;
     const described = (etag: string): FoundFile => ({
-      ...stated,
+      ...fields,
       folder,
       headers: this.headersOf(open, { name, coding, etag }),
     });

@@ -69,8 +69,8 @@ export class VerdictCache {
   }
 
   set(key: string, request: UpstreamRequest, { status, headers }: ResponseHead): void {
-    const stated = this.durations.get(String(status)) ?? this.durations.get('any') ?? 0;
-    const lifetime = Math.min(stated, allowedLifetime(headers));
+    const configured = this.durations.get(String(status)) ?? this.durations.get('any') ?? 0;
+    const lifetime = Math.min(configured, allowedLifetime(headers));
     if (!(lifetime > 0)) return;
     // The parser's strings may be slices that keep a whole read buffer alive.
     const [names, values] = structuredClone([headers.names, headers.values] as const);

@@ -38,9 +38,9 @@ export class Gate {
 
   constructor(spec: ExpandedFunction, scope: FilterScope, owner: GateOwner) {
     const { state } = owner;
-    const made = spec.revisions.flatMap(targetsOf).map(({ path, ...stated }) => ({
-      ...stated,
-      revision: new Revision(state, { ...stated, isRunner: spec.runner, upstream: scope.upstream(path) }),
+    const made = spec.revisions.flatMap(targetsOf).map(({ path, ...fields }) => ({
+      ...fields,
+      revision: new Revision(state, { ...fields, isRunner: spec.runner, upstream: scope.upstream(path) }),
     }));
     const shares = made.flatMap(({ percent, revision }) => Array.from({ length: percent }, () => revision));
     const tags = made.flatMap(({ tags: names, revision }) => names.map((tag) => [tag, revision] as const));
@@ -102,14 +102,14 @@ export class Gate {
 }
 
 /** Knative splits are counted under the name of the revision that they replace. A tag has only one split. */
-function targetsOf({ knative, ...stated }: ExpandedFunction['revisions'][number], index: number) {
+function targetsOf({ knative, ...fields }: ExpandedFunction['revisions'][number], index: number) {
   const at = `revisions[${index}]`;
-  if (knative === undefined) return [{ ...stated, path: `${at}.pool` }];
+  if (knative === undefined) return [{ ...fields, path: `${at}.pool` }];
   const { host, splits } = knative;
-  if (splits.length === 0) return [{ ...stated, path: `${at}.pool`, knative: { host, headers: [] } }];
+  if (splits.length === 0) return [{ ...fields, path: `${at}.pool`, knative: { host, headers: [] } }];
   return splits.map(({ percent, headers }, place) => ({
-    ...stated,
-    percent: stated.percent === 0 ? 0 : percent,
+    ...fields,
+    percent: fields.percent === 0 ? 0 : percent,
     path: `${at}.knative.splits[${place}].pool`,
     knative: { host, headers: Object.entries(headers) },
   }));

@@ -131,7 +131,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     if (gate.spec.stopped) return this.giveUp(failures.stopped(this));
     const { revision } = this;
     if (revision.isLost) return this.giveUp(failures.lost(this));
-    const othersWait = revision.waiters.size > 0 || (revision.concurrency > 0 && gate.state.room.fairQueue.isContended);
+    const othersWait = revision.waiters.size > 0 || (revision.concurrency > 0 && gate.state.room.scheduler.isContended);
     const permit = othersWait ? null : revision.take();
     if (permit === null) this.wait(now);
     else this.send(permit, now);

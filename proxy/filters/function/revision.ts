@@ -34,7 +34,7 @@ export interface Waiter {
 interface RevisionOwner {
   readonly namespace: string;
   readonly thread: ThreadState;
-  readonly room: { readonly fairQueue: SlotQueue };
+  readonly room: { readonly scheduler: SlotQueue };
 }
 
 /** Identifies the target revision of a request to Knative. */
@@ -110,7 +110,7 @@ export class Revision {
   release({ entry }: Permit): void {
     if (entry === 0) return;
     this.state.thread.instances.release(entry);
-    this.state.room.fairQueue.freed();
+    this.state.room.scheduler.freed();
   }
 
   refused({ server }: Permit, reason: string): void {
@@ -132,7 +132,7 @@ export class Revision {
   }
 
   private wake(): void {
-    if (this.waiters.size > 0) this.state.room.fairQueue.advanceSoon();
+    if (this.waiters.size > 0) this.state.room.scheduler.advanceSoon();
   }
 
   private rest(server: Permit['server']): void {

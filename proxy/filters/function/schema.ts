@@ -92,8 +92,8 @@ export const expandedFunctionSchema = defineFilterSchema({
   ...common,
   spec: expanded,
   metrics: functionMetrics,
-  pools({ revisions, timeout: stated, streamIdleTimeout: idleTimeout, runner }) {
-    const timeout = runner ? `${durationMs(stated) + runnerSlackMs}ms` : stated;
+  pools({ revisions, timeout: configured, streamIdleTimeout: idleTimeout, runner }) {
+    const timeout = runner ? `${durationMs(configured) + runnerSlackMs}ms` : configured;
     const use = (at: string, id: string, pool: z.infer<typeof poolSchema>): PoolUse => ({
       path: `${at}.pool`,
       id,

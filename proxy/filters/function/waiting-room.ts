@@ -7,13 +7,13 @@ import type { ThreadState } from './thread-state.ts';
 import { SlotQueue, type Line } from './slot-queue.ts';
 
 export class WaitingRoom implements Line {
-  readonly fairQueue: SlotQueue;
+  readonly scheduler: SlotQueue;
   readonly slots: Slots;
   private readonly revisions = new Set<Revision>();
 
   constructor(title: string, thread: ThreadState) {
     this.slots = new Slots(`function ${title} waiting`, thread.deps);
-    this.fairQueue = new SlotQueue(`function ${title} turns`, thread, this);
+    this.scheduler = new SlotQueue(`function ${title} turns`, thread, this);
   }
 
   get isEmpty(): boolean {
@@ -27,14 +27,14 @@ export class WaitingRoom implements Line {
       revision.waiters.add(waiter);
       revision.usage.addWaiting(1);
       this.revisions.add(revision);
-      this.fairQueue.advanceSoon();
+      this.scheduler.advanceSoon();
     }
     revision.usage.missed();
     return hasSlot;
   }
 
   leave(waiter: Waiter, revision: Revision): void {
-    if (this.remove(waiter, revision) && revision.concurrency > 0) this.fairQueue.advanceSoon();
+    if (this.remove(waiter, revision) && revision.concurrency > 0) this.scheduler.advanceSoon();
   }
 
   advance(mayGo: (since: number) => boolean): void {

@@ -26,9 +26,9 @@ export function recordBuilder(spec: z.infer<typeof kafkaMqttSchema.spec>): (sour
   return ({ packet, headers, data, payload }) => {
     const missing = keys.find((key) => !Object.hasOwn(data, key));
     if (missing !== undefined) return `no earlier filter has set the data \`${missing}\`; check the keys in \`mqtt\``;
-    const stated = topicKey === '' ? '' : stringOrJson(data[topicKey]);
+    const fromData = topicKey === '' ? '' : stringOrJson(data[topicKey]);
     // Clients may only choose the topic if the spec says nothing about it.
-    const topic = stated || (spec.topic === undefined && topicKey === '' ? packet.topic : topicOf(headers));
+    const topic = fromData || (spec.topic === undefined && topicKey === '' ? packet.topic : topicOf(headers));
     if (!isTopic(topic)) {
       return `${JSON.stringify(topic.slice(0, 80))} is not a valid Kafka topic; set \`topic.default\` or use a TopicMapper`;
     }

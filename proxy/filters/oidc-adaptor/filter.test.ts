@@ -298,9 +298,9 @@ describe('a provider that only supports OAuth 2', () => {
 
   it('needs all three of its URLs', () => {
     const { spec, check } = oidcAdaptor.schema;
-    const stated = { clientId: 'a', clientSecret: 'b', redirectURI: `${site}/callback` };
-    const findings = check?.(spec.parse({ ...stated, tokenEndpoint: 'https://a.test/token' }));
+    const configured = { clientId: 'a', clientSecret: 'b', redirectURI: `${site}/callback` };
+    const findings = check?.(spec.parse({ ...configured, tokenEndpoint: 'https://a.test/token' }));
     expect(findings?.map(([field]) => field)).toEqual(['authorizationEndpoint', 'userinfoEndpoint']);
-    expect(spec.safeParse({ ...stated, redirectURI: '//a.test/callback' }).success).toBe(false);
+    expect(spec.safeParse({ ...configured, redirectURI: '//a.test/callback' }).success).toBe(false);
   });
 });

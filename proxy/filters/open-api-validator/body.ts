@@ -19,8 +19,8 @@ export function bodySchema(
   { content }: NonNullable<OperationRules['body']>,
   headers: HeaderList,
 ): SchemaId | RequestError[] | null {
-  const [stated = 'application/octet-stream', second] = headers.getAll('content-type');
-  const type = mediaTypeOf(stated);
+  const [sentType = 'application/octet-stream', second] = headers.getAll('content-type');
+  const type = mediaTypeOf(sentType);
   if (second !== undefined || /[\s,]/.test(type)) return headerError('content-type', 'must name one type');
   const schemaOf = (range: string) => content.find(([listed]) => listed === range)?.[1];
   const schema =
@@ -38,7 +38,7 @@ export function bodySchema(
     );
   if (!isJsonType(type)) return null;
   // A server that obeys a charset such as UTF-7 would read other values than we do.
-  if (stated !== type && /charset\s*=(?!\s*"?(?:utf-?8|us-ascii|iso-8859-1)\b)/i.test(stated))
+  if (sentType !== type && /charset\s*=(?!\s*"?(?:utf-?8|us-ascii|iso-8859-1)\b)/i.test(sentType))
     return headerError('content-type', 'must have the charset utf-8');
   const coding = headers.joined('content-encoding').toLowerCase();
   return coding === '' || coding === 'identity' || isGzip(headers)

@@ -294,11 +294,11 @@ it('answers 200 or 400 for random requests and random schemas', () => {
     maxDepth: 3,
     values: [fc.integer({ min: -1, max: 3 }), fc.boolean(), fc.constantFrom('array', 'object', 'date', null)],
   });
-  const property = fc.property(schema, fc.json({ maxDepth: 2 }), fc.webQueryParameters(), (stated, body, query) => {
-    const { paths } = withBody(stated);
+  const property = fc.property(schema, fc.json({ maxDepth: 2 }), fc.webQueryParameters(), (configured, body, query) => {
+    const { paths } = withBody(configured);
     const document = {
       openapi: '3.0.0',
-      paths: { ...paths, '/q': { get: { parameters: [{ name: 'p', in: 'query', schema: stated }] } } },
+      paths: { ...paths, '/q': { get: { parameters: [{ name: 'p', in: 'query', schema: configured }] } } },
     };
     fc.pre(!('fault' in readApi(JSON.stringify(document), {})));
     const bench = benchOf(document);

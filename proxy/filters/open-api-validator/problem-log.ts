@@ -64,7 +64,7 @@ export class ProblemLog {
     const { deps } = this.thread;
     deps.timer(reportMs, () => {
       const { checked, isCut, owner } = this;
-      deps.tell?.('apiProblems', {
+      deps.sendToMain?.('apiProblems', {
         ...owner,
         checked,
         groups: [...this.groups.values()],

@@ -81,9 +81,9 @@ function examplesOf(specs: Parents): Example[] {
 function policyFor(spec: Mapping, { method, path, regex }: Example): Mapping | undefined {
   const entry = mappingsIn(spec['urls']).find(({ methods, url }) => {
     if (isSet(methods) && !listOf(methods).includes(method)) return false;
-    const stated = mappingOf(url);
-    if (stated['exact'] === path || (regex !== undefined && stated['regex'] === regex)) return true;
-    return isSet(stated['prefix']) && path.startsWith(textOf(stated['prefix']));
+    const configured = mappingOf(url);
+    if (configured['exact'] === path || (regex !== undefined && configured['regex'] === regex)) return true;
+    return isSet(configured['prefix']) && path.startsWith(textOf(configured['prefix']));
   });
   const wanted = entry && (textOf(entry['policyRef']) || spec['defaultPolicyRef']);
   return mappingsIn(spec['policies']).find(({ name }) => name === wanted);

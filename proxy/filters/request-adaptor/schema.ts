@@ -96,10 +96,10 @@ export const requestAdaptorSchema = defineFilterSchema({
   since: '0.1.0',
   namespacesRead,
   checkValue: (_, field, base64) => (field.startsWith('header.') ? checkOneLine(base64) : []),
-  check(stated) {
-    const { sign } = stated;
-    const findings = [...checkCoding(stated), ...checkTemplate(stated, Object.keys(changes))];
-    const { regexp, replace = '' } = stated.path?.regexpReplace ?? {};
+  check(configured) {
+    const { sign } = configured;
+    const findings = [...checkCoding(configured), ...checkTemplate(configured, Object.keys(changes))];
+    const { regexp, replace = '' } = configured.path?.regexpReplace ?? {};
     if (regexp !== undefined) findings.push(...checkGroups('path.regexpReplace.replace', regexp, replace));
     if (sign !== undefined && ((sign.accessKeyId ?? '') === '' || (sign.accessKeySecret ?? '') === ''))
       findings.push(['sign', '`accessKeyId` and `accessKeySecret` are both required to sign requests']);

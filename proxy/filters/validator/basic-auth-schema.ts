@@ -48,31 +48,32 @@ export type BasicAuthSpec = z.infer<typeof basicAuthSchema>;
 const fieldsOf = { FILE: ['users', 'userFile'], ETCD: ['etcdPrefix'], LDAP: ['ldap'] } as const;
 
 /** Where Easegress looks for users if a spec names only the mode. */
-export function withDefaultUsers(stated: unknown): unknown {
-  if (typeof stated !== 'object' || stated === null) return stated;
-  const spec: Readonly<Record<string, unknown>> = { ...stated };
+export function withDefaultUsers(configured: unknown): unknown {
+  if (typeof configured !== 'object' || configured === null) return configured;
+  const spec: Readonly<Record<string, unknown>> = { ...configured };
   const sources = Object.values(fieldsOf).flat();
-  if ('users' in spec || sources.some((field) => (spec[field] ?? '') !== '')) return stated;
+  if ('users' in spec || sources.some((field) => (spec[field] ?? '') !== '')) return configured;
   if (spec['mode'] === 'ETCD') return { ...spec, etcdPrefix: 'credentials/' };
-  return spec['mode'] === 'FILE' ? { ...spec, userFile: '/etc/apache2/.htpasswd' } : stated;
+  return spec['mode'] === 'FILE' ? { ...spec, userFile: '/etc/apache2/.htpasswd' } : configured;
 }
 
 export function checkBasicAuth(spec: BasicAuthSpec): [path: string, message: string, code?: 'SuspiciousValue'][] {
   const path = 'basicAuth';
   const { mode, users = '', ldap } = spec;
   const allowed: readonly string[] = fieldsOf[mode];
-  const stated = Object.values(fieldsOf)
+  const configured = Object.values(fieldsOf)
     .flat()
     .filter((field) => (spec[field] ?? '') !== '');
-  const stray = stated.find((field) => !allowed.includes(field));
+  const stray = configured.find((field) => !allowed.includes(field));
   if (stray !== undefined) {
     const right = Object.entries(fieldsOf).find(([, fields]) => (fields as readonly string[]).includes(stray))?.[0];
     return [
       [`${path}.${stray}`, `\`${stray}\` is for \`mode: ${right}\`, and the mode is ${mode}; correct one of them`],
     ];
   }
-  if (stated.length > 1) return [[path, '`users` and `userFile` exclude each other; keep the one that has the users']];
-  if (stated.length === 0)
+  if (configured.length > 1)
+    return [[path, '`users` and `userFile` exclude each other; keep the one that has the users']];
+  if (configured.length === 0)
     return [[path, `there are no users; set ${allowed.map((field) => `\`${field}\``).join(' or ')}`]];
   if (ldap !== undefined) return checkLdap(ldap, `${path}.ldap`);
   if (typeof users !== 'string') return [];

@@ -74,12 +74,12 @@ export type Finding = [path: string, message: string, code?: 'SuspiciousValue'];
 /** Checks the rules that the field types cannot express. */
 export function checkJwt(spec: TokenSpec, path: string): Finding[] {
   const { algorithm, secret = '', publicKey = '', jwks = '', jwksUrl = '' } = spec;
-  const stated = Object.entries({ secret, publicKey, jwks, jwksUrl }).flatMap(([name, value]) =>
+  const configured = Object.entries({ secret, publicKey, jwks, jwksUrl }).flatMap(([name, value]) =>
     value === '' ? [] : [name],
   );
-  const [key = ''] = stated;
-  if (stated.length > 1) {
-    const others = stated.map((name) => `\`${name}\``).join(' and ');
+  const [key = ''] = configured;
+  if (configured.length > 1) {
+    const others = configured.map((name) => `\`${name}\``).join(' and ');
     return [[path, `${others} exclude each other; keep the one that checks the tokens`]];
   }
   if (key === '') return [[path, 'there is no key; set one of `secret`, `publicKey`, `jwks` and `jwksUrl`']];

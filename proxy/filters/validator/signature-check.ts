@@ -79,10 +79,10 @@ export class SignatureCheck implements Check {
     const { algorithmValue: algorithm, signingKeyPrefix } = this.literal;
     const signed = { algorithm, time, scope, headers, bodyHash, plainPath: false };
     const key = signingKey(signingKeyPrefix + secret, scope);
-    const stated = Buffer.from(signature);
+    const sent = Buffer.from(signature);
     const isRight = (plusForSpace: boolean): boolean => {
       const own = Buffer.from(signatureOf({ ...request, target }, { ...signed, plusForSpace }, key));
-      return own.length === stated.length && timingSafeEqual(own, stated);
+      return own.length === sent.length && timingSafeEqual(own, sent);
     };
     // Some signers write spaces as `+`, others as `%20`.
     if (!isRight(false) && !(/\+|%20/.test(rawQueryOf(target)) && isRight(true))) return this.wrong;
@@ -130,13 +130,13 @@ function claimedInQuery({ target }: PipelineRequest, literal: SignerLiteral): Cl
   });
 }
 
-interface Stated extends Pick<Claimed, 'signature' | 'time' | 'expires' | 'target'> {
+interface Configured extends Pick<Claimed, 'signature' | 'time' | 'expires' | 'target'> {
   /** Key and scope, with a slash between them. */
   readonly credential: string;
   readonly names: string;
 }
 
-function claim({ credential, names, ...rest }: Stated): Claimed | null {
+function claim({ credential, names, ...rest }: Configured): Claimed | null {
   const slash = credential.indexOf('/');
   if (slash < 1 || names === '' || rest.signature === '') return null;
   return {

@@ -20,11 +20,14 @@ const unloaded = new FinalizationRegistry<string>((key) => {
   if (loaded.get(key)?.deref() === undefined) loaded.delete(key);
 });
 
-export async function openCountryDatabase(stated: string, roots: readonly string[] | null): Promise<CountryDatabase> {
-  const field = `geoIPBlocker.dbPath: ${JSON.stringify(stated)}`;
+export async function openCountryDatabase(
+  configured: string,
+  roots: readonly string[] | null,
+): Promise<CountryDatabase> {
+  const field = `geoIPBlocker.dbPath: ${JSON.stringify(configured)}`;
   let database: CountryDatabase;
   try {
-    database = await openDatabase(stated, roots);
+    database = await openDatabase(configured, roots);
     if (hasCountries(database)) return database;
   } catch {
     // All these failures give the same message, so that tenants learn nothing about the proxy's files.
@@ -69,8 +72,8 @@ function formatAddress(address: bigint, bits: number): string {
   return bits === 32 ? Buffer.from(hex, 'hex').join('.') : hex.replaceAll(/.{4}(?!$)/g, '$&:');
 }
 
-async function openDatabase(stated: string, roots: readonly string[] | null): Promise<CountryDatabase> {
-  const file = await realpath(stated);
+async function openDatabase(configured: string, roots: readonly string[] | null): Promise<CountryDatabase> {
+  const file = await realpath(configured);
   const folders = await Promise.all((roots ?? []).map((root) => realpath(root).catch(() => root)));
   const isAllowed = roots === null || folders.some((folder) => file.startsWith(path.join(folder, path.sep)));
   const facts = await stat(file);

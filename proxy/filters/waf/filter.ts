@@ -225,8 +225,8 @@ class Firewall implements FilterInstance<Result> {
   private enforce(ctx: RequestContext, summary: RequestSummary, judgement: Judgement): Result {
     const reason = this.report(summary, judgement, 'blocked');
     if (judgement.refusal === undefined) return '';
-    const { status: stated, action, location } = judgement.refusal;
-    const status = stated >= 200 && stated <= 599 ? stated : 403;
+    const { status: configured, action, location } = judgement.refusal;
+    const status = configured >= 200 && configured <= 599 ? configured : 403;
     const headers = HeaderList.of(['Content-Type', 'application/json'], ['Cache-Control', 'no-store']);
     if (action === 'redirect') headers.append('Location', location.replaceAll(/[^!-~]+/g, encodeURI));
     // The client does not learn which rule to evade.
@@ -266,7 +266,7 @@ class Firewall implements FilterInstance<Result> {
       requestId,
       client: head.client,
     };
-    this.thread.deps.tell?.('wafHits', report);
+    this.thread.deps.sendToMain?.('wafHits', report);
     return reason;
   }
 }

@@ -17,8 +17,8 @@ function limited(limit: number, masked = false) {
   const source = new BodyProbe();
   const got: Buffer[] = [];
   let ended = false;
-  let told = 0;
-  const messages = new LimitedMessages(source, { limit, masked, onTooLong: () => told++ });
+  let reported = 0;
+  const messages = new LimitedMessages(source, { limit, masked, onTooLong: () => reported++ });
   messages.start({ chunk: (data) => got.push(data), end: () => (ended = true), error() {} });
   return {
     messages,
@@ -26,7 +26,7 @@ function limited(limit: number, masked = false) {
       for (let at = 0; at < bytes.length; at += step) source.sink?.chunk(bytes.subarray(at, at + step));
     },
     get state(): unknown {
-      return [Buffer.concat(got).toString('hex'), ended, told];
+      return [Buffer.concat(got).toString('hex'), ended, reported];
     },
   };
 }

@@ -30,7 +30,7 @@ export class FleetCounterExchange {
   private readonly sent = new Map<number, RateUses>();
   private sequence = 0;
   private truncated = false;
-  private hasHeard = false;
+  private hasResult = false;
   private incompleteSince: number | null = null;
   private reportedAt: number | null = null;
   /** Requests per second of the counters in the last report. */
@@ -76,7 +76,7 @@ export class FleetCounterExchange {
     return report;
   }
 
-  hear(result: RateUses, now: number): void {
+  receive(result: RateUses, now: number): void {
     const entries = Object.entries(result);
     const receipts = entries.filter(([key]) => key.startsWith(keyPrefix.receipt));
     // A proxy that has moved to another operator is counted twice for a moment.
@@ -84,9 +84,9 @@ export class FleetCounterExchange {
     const receipt = result[this.receipt];
     // A proxy that has just started is not in the sums yet.
     const proxies = receipts.length + (receipt === undefined ? 1 : 0);
-    const own = receipt === undefined ? (this.hasHeard ? undefined : {}) : this.sent.get(receipt[1]);
+    const own = receipt === undefined ? (this.hasResult ? undefined : {}) : this.sent.get(receipt[1]);
     if (own === undefined || this.awaitsOthers(proxies, now)) return;
-    this.hasHeard ||= receipt !== undefined;
+    this.hasResult ||= receipt !== undefined;
     const before = this.active;
     this.active = new Set();
     for (const [key, all] of entries) {
@@ -99,13 +99,13 @@ export class FleetCounterExchange {
     }
     for (const id of before) this.update(id, now, (counter) => subtract(counter, unused, unused));
     this.table.proxies = proxies;
-    this.table.heard(now, this.truncated || entries.length >= maxReportedCounters);
+    this.table.markResult(now, this.truncated || entries.length >= maxReportedCounters);
   }
 
   /** After an outage of the operator, proxies reconnect one by one. The missing ones still use their last share. */
   private awaitsOthers(proxies: number, now: number): boolean {
     const { table } = this;
-    const incomplete = this.hasHeard && table.isStale(now) && proxies < table.proxies;
+    const incomplete = this.hasResult && table.isStale(now) && proxies < table.proxies;
     this.incompleteSince = incomplete ? (this.incompleteSince ?? now) : null;
     return this.incompleteSince !== null && now - this.incompleteSince < reconnectMs;
   }

@@ -13,7 +13,7 @@ const sets = 6144;
 const routeSets = 512;
 const slots = 16;
 const slotWords = 14;
-const header = { epoch: 0, heardAt: 1 } as const;
+const header = { epoch: 0, receivedAt: 1 } as const;
 const word = { limits: 4, proxies: 5, truncated: 6, seed: 7, locks: 8, marks: 8 + sets, slots: 8 + 2 * sets } as const;
 
 export const maxFleetCounters = sets * slots;
@@ -86,8 +86,8 @@ export class FleetCounterTable {
   }
 
   /** `truncated`: the result had no room for all busy clients. */
-  heard(now: number, truncated: boolean): void {
-    this.doubles[header.heardAt] = now;
+  markResult(now: number, truncated: boolean): void {
+    this.doubles[header.receivedAt] = now;
     Atomics.store(this.words, word.truncated, Number(truncated));
   }
 
@@ -96,7 +96,7 @@ export class FleetCounterTable {
   }
 
   isStale(now: number): boolean {
-    return this.proxies > 1 && now - (this.doubles[header.heardAt] ?? 0) > staleMs;
+    return this.proxies > 1 && now - (this.doubles[header.receivedAt] ?? 0) > staleMs;
   }
 
   /** Locks the counter until close(), and creates it if necessary. Null if there is no room; nothing is locked then. */

@@ -121,18 +121,18 @@ class Simulation {
       reported,
       share: ({ topic }: FleetPlace, state: FleetState) => {
         for (const { fleet, operator } of this.proxies)
-          if (operator === reported) this.send(() => fleet.hear(topic, state));
+          if (operator === reported) this.send(() => fleet.receive(topic, state));
       },
     });
     const leader: FleetSharing = new FleetSharing(sessions(this.leader), this.clock, {
       leading: true,
-      tellAll: (message) => this.send(() => follower.heard(message)),
-      tellLeader() {},
+      sendToAll: (message) => this.send(() => follower.onMessage(message)),
+      sendToLeader() {},
     });
     const follower = new FleetSharing(sessions(this.follower), this.clock, {
       leading: false,
-      tellAll() {},
-      tellLeader: (message) => this.send(() => leader.reported({ name: 'follower', connection: this }, message)),
+      sendToAll() {},
+      sendToLeader: (message) => this.send(() => leader.reported({ name: 'follower', connection: this }, message)),
     });
   }
 }

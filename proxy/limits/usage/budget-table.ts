@@ -19,7 +19,16 @@ import {
 } from '#proxy/common/contract/reports/budgets.ts';
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
 
-const head = { isWanted: 0, heardAt: 1, clockOffset: 2, proxies: 3, isFull: 4, crashes: 5, term: 6, size: 7 } as const;
+const head = {
+  isWanted: 0,
+  receivedAt: 1,
+  clockOffset: 2,
+  proxies: 3,
+  isFull: 4,
+  crashes: 5,
+  term: 6,
+  size: 7,
+} as const;
 /**
  * Offsets in a row, which starts with two cells for the budget's ID. `used` and `unsent` each have four cells: a time, and
  * the amounts of its minute, day and month. `unsent` is the part of `used` that was not reported to the leader yet.
@@ -82,7 +91,7 @@ export class BudgetTable {
 
   /** Time since the leader's last totals. Infinite until all of them have arrived once. */
   silentMs(now = this.now()): number {
-    return this.at(head.proxies) === 0 ? Infinity : now - this.at(head.heardAt);
+    return this.at(head.proxies) === 0 ? Infinity : now - this.at(head.receivedAt);
   }
 
   /** Unix milliseconds, by the leader's clock. */
@@ -169,7 +178,7 @@ export class BudgetTable {
       }
       unlock(this.words, lockWord);
     }
-    this.cells[head.heardAt] = this.now();
+    this.cells[head.receivedAt] = this.now();
   }
 
   /** Call it once the table has received all of the leader's totals. */

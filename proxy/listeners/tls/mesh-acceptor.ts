@@ -7,7 +7,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
-import { addressOf, tellMeshCaller, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
+import { addressOf, setMeshCaller, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import type { PendingConnection } from '../pending-connection.ts';
 import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
 
@@ -27,7 +27,7 @@ export class MeshAcceptor {
       onSecure(raw, socket) {
         const [, id] = /^URI:(spiffe:\/\/[^\s,]+)$/.exec(socket.getPeerX509Certificate()?.subjectAltName ?? '') ?? [];
         if (id === undefined) return void socket.destroy();
-        tellMeshCaller(socket, id);
+        setMeshCaller(socket, id);
         owner.onSecure(raw, socket);
       },
     };

@@ -24,7 +24,7 @@ import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { addressOf, tellVerification } from '#proxy/protocols/http/server-context.ts';
+import { addressOf, setVerification } from '#proxy/protocols/http/server-context.ts';
 import { tieTransport } from '#proxy/protocols/http/socket-events.ts';
 import {
   clientPolicyHash,
@@ -248,7 +248,7 @@ export class TlsAcceptor {
       return;
     }
     this.pending.delete(key);
-    if (this.verifier !== null) tellVerification(socket, this.verifier.verify(socket));
+    if (this.verifier !== null) setVerification(socket, this.verifier.verify(socket));
     else if (!this.admits(socket)) {
       this.refuse(socket, raw);
       return;

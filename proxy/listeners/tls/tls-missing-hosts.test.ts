@@ -34,8 +34,8 @@ describe('hosts without a certificate', () => {
 
   it('are reported up to a limit, whatever names clients invent', () => {
     const { isNews, wait } = open();
-    const told = Array.from({ length: 1000 }, (_, i) => isNews(`${i}.test`)).filter(Boolean);
-    expect(told.length).toBe(256);
+    const reported = Array.from({ length: 1000 }, (_, i) => isNews(`${i}.test`)).filter(Boolean);
+    expect(reported.length).toBe(256);
     wait(hour);
     expect(isNews('999.test')).toBe(true);
   });

@@ -125,12 +125,12 @@ describe('an https listener', () => {
   it.each([
     ['in the order of the policy', [1, 0, 2], 'AES_128_GCM'],
     ['ChaCha20 for a client that states it first', [2, 1, 0], 'CHACHA20_POLY1305'],
-  ])('chooses suites %s', async (_, stated, name) => {
+  ])('chooses suites %s', async (_, configured, name) => {
     const ciphers = ['AES128-GCM-SHA256', 'AES256-GCM-SHA384', 'CHACHA20-POLY1305'].map(
       (each) => `ECDHE-ECDSA-${each}`,
     );
     await using harness = await startTls(both, { defaultCertificate: 'c/a', ciphers });
-    const offer = stated.map((index) => ciphers[index]).join(':');
+    const offer = configured.map((index) => ciphers[index]).join(':');
     await askTls({ port: harness.listener.port, maxVersion: 'TLSv1.2', ciphers: offer });
     expect(harness.exchanges.at(-1)?.peer.tls?.cipher).toContain(name);
   });
@@ -177,10 +177,10 @@ describe('an https listener', () => {
     ['half a hello', '\x16\x03\x01\x40\x00'],
     ['nothing', ''],
     ['HTTP/2 in the clear', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'],
-  ])('closes a connection that speaks %s, and releases its slot', async (_, text, told = /^(?![^]*HTTP\/)/) => {
+  ])('closes a connection that speaks %s, and releases its slot', async (_, text, reported = /^(?![^]*HTTP\/)/) => {
     await using harness = await startTls(both, { defaultCertificate: 'c/a' }, { limits: { headerTimeout: 50 } });
     const client = new RawClient(harness.listener.port).send(text);
-    expect(await client.untilEnd()).toMatch(told);
+    expect(await client.untilEnd()).toMatch(reported);
     await client[Symbol.asyncDispose]();
     expect(harness.exchanges).toEqual([]);
     await harness.until(() => harness.connections[0] === 0);

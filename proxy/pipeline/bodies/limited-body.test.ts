@@ -5,46 +5,46 @@ import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { LimitedBody, declaredOver, needsCounting } from './limited-body.ts';
 
 function limited(source: BodyProbe, bytes: number) {
-  const told: ProxyError[] = [];
-  const body = new LimitedBody(source, { bytes, exceeded: (error) => told.push(error) });
-  return { body, told, sink: new SinkProbe() };
+  const reported: ProxyError[] = [];
+  const body = new LimitedBody(source, { bytes, exceeded: (error) => reported.push(error) });
+  return { body, reported, sink: new SinkProbe() };
 }
 
 describe('a limited body', () => {
   it('passes what fits, to the last byte', () => {
     const source = new BodyProbe();
-    const { body, told, sink } = limited(source, 4);
+    const { body, reported, sink } = limited(source, 4);
     body.start(sink);
     source.push('ab');
     source.push('cd');
     source.sink?.end(null);
     expect(sink.got).toEqual(['ab', 'cd', 'end']);
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     expect(source.cancels).toBe(0);
   });
 
   it('cancels the source when the limit is crossed, reports that first, and lets nothing more through', () => {
     const source = new BodyProbe();
-    const { body, told, sink } = limited(source, 4);
+    const { body, reported, sink } = limited(source, 4);
     body.start(sink);
     source.push('abc');
     source.push('de');
     source.push('f');
     source.sink?.end(null);
     expect(sink.got).toEqual(['abc', 'error PayloadTooLarge']);
-    expect(told).toHaveLength(1);
-    expect(told[0]).toMatchObject({ code: 'PayloadTooLarge', status: 413 });
-    expect([source.cancels, source.cancelCause]).toEqual([1, told[0]]);
+    expect(reported).toHaveLength(1);
+    expect(reported[0]).toMatchObject({ code: 'PayloadTooLarge', status: 413 });
+    expect([source.cancels, source.cancelCause]).toEqual([1, reported[0]]);
   });
 
   it('refuses a declared length over the limit before anything is read', () => {
     const source = new BodyProbe(5);
-    const { body, told, sink } = limited(source, 4);
+    const { body, reported, sink } = limited(source, 4);
     body.start(sink);
     expect(sink.got).toEqual(['error PayloadTooLarge']);
     expect(source.calls).toEqual([]);
     expect(source.cancels).toBe(1);
-    expect(told).toHaveLength(1);
+    expect(reported).toHaveLength(1);
   });
 
   it('has no limit if the limit is negative', () => {
@@ -71,11 +71,11 @@ describe('a limited body', () => {
 
   it('passes on the failure of its source unchanged', () => {
     const source = new BodyProbe();
-    const { body, sink, told } = limited(source, 1);
+    const { body, sink, reported } = limited(source, 1);
     body.start(sink);
     source.sink?.error({ code: 'ClientAbort' } as ProxyError);
     expect(sink.got).toEqual(['error ClientAbort']);
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
   });
 
   it('works with a body that delivers everything during start()', () => {

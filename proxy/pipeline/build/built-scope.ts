@@ -166,7 +166,7 @@ export class BuiltScope implements FilterScope {
   trouble(what: string, message = 'a request that a filter depends on failed'): (error: unknown) => void {
     const fields = { pipeline: this.pipeline, filter: this.name, what: withoutSecrets(what) };
     const warning = new RareWarning(fields, this.warn);
-    return (error) => warning.tell(message, error, this.now());
+    return (error) => warning.report(message, error, this.now());
   }
 
   timer(ms: number, fn: () => void): () => void {

@@ -128,13 +128,13 @@ export interface HostVerification {
 
 const verifications = new WeakMap<TLSSocket, HostVerification>();
 
-export function tellVerification(socket: TLSSocket, verification: HostVerification): void {
+export function setVerification(socket: TLSSocket, verification: HostVerification): void {
   verifications.set(socket, verification);
 }
 
 const meshCallers = new WeakMap<TLSSocket, string>();
 
-export function tellMeshCaller(socket: TLSSocket, id: string): void {
+export function setMeshCaller(socket: TLSSocket, id: string): void {
   meshCallers.set(socket, id);
 }
 

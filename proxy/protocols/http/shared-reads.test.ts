@@ -6,29 +6,29 @@ import { copyOfRead, readShared } from './shared-reads.ts';
 it('works on this Node: data is delivered, a pause holds it back, and the end is reported', async () => {
   await using open = new AsyncDisposableStack();
   const { near, far } = await pair(open);
-  const told: Buffer[] = [];
-  let heard = Promise.withResolvers<void>();
+  const reported: Buffer[] = [];
+  let received = Promise.withResolvers<void>();
   const receive = (data: Buffer): void => {
-    told.push(copyOfRead(data));
-    heard.resolve();
+    reported.push(copyOfRead(data));
+    received.resolve();
   };
   const ended = once(near, 'end');
   near.on('data', receive);
   expect(readShared(near, receive)).toBe(true);
   far.write('first');
-  await heard.promise;
-  heard = Promise.withResolvers();
+  await received.promise;
+  received = Promise.withResolvers();
   far.write('SECOND');
-  await heard.promise;
-  expect(told.map(String)).toEqual(['first', 'SECOND']);
+  await received.promise;
+  expect(reported.map(String)).toEqual(['first', 'SECOND']);
   near.pause();
   far.end('third');
   await once(far, 'finish');
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
-  expect(told).toHaveLength(2);
+  expect(reported).toHaveLength(2);
   near.resume();
   await ended;
-  expect(told.map(String)).toEqual(['first', 'SECOND', 'third']);
+  expect(reported.map(String)).toEqual(['first', 'SECOND', 'third']);
 });
 
 it('leaves a socket alone if it has buffered data that was not consumed yet', async () => {

@@ -14,29 +14,29 @@ it('delivers data while the socket flows, and holds data and the end back in ord
     near.destroy();
     far.destroy();
   });
-  let told = '';
-  let heard = Promise.withResolvers<void>();
+  let reported = '';
+  let received = Promise.withResolvers<void>();
   const closed = Promise.withResolvers<void>();
   ownSocket(near, {
     receive(data) {
-      told += data.toString('latin1');
-      if (told.length === 3) near.pause();
-      heard.resolve();
-      heard = Promise.withResolvers();
+      reported += data.toString('latin1');
+      if (reported.length === 3) near.pause();
+      received.resolve();
+      received = Promise.withResolvers();
     },
-    inputEnded: () => (told += '.'),
+    inputEnded: () => (reported += '.'),
     drained() {},
     closed: closed.resolve,
   });
   far.write('one');
-  await heard.promise;
+  await received.promise;
   far.write('two');
   while (near.readableLength < 3) await new Promise((resolve) => setImmediate(resolve));
   far.end('three');
   while (near.readableLength < 8) await new Promise((resolve) => setImmediate(resolve));
-  expect(told).toBe('one');
+  expect(reported).toBe('one');
   near.resume();
   near.end();
   await closed.promise;
-  expect(told).toBe('onetwothree.');
+  expect(reported).toBe('onetwothree.');
 });

@@ -39,7 +39,7 @@ export class WriteBatch {
   /** The socket is full and will emit `drain`. */
   private blocked = false;
   /** `full` was true when it was last read. */
-  private toldFull = false;
+  private reportedFull = false;
   private lent: LentMemory | null = null;
 
   constructor(socket: Socket, owner: WriteOwner, maxQueued = 64 * 1024) {
@@ -73,7 +73,7 @@ export class WriteBatch {
 
   get full(): boolean {
     if (!this.blocked && this.queued < this.maxQueued) return false;
-    this.toldFull = true;
+    this.reportedFull = true;
     return true;
   }
 
@@ -99,7 +99,7 @@ export class WriteBatch {
   drained(): void {
     this.blocked = false;
     this.lent?.giveBack();
-    this.tellWritable();
+    this.notifyWritable();
   }
 
   flush(): void {
@@ -116,7 +116,7 @@ export class WriteBatch {
       if (copied) this.lent?.copied();
       else this.lent?.handedOver();
       this.owner.flushed();
-      this.tellWritable();
+      this.notifyWritable();
     }
     if (this.ending && this.queued === 0) {
       this.ending = false;
@@ -156,16 +156,16 @@ export class WriteBatch {
     const last = parts.length - 1;
     for (let i = 0; i <= last; i++) {
       const part = parts[i] as string | Buffer;
-      const told = i === last ? taken : undefined;
-      more = typeof part === 'string' ? socket.write(part, 'latin1', told) : socket.write(part, told);
+      const callback = i === last ? taken : undefined;
+      more = typeof part === 'string' ? socket.write(part, 'latin1', callback) : socket.write(part, callback);
     }
     socket.uncork();
     return more;
   }
 
-  private tellWritable(): void {
-    if (!this.toldFull || this.blocked) return;
-    this.toldFull = false;
+  private notifyWritable(): void {
+    if (!this.reportedFull || this.blocked) return;
+    this.reportedFull = false;
     this.owner.writable();
   }
 

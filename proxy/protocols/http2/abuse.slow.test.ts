@@ -41,7 +41,7 @@ async function flood(client: Http2Peer, piece: Buffer, times: number): Promise<v
   }
 }
 
-async function isTold(client: Http2Peer, code: number): Promise<void> {
+async function hasReceivedCode(client: Http2Peer, code: number): Promise<void> {
   await client.until(() => client.over || client.goaway === code).catch(() => {});
   // The GOAWAY may be lost when the client is still sending.
   if (client.goaway !== -1) expect(client.goaway).toBe(code);
@@ -67,7 +67,7 @@ describe('abuse', () => {
       });
       await flood(client, piece, 1);
     }
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.requests.length).toBeLessThanOrEqual(http2Limits.resetBurst + http2Limits.resetsPerSecond * 10);
     await othersAreServed();
   });
@@ -89,7 +89,7 @@ describe('abuse', () => {
       const piece = repeat(100, (i) => Buffer.concat([head(2 * (at + i) + 1), fault(2 * (at + i) + 1)]));
       await flood(client, piece, 1);
     }
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.requests.length).toBeLessThanOrEqual(http2Limits.resetBurst + http2Limits.resetsPerSecond * 10);
     await othersAreServed();
   });
@@ -115,7 +115,7 @@ describe('abuse', () => {
       repeat(10_000, (i) => head(2 * i + 1, [...get, ['', '']])),
       1,
     );
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.requests).toEqual([]);
     await othersAreServed();
   });
@@ -132,7 +132,7 @@ describe('abuse', () => {
       repeat(10, () => frame(frameType.continuation, 0, 1, payload)),
       1000,
     );
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.requests).toEqual([]);
     await othersAreServed();
   });
@@ -167,7 +167,7 @@ describe('abuse', () => {
       repeat(1000, () => each),
       50,
     );
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     await othersAreServed();
   });
 
@@ -181,7 +181,7 @@ describe('abuse', () => {
       repeat(1000, () => each),
       50,
     );
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     await othersAreServed();
   });
 
@@ -194,7 +194,7 @@ describe('abuse', () => {
       500,
     );
     client.socket.resume();
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.refused.map(({ message }) => message)).toEqual([
       'ENHANCE_YOUR_CALM: the peer does not read its replies',
     ]);
@@ -228,7 +228,7 @@ describe('abuse', () => {
     await harness.until(() => harness.requests.length === 100);
     expect(made).toBeLessThanOrEqual(100 * 80 * 1024);
     await othersAreServed();
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.outcomes.filter((outcome) => outcome.error !== null)).toHaveLength(100);
   });
 
@@ -240,7 +240,7 @@ describe('abuse', () => {
     });
     client.hello([[setting.initialWindowSize, 0]]).headers(1, get);
     const drip = setInterval(() => client.window(1, 1), 20);
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     clearInterval(drip);
   });
 
@@ -255,7 +255,7 @@ describe('abuse', () => {
     ]);
     const bomb = Buffer.concat([fieldBlock(get), entry, Buffer.alloc(4000, 0x80 | 62)]);
     client.frame(frameType.headers, flag.endStream | flag.endHeaders, 1, bomb);
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.requests).toEqual([]);
     await othersAreServed();
   });
@@ -272,7 +272,7 @@ describe('abuse', () => {
       const end = at + 16_384 >= more.length ? flag.endHeaders : 0;
       client.frame(frameType.continuation, end, 3, more.subarray(at, at + 16_384));
     }
-    await isTold(client, errorCode.enhanceYourCalm);
+    await hasReceivedCode(client, errorCode.enhanceYourCalm);
     expect(harness.requests).toEqual([]);
     await othersAreServed();
   });

@@ -21,23 +21,23 @@ export function readForwarded(text: string): ForwardedElement[] | null {
   const elements: ForwardedElement[] = [];
   const cursor = { text, at: 0 };
   let element = emptyElement();
-  let stated = 0;
+  let given = 0;
   for (;;) {
     skipSpace(cursor);
     if (isTokenChar(text.charCodeAt(cursor.at))) {
       if (!readPair(cursor, element)) return null;
-      stated++;
+      given++;
       skipSpace(cursor);
     }
     const sign = text[cursor.at++];
     if (sign === ';') continue;
     if (sign !== ',' && sign !== undefined) return null;
     // Empty list members must be ignored (RFC 9110 5.6.1).
-    if (stated > 0) elements.push(element);
+    if (given > 0) elements.push(element);
     if (sign === undefined) return elements;
     if (elements.length >= maxElements) return null;
     element = emptyElement();
-    stated = 0;
+    given = 0;
   }
 }
 

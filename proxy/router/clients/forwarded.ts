@@ -56,7 +56,7 @@ export function forwardedHost(headers: HeaderList): string {
 
 /** Host and ID were validated when they were parsed or generated. Only the address needs a check. */
 function replace(headers: HeaderList, hop: Hop): void {
-  dropStated(headers, hop.requestId !== '');
+  dropForwardingHeaders(headers, hop.requestId !== '');
   if (ipVersion(hop.peer) === 0) headers.append('X-Forwarded-For', hop.peer);
   else headers.appendValid('X-Forwarded-For', hop.peer);
   headers.appendValid('X-Forwarded-Proto', hop.scheme);
@@ -70,10 +70,10 @@ function replace(headers: HeaderList, hop: Hop): void {
 function addTo(headers: HeaderList, hop: Hop, trusted: CidrSet): void {
   // Everything written here comes from the existing fields, the peer's address, and the validated host and ID.
   const isValid = headers.checked === headers.length && ipVersion(hop.peer) !== 0;
-  const stated = headers.joined('forwarded');
+  const sent = headers.joined('forwarded');
   // A malformed header is not extended.
-  const elements = stated === '' ? noElements : (readForwarded(stated) ?? noElements);
-  const chain = statedChain(headers, elements);
+  const elements = sent === '' ? noElements : (readForwarded(sent) ?? noElements);
+  const chain = forwardedChain(headers, elements);
   // A peer that only writes X-Forwarded-For may have passed on a Forwarded that the client made up.
   const isKept = elements.length > 0 && hasSameAddresses(elements, chain);
   const addresses = withoutPorts(chain);
@@ -91,7 +91,7 @@ const noElements: readonly ForwardedElement[] = [];
 const noElement: Partial<ForwardedElement> = {};
 
 /** The addresses before the trusted peer, from the same header as in realIp(). Also removes the port of X-Real-Ip. */
-function statedChain(headers: HeaderList, elements: readonly ForwardedElement[]): string {
+function forwardedChain(headers: HeaderList, elements: readonly ForwardedElement[]): string {
   const chain = headers.joined('x-forwarded-for') || elements.map(({ address }) => address || 'unknown').join(', ');
   const client = headers.get('x-real-ip');
   if (client === undefined) return chain;
@@ -103,12 +103,12 @@ function statedChain(headers: HeaderList, elements: readonly ForwardedElement[])
 
 /** Adds the fields that the peer has not sent. The port is that of the original request as the peer reports it. */
 function addOrigin(headers: HeaderList, scheme: Scheme, host: string): void {
-  const statedProto = firstOf(headers, 'x-forwarded-proto')?.toLowerCase();
-  const statedHost = firstOf(headers, 'x-forwarded-host');
-  if (statedProto === undefined) headers.append('X-Forwarded-Proto', scheme);
-  if (statedHost === undefined && host !== '') headers.append('X-Forwarded-Host', host);
+  const sentProto = firstOf(headers, 'x-forwarded-proto')?.toLowerCase();
+  const sentHost = firstOf(headers, 'x-forwarded-host');
+  if (sentProto === undefined) headers.append('X-Forwarded-Proto', scheme);
+  if (sentHost === undefined && host !== '') headers.append('X-Forwarded-Host', host);
   if (!headers.has('x-forwarded-port'))
-    headers.append('X-Forwarded-Port', portOf(statedHost ?? host, isScheme(statedProto) ? statedProto : scheme));
+    headers.append('X-Forwarded-Port', portOf(sentHost ?? host, isScheme(sentProto) ? sentProto : scheme));
 }
 
 /** Joins the elements, with the client's protocol and host in the first. `former` fills in for absent fields. */
@@ -211,7 +211,7 @@ function isToken(host: string): boolean {
   return true;
 }
 
-function dropStated(headers: HeaderList, withId: boolean): void {
+function dropForwardingHeaders(headers: HeaderList, withId: boolean): void {
   const { names, values } = headers;
   let to = 0;
   let { checked } = headers;

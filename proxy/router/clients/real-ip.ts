@@ -20,8 +20,8 @@ export function realIp(head: { readonly headers: HeaderList }, peer: string, tru
     const elements = readForwarded(headers.getAll('forwarded').join(','));
     return (elements === null ? null : nearestElement(elements, trusted))?.address ?? peer;
   }
-  const stated = parseForwardedAddress(headers.get('x-real-ip')?.trim() ?? '');
-  return stated === '' ? peer : unmapped(stated);
+  const sent = parseForwardedAddress(headers.get('x-real-ip')?.trim() ?? '');
+  return sent === '' ? peer : unmapped(sent);
 }
 
 function nearestUntrusted(list: string, peer: string, trusted: CidrSet): string {

@@ -15,8 +15,8 @@ export function newRequestId(): string {
 
 /** For requests from a trusted peer. */
 export function requestIdOf(headers: HeaderList): string {
-  const stated = headers.get('x-request-id') ?? '';
-  return isSane(stated) ? stated : newRequestId();
+  const sent = headers.get('x-request-id') ?? '';
+  return isSane(sent) ? sent : newRequestId();
 }
 
 /** IDs go into logs and headers, so they are limited in length and to the characters of UUIDs, base64 and ULIDs. */

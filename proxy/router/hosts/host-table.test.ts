@@ -8,10 +8,10 @@ import { RouteMatch } from '../route-match.ts';
 
 function claiming(
   name: string,
-  stated: string[][],
+  configured: string[][],
   precedence: Partial<OwnerContent['precedence']> = {},
 ): OwnerRouter<string> {
-  const rules = stated.map((each) => rule({ hosts: hosts(...each), paths: [path()] }));
+  const rules = configured.map((each) => rule({ hosts: hosts(...each), paths: [path()] }));
   return owner(rules, { precedence: { rank: 0, createdAt: '', key: name, ...precedence } }, name);
 }
 
@@ -111,10 +111,10 @@ describe('among equal claims', () => {
     ['no date is the oldest', { key: 'z' }, { createdAt: '2026-01-01T00:00:00Z', key: 'a' }],
     ['the smaller key wins', { key: 'a' }, { key: 'b' }],
   ];
-  for (const stated of [['a.io'], ['*.io'], ['a.*'], ['*a.io'], ['~a'], []]) {
-    it.each(first)(`%s, for ${JSON.stringify(stated)}`, (_, winner, loser) => {
-      const a = claiming('winner', [stated], winner);
-      const b = claiming('loser', [stated], loser);
+  for (const configured of [['a.io'], ['*.io'], ['a.*'], ['*a.io'], ['~a'], []]) {
+    it.each(first)(`%s, for ${JSON.stringify(configured)}`, (_, winner, loser) => {
+      const a = claiming('winner', [configured], winner);
+      const b = claiming('loser', [configured], loser);
       expect(tableOf(a, b).choose('a.io')?.name).toBe('winner');
       expect(tableOf(b, a).choose('a.io')?.name).toBe('winner');
     });
@@ -151,12 +151,12 @@ describe('changes', () => {
   });
 
   it('after random replacements of rules the table equals a freshly built one', () => {
-    const stated = fc.array(fc.constantFrom('a.io', 'b.io', '*.io', 'a.*', '*a.io', '~a', '~b'), { maxLength: 3 });
+    const configured = fc.array(fc.constantFrom('a.io', 'b.io', '*.io', 'a.*', '*a.io', '~a', '~b'), { maxLength: 3 });
     const authorities = ['a.io', 'b.io', 'x.a.io', 'a.com', 'xa.io', 'b.com', 'nobody'];
-    const change = fc.tuple(fc.nat(2), fc.nat(), stated);
+    const change = fc.tuple(fc.nat(2), fc.nat(), configured);
     fc.assert(
       fc.property(
-        fc.array(fc.array(stated, { minLength: 1, maxLength: 4 }), { minLength: 3, maxLength: 3 }),
+        fc.array(fc.array(configured, { minLength: 1, maxLength: 4 }), { minLength: 3, maxLength: 3 }),
         fc.array(change, { maxLength: 8 }),
         fc.boolean(),
         (owners, changes, eager) => {

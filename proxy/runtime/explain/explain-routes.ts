@@ -201,11 +201,11 @@ const shortTexts: Partial<Record<Verdict, string>> = {
 /** With ordered routing, the explanation ends at the last path that may get this request. */
 function linesOf(all: readonly ConsideredRoute[], isOrdered: boolean): string[] {
   const last = isOrdered ? all.findLastIndex(({ verdict }) => verdict === 'selected' || verdict === 'shares') : -1;
-  const told = last === -1 ? all : all.slice(0, last + 1);
-  const lines = closest(told).map(({ rule, path, match, verdict, reason }) => {
+  const shown = last === -1 ? all : all.slice(0, last + 1);
+  const lines = closest(shown).map(({ rule, path, match, verdict, reason }) => {
     return `${rule}${path === null ? '' : ` path ${path} (${match})`}: ${shortTexts[verdict] ?? reason}`;
   });
-  return told.length > lines.length ? [...lines, 'and more'] : lines;
+  return shown.length > lines.length ? [...lines, 'and more'] : lines;
 }
 
 /** The condition as in the object. Without one, any path matches. */

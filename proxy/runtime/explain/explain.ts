@@ -39,7 +39,7 @@ import {
 import { certificateFinder } from './explain-certificate.ts';
 import { considerRoutes, maxLines, refusalTexts } from './explain-routes.ts';
 import { isAcmeChallenge } from '#proxy/runtime/request/request-rules.ts';
-import { statedServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
+import { configuredServers } from '#proxy/upstream/balancing/endpoint-servers.ts';
 import { hostOwnerOf } from '#proxy/runtime/worker/routes.ts';
 import { poolShares } from './pool-shares.ts';
 
@@ -246,7 +246,7 @@ function upstreamOf(units: Units, name: string): ExplainedUpstream {
   const content = contentOf(units.get(name), 'upstream');
   const live = content?.endpoints ?? null;
   const endpoints = live === null ? null : contentOf(units.get(live), 'endpoints');
-  const servers = (content === null ? [] : statedServers(content, endpoints)).map(
+  const servers = (content === null ? [] : configuredServers(content, endpoints)).map(
     ({ scheme, host, port, path }) => `${scheme}://${joinHostPort(host, port)}${path}`,
   );
   const { shown, usable } = addressesOf(endpoints);

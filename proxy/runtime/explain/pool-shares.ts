@@ -45,9 +45,9 @@ function candidateShares(
   );
   if (matchers.every((matcher) => matcher === undefined)) return [];
   let rest = 1;
-  const shares = matchers.map((stated) => {
-    if (stated === undefined) return null;
-    const matcher = 'methods' in stated ? asMatcher(stated) : stated;
+  const shares = matchers.map((configured) => {
+    if (configured === undefined) return null;
+    const matcher = 'methods' in configured ? asMatcher(configured) : configured;
     const matches =
       matcher.policy === 'random'
         ? (matcher.permil ?? 0) / 1000

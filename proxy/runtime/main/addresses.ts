@@ -12,7 +12,7 @@ import type { BindAddress } from '#proxy/runtime/threads/thread-messages.ts';
 
 interface Claim {
   /** `host:port` as written in the unit. */
-  readonly stated: string;
+  readonly configured: string;
   readonly address: BindAddress;
   readonly lock: AddressLock | null;
   readonly reservation?: Disposable | null;
@@ -29,17 +29,17 @@ export class Addresses implements AsyncDisposable {
 
   /** Where the unit binds, or why it cannot. Claims persist. One change shares one snapshot of `others`. */
   async claim(unit: Unit<'listener'>, others = new OtherListeners()): Promise<BindAddress | Rejection> {
-    const { address: host, port: statedPort } = unit.content;
-    const stated = statedText(unit.content);
+    const { address: host, port: configuredPort } = unit.content;
+    const configured = configuredText(unit.content);
     const known = this.claims.get(unit.name);
-    if (known?.stated === stated) return known.address;
+    if (known?.configured === configured) return known.address;
     if (known !== undefined) await this.release(unit.name);
 
-    const port = statedPort === 0 ? 0 : statedPort + this.portOffset;
+    const port = configuredPort === 0 ? 0 : configuredPort + this.portOffset;
     if (port > 65_535) return rejectionOf(unit, 'PortNotPermitted', `port ${port} is above 65535`);
     // One thread binds a UDP port without sharing it, so the kernel reports a conflict.
     if (unit.content.streams === 'udp') {
-      this.claims.set(unit.name, { stated, address: { host, port }, lock: null });
+      this.claims.set(unit.name, { configured, address: { host, port }, lock: null });
       return { host, port };
     }
     let lock: AddressLock | null = null;
@@ -62,7 +62,7 @@ export class Addresses implements AsyncDisposable {
         address.port = await freePort(host);
         lock = await takeLock(lockName(host, address.port));
       }
-      this.claims.set(unit.name, { stated, address, lock, reservation: port === 0 ? reserve(address) : null });
+      this.claims.set(unit.name, { configured, address, lock, reservation: port === 0 ? reserve(address) : null });
       return address;
     } catch (error) {
       await lock?.release();
@@ -122,7 +122,7 @@ function bindHost(host: string): string | undefined {
   return host === '' ? undefined : host;
 }
 
-function statedText(content: ListenerContent): string {
+function configuredText(content: ListenerContent): string {
   return addressText(content.address, content.port);
 }
 

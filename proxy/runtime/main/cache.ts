@@ -19,9 +19,9 @@ export const defaultCacheBytes = 256 * mebibyte;
 const appliedPurgeCharacters = 4 * mebibyte;
 const pressureIntervalMs = 1000;
 
-/** `stated`: bytes, or 0 for the default. */
-export function cacheBytesFor(stated: number): number {
-  return stated > 0 ? stated : Math.min(defaultCacheBytes, Math.floor(memoryLimit() / 8));
+/** `configured`: bytes, or 0 for the default. */
+export function cacheBytesFor(configured: number): number {
+  return configured > 0 ? configured : Math.min(defaultCacheBytes, Math.floor(memoryLimit() / 8));
 }
 
 export function manageCache(

@@ -49,7 +49,7 @@ export interface RuntimeSettings {
   /** Milliseconds until a listener that could not bind, or a filter whose build timed out, is tried again. */
   readonly retryMs?: number;
   /** The operator in the same process reports rejected units, so they are not logged here. */
-  readonly tellsRejections?: boolean;
+  readonly callerReportsRejections?: boolean;
   readonly easegressMetrics?: boolean;
 }
 
@@ -361,7 +361,7 @@ class MainRuntime implements Runtime {
     this.breakers.settle(accepted, removes);
     this.events.settle(accepted, removes);
     this.pools.apply({ upserts: accepted, removes });
-    for (const unit of accepted) this.tellOpen(unit);
+    for (const unit of accepted) this.logListening(unit);
     for (const name of removes) {
       this.deps.series.remove(name);
       if (this.addresses.of(name) !== null) {
@@ -371,7 +371,7 @@ class MainRuntime implements Runtime {
     for (const rejection of rejections) {
       // Release an address that a thread could not bind. Others may take it, and the retry checks it again.
       if (!this.units.accepted.has(rejection.unit)) void this.release(rejection.unit);
-      const level = this.settings.tellsRejections === true ? 'debug' : 'warn';
+      const level = this.settings.callerReportsRejections === true ? 'debug' : 'warn';
       this.deps.log[level]({ unit: rejection.unit, diagnostics: rejection.diagnostics, version }, 'unit is rejected');
     }
     if (this.units.retryable().length > 0) {
@@ -379,7 +379,7 @@ class MainRuntime implements Runtime {
     }
   }
 
-  private tellOpen(wire: WireUnit): void {
+  private logListening(wire: WireUnit): void {
     const address = this.addresses.of(wire.name);
     if (address === null || this.open.has(wire.name)) return;
     const unit = readUnit(wire);

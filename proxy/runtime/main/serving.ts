@@ -60,7 +60,7 @@ export interface ServingSettings extends ThreadSettings, BodyBufferSettings {
   /** See RuntimeSettings. */
   readonly retryMs?: number;
   /** See RuntimeSettings. */
-  readonly tellsRejections?: boolean;
+  readonly callerReportsRejections?: boolean;
 }
 
 export interface Serving extends AsyncDisposable {
@@ -106,8 +106,8 @@ export async function startServing(
   const backends = new BackendSlots({ table: series, keepMs: keepSeriesMs, now });
   const selfMade = selfMadeCertificate(Date.now());
   const tickets = new TicketSecrets(newTicketSecret());
-  const { memoryBudget: stated } = settings;
-  const budget = stated === undefined ? {} : { memoryBudget: memoryFor(stated, memoryLimit(), count, log) };
+  const { memoryBudget: configured } = settings;
+  const budget = configured === undefined ? {} : { memoryBudget: memoryFor(configured, memoryLimit(), count, log) };
   const maxClients = clientsFor(descriptorLimit(), count, log);
   const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
   const bodyBuffer = createBodyBuffer(settings, Math.max(1, count));

@@ -53,7 +53,7 @@ export function manageSharedData(
     return reporting ? values : withdrawal;
   });
   // Fleet has checked the values against the schema of the topic.
-  runtime.fleet.listens('data', ({ values }) => stores.hear(values as Readonly<Record<string, DataMessage>>));
+  runtime.fleet.listens('data', ({ values }) => stores.receive(values as Readonly<Record<string, DataMessage>>));
   const isUsed = (owner: DataOwner): boolean => isInUse(runtime, owner);
   const used = (): Store[] => stores.all().filter(({ owner }) => isUsed(owner));
   registerPages(admin, used);

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { answerOver, requestOver } from '#proxy/protocols/exchange/body-size.ts';
-import { answerLimits, tooManyFields } from '#proxy/protocols/http/limits.ts';
+import { answerLimits, tooManyFieldsMessage } from '#proxy/protocols/http/limits.ts';
 import { withRemedy } from './remedies.ts';
 
 it.each([
   ['HTTPServer', 'PayloadTooLarge', requestOver(1), /; raise `clientMaxBodySize`/],
   ['Ingress', 'PayloadTooLarge', requestOver(1), /bytes; raise the annotation \S+proxy-body-size`$/],
   ['Ingress', 'UpstreamTooLarge', answerOver(1), /proxy-server-max-size`$/],
-  ['HTTPRoute', 'UpstreamProtocol', tooManyFields(answerLimits), /^more than 1000 header fields$/],
+  ['HTTPRoute', 'UpstreamProtocol', tooManyFieldsMessage(answerLimits), /^more than 1000 header fields$/],
   ['HTTPRoute', 'UpgradeRefused', 'only HTTP/2; set its `protocol`', /appProtocol/],
   ['default', 'TlsFailed', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE', /^UNABLE.*intermediate.*rootCertBase64/],
   ['GRPCRoute', 'TlsFailed', 'ERR_TLS_CERT_ALTNAME_INVALID', /another name.*BackendTLSPolicy/],

@@ -116,8 +116,8 @@ it('keeps what fitted when the state is larger than the volume, and logs the spa
   expect(await subject.onDisk()).toEqual(['a1']);
   expect(subject.journal.behind).toBe(true);
   expect(subject.journal.failures).toBeGreaterThan(1);
-  const told = lines.filter(([message]) => message === 'cannot write units to disk; still serving');
-  expect(told).toHaveLength(1);
+  const reported = lines.filter(([message]) => message === 'cannot write units to disk; still serving');
+  expect(reported).toHaveLength(1);
   subject.units.delete('b');
   subject.clock += 2000;
   await subject.put(unit('d', 1));

@@ -27,7 +27,7 @@ function linesOf(file: string): Line[] {
  * Feeds the messages to a conversation as if over a connection, and returns what the proxy has sent once its work is
  * done.
  */
-async function hear(messages: readonly object[]): Promise<{ said: ToOperator[]; sink: FakeSink; events: string[] }> {
+async function receive(messages: readonly object[]): Promise<{ said: ToOperator[]; sink: FakeSink; events: string[] }> {
   const [sink, said, events] = [new FakeSink(), [] as ToOperator[], [] as string[]];
   const conversation = new StreamConversation(sink, self, silent);
   conversation.connected({
@@ -48,29 +48,29 @@ async function hear(messages: readonly object[]): Promise<{ said: ToOperator[]; 
 
 describe.each(readdirSync(folder))('the operator recorded in %s', (file) => {
   const lines = linesOf(file);
-  const told = lines.flatMap(({ from, message }) => (from === 'operator' ? [message] : []));
+  const reported = lines.flatMap(({ from, message }) => (from === 'operator' ? [message] : []));
 
   it('is understood, and its changes are applied and acknowledged', async () => {
-    const { said, sink, events } = await hear(told);
+    const { said, sink, events } = await receive(reported);
     expect(events).toEqual(['welcomed', 'acknowledged', 'goodbye session lifetime']);
     expect(sink.applied.map(({ version }) => version)).toEqual(
-      told.flatMap(({ type, version = '' }) => (type === 'commit' ? [version] : [])),
+      reported.flatMap(({ type, version = '' }) => (type === 'commit' ? [version] : [])),
     );
     const wanted = lines.flatMap(({ from, message }) => (from === 'proxy' && message.type === 'ack' ? [message] : []));
     expect(said.flatMap((message) => (message.type === 'ack' ? [message] : []))).toMatchObject(
       wanted.map(({ version }) => ({ version })),
     );
     expect(said.some(({ type }) => type === 'nack')).toBe(false);
-    expect(sink.secrets).toHaveLength(told.filter(({ type }) => type === 'tickets').length);
+    expect(sink.secrets).toHaveLength(reported.filter(({ type }) => type === 'tickets').length);
   });
 
   it('is understood when a later version adds to its messages', async () => {
-    const later = told.map((message) =>
+    const later = reported.map((message) =>
       message.type === 'welcome'
         ? { ...message, protocol: { major: 1, minor: 99 }, since: 'later' }
         : { ...message, added: { later: true } },
     );
-    const { events } = await hear(later);
+    const { events } = await receive(later);
     expect(events).toEqual(['welcomed', 'acknowledged', 'goodbye session lifetime']);
   });
 });

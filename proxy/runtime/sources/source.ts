@@ -47,7 +47,7 @@ export interface FleetMember {
   /** Called when an operator starts accepting reports. `localAddress` is the proxy's end of that connection, if it has one. */
   connected(localAddress?: string): void;
   /** Receives the merged reports of all proxies. */
-  hear(topic: string, state: FleetState): void;
+  receive(topic: string, state: FleetState): void;
   /** On rejection, the error's message is sent to the operator. */
   answer(question: string, input: unknown, signal: AbortSignal): Promise<unknown>;
 }

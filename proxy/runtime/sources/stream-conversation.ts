@@ -70,7 +70,7 @@ export class StreamConversation {
   /** How recent this proxy's units are, as reported by operators. */
   private has: AsOf | null = null;
   /** The latest such report on this connection. */
-  private heard: AsOf | null = null;
+  private lastAsOf: AsOf | null = null;
   private olderSince: number | null = null;
   /** Counts operators that lagged behind this proxy. */
   readonly older = { refused: 0, accepted: 0 };
@@ -84,7 +84,7 @@ export class StreamConversation {
     this.self = self;
     this.log = log;
     this.now = now;
-    sink.onVerdict = (result) => this.retell(result);
+    sink.onVerdict = (result) => this.resendVerdict(result);
     if (sink.fleet !== undefined) sink.fleet.report = (topic, payload) => this.report(topic, payload);
     this.answers = new Answers(sink.fleet);
   }
@@ -93,7 +93,7 @@ export class StreamConversation {
   connected(connection: Connection): void {
     this.connection = connection;
     this.collected = null;
-    this.heard = null;
+    this.lastAsOf = null;
     this.enqueue(connection, () => {
       const { version, entries } = this.sink.table();
       const digest = this.distrust ? '' : digestOf(entries);
@@ -142,19 +142,19 @@ export class StreamConversation {
       case 'units':
         return this.collect(connection, message.units);
       case 'commit':
-        this.hear(message.asOf);
+        this.noteAsOf(message.asOf);
         return this.commit(connection, message.version, message.asOf);
       case 'piece':
         if (!this.large.take(message)) connection.fail('a piece of a unit that was not requested');
         return;
       case 'live':
-        this.hear(message.asOf);
+        this.noteAsOf(message.asOf);
         if (message.asOf !== undefined) this.has = joined(this.has, message.asOf);
         return this.sink.live({ upserts: message.upserts, removes: message.removes });
       case 'tickets':
         return this.sink.tickets?.({ epoch: message.epoch, bytes: Buffer.from(message.secret, 'base64') });
       case 'fleet':
-        return this.sink.fleet?.hear(message.topic, { values: message.values, proxies: message.proxies });
+        return this.sink.fleet?.receive(message.topic, { values: message.values, proxies: message.proxies });
       case 'ask':
         void this.answers.answer(message, (answer) => {
           if (this.connection === connection) connection.send(answer);
@@ -180,7 +180,7 @@ export class StreamConversation {
   }
 
   /** Resends the verdict on the last change when it changes, for example because a port became free. */
-  private retell(result: ApplyResult): void {
+  private resendVerdict(result: ApplyResult): void {
     // A running apply reports the verdict in its own ack.
     if (!this.applying) this.sendAck(result);
   }
@@ -218,10 +218,10 @@ export class StreamConversation {
   }
 
   /** An operator's versions go back only after a cluster restore, which invalidates the earlier ones. */
-  private hear(asOf: AsOf | undefined): void {
+  private noteAsOf(asOf: AsOf | undefined): void {
     if (asOf === undefined) return;
-    if (isOlder(asOf, this.heard)) this.has = null;
-    this.heard = asOf;
+    if (isOlder(asOf, this.lastAsOf)) this.has = null;
+    this.lastAsOf = asOf;
   }
 
   private commit(connection: Connection, version: string, asOf: AsOf | undefined): void {

@@ -62,7 +62,7 @@ export class StreamSource implements UnitSource {
   private attempts = 0;
   private lastError = '';
   /** The last logged failure, so that a repeated one is logged once. */
-  private toldError = '';
+  private loggedError = '';
 
   constructor(options: StreamSourceOptions) {
     this.options = {
@@ -112,7 +112,7 @@ export class StreamSource implements UnitSource {
       if (signal.aborted) return;
       failures = ended.useful ? 0 : failures + 1;
       if (ended.useful) candidates.forgetRound();
-      if (ended.reason !== this.toldError || ended.useful) {
+      if (ended.reason !== this.loggedError || ended.useful) {
         const message =
           this.operator === ''
             ? 'cannot connect to the operator; retrying'
@@ -120,7 +120,7 @@ export class StreamSource implements UnitSource {
         log.warn({ operator: address, reason: ended.reason }, message);
       }
       this.lastError = ended.reason;
-      this.toldError = ended.reason;
+      this.loggedError = ended.reason;
       const maxWait = this.operator === '' ? Math.min(times.maxFirstWait, times.maxWait) : times.maxWait;
       await pause(systemClock, reconnectDelay(failures, { ...times, maxWait }, random), signal);
     }
@@ -160,7 +160,7 @@ export class StreamSource implements UnitSource {
         this.step(false);
         if (this.operator !== '') this.options.reconnected();
         this.operator = target.address;
-        this.toldError = '';
+        this.loggedError = '';
         log.info({ operator: target.address }, 'operator accepted the connection');
       },
       acknowledged: () => {

@@ -17,11 +17,11 @@ describe('the shared arena', () => {
   });
 
   it('gives private counters to a key that does not fit, and reports that', () => {
-    const told: string[] = [];
-    const arena = new SharedArena(createArena(0), (key) => told.push(key));
+    const reported: string[] = [];
+    const arena = new SharedArena(createArena(0), (key) => reported.push(key));
     expect(arena.counters('a', 1).buffer).toBeInstanceOf(SharedArrayBuffer);
     expect(arena.counters('b', 8).length).toBe(8);
-    expect(told).toEqual(['b']);
+    expect(reported).toEqual(['b']);
     expect(arena.lost).toBe(1);
   });
 

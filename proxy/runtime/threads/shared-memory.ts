@@ -39,7 +39,7 @@ export class SharedMemory {
   private readonly threads: number;
   private readonly connections = new Map<string, SharedArrayBuffer>();
   /** The number of pages already sent to each thread. */
-  private readonly told: number[] = [];
+  private readonly sentPages: number[] = [];
 
   constructor(series: SeriesTable, threads: number) {
     this.fleetCounters.initialize(Date.now() - processNow(), randomInt(2 ** 32));
@@ -89,13 +89,13 @@ export class SharedMemory {
   /** Counter pages not yet sent to the thread. */
   newPages(thread: number): SharedBlock[] {
     const pages = this.series.pages(thread);
-    const from = this.told[thread] ?? 0;
-    this.told[thread] = pages.length;
+    const from = this.sentPages[thread] ?? 0;
+    this.sentPages[thread] = pages.length;
     return pages.slice(from).map((buffer, index) => ({ key: `${seriesKey}${from + index}`, buffer }));
   }
 
   blocks(thread: number): SharedBlock[] {
-    this.told[thread] = 0;
+    this.sentPages[thread] = 0;
     return [...this.newPages(thread), ...[...this.connections.keys()].map((name) => this.addListener(name))];
   }
 }

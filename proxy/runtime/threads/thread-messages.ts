@@ -90,7 +90,7 @@ export type ToThread<Step = PrepareStep> =
   | { type: 'drain'; graceMs: number; deadlineMs: number };
 
 export type FromThread =
-  | { readonly type: 'told'; readonly subject: string; readonly value: unknown }
+  | { readonly type: 'notice'; readonly subject: string; readonly value: unknown }
   | { type: 'ready' }
   | { type: 'meshNeeded' }
   | { type: 'prepared'; id: number; rejected: readonly Rejection[] }

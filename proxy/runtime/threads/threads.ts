@@ -294,7 +294,7 @@ export class ThreadGroup implements AsyncDisposable {
       case 'meshNeeded':
         this.options.meshNeeded?.();
         return;
-      case 'told':
+      case 'notice':
         // Threads run the same program, so the listener knows the type.
         return this.listeners.get(message.subject)?.(message.value as never);
       case 'part':

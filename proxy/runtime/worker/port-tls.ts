@@ -31,8 +31,8 @@ export class PortTls {
   private readonly tickets: TicketSecrets;
   private readonly selfMade: ServedCertificate;
   private readonly missing: MissingHosts;
-  private toldAt = Number.NEGATIVE_INFINITY;
-  private untold = 0;
+  private loggedAt = Number.NEGATIVE_INFINITY;
+  private suppressed = 0;
 
   constructor(options: PortTlsOptions) {
     this.options = options;
@@ -76,13 +76,13 @@ export class PortTls {
     // Load balancers check a port by connecting and closing.
     if (reason === 'closed' && host === '') return;
     const now = this.options.wallClock();
-    if (now - this.toldAt < quietMs) {
-      this.untold++;
+    if (now - this.loggedAt < quietMs) {
+      this.suppressed++;
       return;
     }
-    const others = this.untold;
-    this.toldAt = now;
-    this.untold = 0;
+    const others = this.suppressed;
+    this.loggedAt = now;
+    this.suppressed = 0;
     this.options.log.warn(
       { listener, reason, detail, ...(host === '' ? {} : { host }), client, others },
       'a TLS handshake failed; `others` counts the failures since the previous log line',

@@ -178,13 +178,13 @@ export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | n
   if (owner === null) return null;
   // `rule/KIND/NAMESPACE/…`. If several Ingresses share a host, it belongs to the first.
   const [, , namespace = ''] = owner.ruleNames[0]?.split('/') ?? [];
-  const { serverNames, stream, certificateNamespaces: stated } = owner.content;
+  const { serverNames, stream, certificateNamespaces: configured } = owner.content;
   const found = {
     name: owner.name,
     namespace,
     isGateway: (serverNames ?? stream) !== undefined || table.hasRoute(host),
   };
-  const namespaces = table.certificateNamespaces(host) ?? (stated === undefined ? null : new Set(stated));
+  const namespaces = table.certificateNamespaces(host) ?? (configured === undefined ? null : new Set(configured));
   if (namespaces === null) return found;
   // Owners are named `owner/KIND/NAMESPACE/…`. A Gateway's listener for exactly this host is trusted, because its
   // namespace holds the host or was granted it.

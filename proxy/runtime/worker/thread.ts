@@ -87,7 +87,7 @@ function assemblePlane(
   if (start.hooks !== undefined) optional.push(start.hooks.observer);
   const backends = new BackendCounter(series, {
     withNginx: start.nginxMetrics === true,
-    wantSlot: (name) => answer({ type: 'told', subject: slotWanted, value: name }),
+    wantSlot: (name) => answer({ type: 'notice', subject: slotWanted, value: name }),
   });
   const observer = createObserver(series, accessLog.lines, [figures.counter, backends, requests, ...optional]);
   const clock = { now: () => performance.now(), timer: runLater };
@@ -115,7 +115,7 @@ function assemblePlane(
     shared: (key, slots) => arena.counters(key, slots),
     warn: (fields, message) => log.warn(fields, message),
     report: (topic, values) => answer({ type: 'part', topic, values }),
-    tell: (subject, value) => answer({ type: 'told', subject, value }),
+    sendToMain: (subject, value) => answer({ type: 'notice', subject, value }),
   });
   const plane = createDataPlane({
     log,
@@ -203,7 +203,7 @@ function assemblePlane(
     log,
     tickets: (secret) => tls.takeSecret(secret),
     meshCredentials: (credentials) => mesh.take(credentials),
-    topic: (topic, values) => thread.hear(topic, values),
+    topic: (topic, values) => thread.receive(topic, values),
     cacheSegments(segments) {
       cache.replaceSegments(segments);
       trimHeap();

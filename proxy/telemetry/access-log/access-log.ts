@@ -68,13 +68,13 @@ export class AccessLog {
 
   private write(record: RequestRecord, rate: number): void {
     const { format, writer, exporter } = this.options;
-    const stated = record.pathLog?.format ?? record.accessLogFormat;
-    const asJson = format === 'json' || (format === 'logged' && stated === '');
+    const configured = record.pathLog?.format ?? record.accessLogFormat;
+    const asJson = format === 'json' || (format === 'logged' && configured === '');
     const { line } = this;
     if (asJson || exporter) writeJson(line, record, rate, this.fields);
     exporter?.add(record, line);
     if (writer === null) return;
-    if (!asJson) writeText(line, record, stated === '' ? this.template : stated);
+    if (!asJson) writeText(line, record, configured === '' ? this.template : configured);
     writer.line(line, record.owner);
   }
 }

@@ -10,14 +10,14 @@ describe('the rotation of the access log', () => {
   let dir = '';
   let file = '';
   let lock = new Int32Array(1);
-  let seen = { rotations: 0, dropped: 0, told: [] as (string | null)[] };
+  let seen = { rotations: 0, dropped: 0, reported: [] as (string | null)[] };
   let writers: LogWriter[] = [];
 
   beforeEach(() => {
     dir = mkdtempSync(path.join(tmpdir(), 'log-rotation-'));
     file = path.join(dir, 'access.log');
     lock = new Int32Array(1);
-    seen = { rotations: 0, dropped: 0, told: [] };
+    seen = { rotations: 0, dropped: 0, reported: [] };
     writers = [];
   });
   afterEach(async () => {
@@ -36,7 +36,7 @@ describe('the rotation of the access log', () => {
         seen.dropped += dropped;
         notify();
       },
-      troubled: (error) => seen.told.push(error?.message.split(':')[0] ?? null),
+      troubled: (error) => seen.reported.push(error?.message.split(':')[0] ?? null),
     });
     writers.push(writer);
     return (line) =>
@@ -66,7 +66,7 @@ describe('the rotation of the access log', () => {
     );
     expect(Object.values(files()).join('').trimEnd().split('\n').toSorted()).toEqual(lines.flat().toSorted());
     expect(readdirSync(dir).length).toBeGreaterThan(1);
-    expect(seen.told).toEqual([]);
+    expect(seen.reported).toEqual([]);
   });
 
   it('counts the file of an earlier run, and replaces one that was deleted', async () => {
@@ -93,7 +93,7 @@ describe('the rotation of the access log', () => {
     for (const line of 'abcd') await write(line);
     rmSync(`${file}.1`, { recursive: true });
     await write('e');
-    expect(seen).toEqual({ rotations: 1, dropped: 2, told: ['EISDIR', null] });
+    expect(seen).toEqual({ rotations: 1, dropped: 2, reported: ['EISDIR', null] });
     expect(files()).toEqual({ 'access.log': 'e\n', 'access.log.1': 'a\nb\n' });
   });
 });

@@ -21,10 +21,10 @@ import { LogWriter } from './log-writer.ts';
 describe('the writer of the access log', () => {
   let dir = '';
   let file = '';
-  let told: (string | null)[] = [];
+  let reported: (string | null)[] = [];
   let written = 0;
   let dropped = 0;
-  const troubled = (error: Error | null): void => void told.push(error?.message.split(':')[0] ?? null);
+  const troubled = (error: Error | null): void => void reported.push(error?.message.split(':')[0] ?? null);
   let notify: () => void = () => undefined;
   const counted = (more: number, less: number): void => {
     written += more;
@@ -35,7 +35,7 @@ describe('the writer of the access log', () => {
   beforeEach(() => {
     dir = mkdtempSync(path.join(tmpdir(), 'log-writer-'));
     file = path.join(dir, 'access.log');
-    told = [];
+    reported = [];
     written = 0;
     dropped = 0;
   });
@@ -95,7 +95,7 @@ describe('the writer of the access log', () => {
       writer.line(lineOf(line));
       await over();
     }
-    expect([written, dropped, told]).toEqual([0, 2, ['ENOSPC']]);
+    expect([written, dropped, reported]).toEqual([0, 2, ['ENOSPC']]);
     rmSync(file);
     writer.reopen();
     for (const line of ['c', 'd']) {
@@ -103,7 +103,7 @@ describe('the writer of the access log', () => {
       await over();
     }
     await writer.close();
-    expect([written, dropped, told]).toEqual([2, 2, ['ENOSPC', null]]);
+    expect([written, dropped, reported]).toEqual([2, 2, ['ENOSPC', null]]);
     expect(readFileSync(file, 'utf8')).toBe('c\nd\n');
   });
 
@@ -158,7 +158,7 @@ describe('the writer of the access log', () => {
     mkdirSync(path.dirname(file));
     writer.line(lineOf('b'));
     await writer.close();
-    expect([written, dropped, told]).toEqual([1, 1, ['ENOENT', null]]);
+    expect([written, dropped, reported]).toEqual([1, 1, ['ENOENT', null]]);
     expect(readFileSync(file, 'utf8')).toBe('b\n');
   });
 

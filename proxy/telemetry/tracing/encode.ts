@@ -90,8 +90,8 @@ class SpanMaker {
   }
 }
 
-function limitOf(stated = -1): number {
-  return stated < 0 ? Number.POSITIVE_INFINITY : stated;
+function limitOf(given = -1): number {
+  return given < 0 ? Number.POSITIVE_INFINITY : given;
 }
 
 function hrTime(ms: number): [seconds: number, nanoseconds: number] {

@@ -25,10 +25,10 @@ export interface OtelVariables {
 /** Returns the value of the first variable that is not empty. Names are without `OTEL_`. */
 type Take = (...names: string[]) => { readonly name: string; readonly value: string } | null;
 
-/** `stated`: the proxy's own settings. If one names a collector, no variable applies to that export. */
+/** `configured`: the proxy's own settings. If one names a collector, no variable applies to that export. */
 export function readOtelVariables(
   env: Environment,
-  stated: { readonly tracingEndpoint: string; readonly accessLogOtlp: string },
+  configured: { readonly tracingEndpoint: string; readonly accessLogOtlp: string },
 ): OtelVariables {
   const unused = new Set(Object.keys(env).filter((name) => name.startsWith('OTEL_') && env[name]?.trim() !== ''));
   const take: Take = (...names) => {
@@ -56,8 +56,10 @@ export function readOtelVariables(
   const resource = resourceOf(take, unused);
   const defaults = {
     EASEGRESS_TRACING_SERVICE_NAME: resource['service.name'] || undefined,
-    ...(stated.tracingEndpoint === '' && exports('TRACES') ? unlessMistaken(() => tracingDefaults(take, unused)) : {}),
-    ...(stated.accessLogOtlp === '' && exports('LOGS') ? unlessMistaken(() => logDefaults(take)) : {}),
+    ...(configured.tracingEndpoint === '' && exports('TRACES')
+      ? unlessMistaken(() => tracingDefaults(take, unused))
+      : {}),
+    ...(configured.accessLogOtlp === '' && exports('LOGS') ? unlessMistaken(() => logDefaults(take)) : {}),
   };
   return { defaults, resource, unused: [...unused].toSorted(), mistakes };
 }
@@ -114,11 +116,11 @@ function collectorOf(take: Take, signal: 'TRACES' | 'LOGS') {
   const href = collectorUrl(endpoint.value, option('INSECURE')?.value.toLowerCase() === 'true');
   if (href === null) throw new SettingsError(`${endpoint.name}: expected an http or https URL without a user name`);
   const url = new URL(href);
-  const stated = option('PROTOCOL');
-  const protocol = stated?.value.toLowerCase() ?? (url.port === '4317' ? 'grpc' : 'http/protobuf');
+  const configured = option('PROTOCOL');
+  const protocol = configured?.value.toLowerCase() ?? (url.port === '4317' ? 'grpc' : 'http/protobuf');
   if (!['grpc', 'http/protobuf', 'http/json'].includes(protocol)) {
     const typed = JSON.stringify(protocol);
-    throw new SettingsError(`${stated?.name}: ${typed} is invalid; expected one of grpc, http/protobuf, http/json`);
+    throw new SettingsError(`${configured?.name}: ${typed} is invalid; expected one of grpc, http/protobuf, http/json`);
   }
   if (endpoint.name === 'OTEL_EXPORTER_OTLP_ENDPOINT' && protocol !== 'grpc') {
     url.pathname = `${url.pathname.replace(/\/$/, '')}/v1/${signal.toLowerCase()}`;

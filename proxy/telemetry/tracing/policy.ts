@@ -39,12 +39,12 @@ export interface Policy {
 }
 
 export function policyOf(own: TracingContent, proxy: ProxyTracing): Policy {
-  const stated = { ...proxy, ...own };
+  const configured = { ...proxy, ...own };
   const isOfProxy = own.collectors === undefined;
   const { collectors = [], batchLimits: limits = isOfProxy ? proxyBatchLimits : usualBatchLimits } = isOfProxy
     ? proxy
     : own;
-  const { serviceName = 'easegress', keepSlowerThan = 0 } = stated;
+  const { serviceName = 'easegress', keepSlowerThan = 0 } = configured;
   return {
     service: {
       name: serviceName,
@@ -59,10 +59,10 @@ export function policyOf(own: TracingContent, proxy: ProxyTracing): Policy {
     destinations: collectors.map((collector) => {
       return { key: JSON.stringify([collector, limits, isOfProxy]), collector, limits, isOfProxy };
     }),
-    sampleRate: (isOfProxy ? stated : own).sampleRate ?? 1,
-    format: formatBits[stated.headerFormat ?? 'trace-context'],
-    trustIncoming: stated.trustIncoming ?? true,
+    sampleRate: (isOfProxy ? configured : own).sampleRate ?? 1,
+    format: formatBits[configured.headerFormat ?? 'trace-context'],
+    trustIncoming: configured.trustIncoming ?? true,
     keepSlowerThan: keepSlowerThan === 0 ? Number.POSITIVE_INFINITY : keepSlowerThan,
-    keepFailed: stated.keepFailed ?? false,
+    keepFailed: configured.keepFailed ?? false,
   };
 }

@@ -33,20 +33,20 @@ export function freshnessOf(
   const { directives } = control;
   const { sentAt, receivedAt, wallClock } = timing;
   const date = timeOf(headers.get('date')) ?? wallClock;
-  const stated = statedLifetime(headers, control, date);
+  const explicit = explicitLifetime(headers, control, date);
   const expiration = status < 400 ? policy.expiration : policy.errorExpiration;
-  if (stated === null && (expiration <= 0 || !(policy.codes ?? cacheableByDefault).has(status))) return null;
+  if (explicit === null && (expiration <= 0 || !(policy.codes ?? cacheableByDefault).has(status))) return null;
   // Without Age the response is first-hand: the time that the server took to render it is not part of its age.
-  const statedAge = ageOf(headers);
+  const ageHeader = ageOf(headers);
   // Date is rounded down to seconds, which would otherwise take up to a second from `max-age=1`.
-  const age = Math.max(wallClock - date - 999, statedAge === null ? 0 : statedAge + receivedAt - sentAt);
-  const left = Math.min(stated === null ? expiration : stated - age, policy.maxExpiration);
+  const age = Math.max(wallClock - date - 999, ageHeader === null ? 0 : ageHeader + receivedAt - sentAt);
+  const left = Math.min(explicit === null ? expiration : explicit - age, policy.maxExpiration);
   const isStrict =
     directives.has('must-revalidate') || directives.has('proxy-revalidate') || directives.has('no-cache');
   const mustRevalidate = isStrict || directives.has('s-maxage');
   // The policy's defaults do not apply to responses that the server never meant to be reused without revalidation.
   const grace = (directive: string, byDefault: number): number =>
-    isStrict ? 0 : (millisecondsOf(directives.get(directive)) ?? (mustRevalidate || stated === 0 ? 0 : byDefault));
+    isStrict ? 0 : (millisecondsOf(directives.get(directive)) ?? (mustRevalidate || explicit === 0 ? 0 : byDefault));
   return {
     generatedAt: receivedAt - age,
     expiresAt: receivedAt + left,
@@ -57,7 +57,7 @@ export function freshnessOf(
 }
 
 /** An invalid lifetime is 0. */
-function statedLifetime(headers: HeaderList, { directives, areExclusive }: Control, date: number): number | null {
+function explicitLifetime(headers: HeaderList, { directives, areExclusive }: Control, date: number): number | null {
   if (directives.has('no-cache')) return 0;
   const maxAge = directives.get('s-maxage') ?? directives.get('max-age');
   if (maxAge !== undefined) return millisecondsOf(maxAge) ?? 0;

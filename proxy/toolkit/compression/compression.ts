@@ -94,8 +94,8 @@ export class Compression {
   }
 
   private choose(headers: HeaderList, requestHeaders: HeaderList): Coding | undefined {
-    const stated = requestHeaders.getAll('accept-encoding');
-    const accepted = this.acceptedBy(stated.length === 0 ? this.assumed : stated.join(','));
+    const sent = requestHeaders.getAll('accept-encoding');
+    const accepted = this.acceptedBy(sent.length === 0 ? this.assumed : sent.join(','));
     // An event stream stays open for hours, and only gzip holds no encoder between events.
     if (isEventStream(headers)) return accepted.includes('gzip') ? 'gzip' : undefined;
     const coding = accepted.find(hasEncoderFor);

@@ -68,6 +68,6 @@ export function mayCompress(headers: HeaderList): boolean {
 
 /** Without Accept-Encoding, any coding is acceptable (RFC 9110 12.5.3). */
 function acceptsGzip(headers: HeaderList): boolean {
-  const stated = headers.getAll('accept-encoding');
-  return stated.length === 0 || negotiate(stated.join(','), ['gzip']).length > 0;
+  const sent = headers.getAll('accept-encoding');
+  return sent.length === 0 || negotiate(sent.join(','), ['gzip']).length > 0;
 }

@@ -118,12 +118,12 @@ export class PlanLimits {
 
   private planOf({ content, directory }: Consumer): Plan | undefined {
     if (content.plan === undefined) return unlimited;
-    const stated = directory.plans.get(content.plan);
-    if (stated === undefined) return undefined;
-    let plan = this.plans.get(stated);
+    const configured = directory.plans.get(content.plan);
+    if (configured === undefined) return undefined;
+    let plan = this.plans.get(configured);
     if (plan === undefined) {
-      plan = { quota: stated.quota, rate: this.rateOf(stated, directory.owner), windows: {} };
-      this.plans.set(stated, plan);
+      plan = { quota: configured.quota, rate: this.rateOf(configured, directory.owner), windows: {} };
+      this.plans.set(configured, plan);
     }
     return plan;
   }

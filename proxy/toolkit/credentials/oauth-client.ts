@@ -36,14 +36,14 @@ export class OAuthClient {
 
   /** `likely` is tried first, until the server has accepted the other method. */
   async post(call: Call, form: URLSearchParams, likely: ClientAuthMethod): Promise<OAuthAnswer> {
-    const { method: stated } = this.credentials;
-    const first = stated ?? this.accepted ?? likely;
+    const { method: configured } = this.credentials;
+    const first = configured ?? this.accepted ?? likely;
     const answer = await this.send(call, form, first);
     // Some servers reject a client with 401 and a non-standard code. Others reject a token that way.
     const mayBeMethod =
       answer.error === 'invalid_client' ||
       (answer.status === 401 && answer.json['active'] !== false && !/^invalid_grant$|token/.test(answer.error));
-    if (stated !== undefined || !mayBeMethod) return answer;
+    if (configured !== undefined || !mayBeMethod) return answer;
     const other = first === 'client_secret_post' ? 'client_secret_basic' : 'client_secret_post';
     const second = await this.send(call, form, other);
     if (second.status === 200 && second.error === '') this.accepted = other;

@@ -13,8 +13,10 @@ export const stringMatcherSchema = z
   })
   .refine(
     (matcher) => {
-      const stated = [matcher.exact, matcher.prefix, matcher.regex].some((form) => form !== undefined && form !== '');
-      return matcher.empty ? !stated : stated;
+      const configured = [matcher.exact, matcher.prefix, matcher.regex].some(
+        (form) => form !== undefined && form !== '',
+      );
+      return matcher.empty ? !configured : configured;
     },
     { error: 'at least one of `exact`, `prefix` and `regex`, or `empty: true` alone' },
   )

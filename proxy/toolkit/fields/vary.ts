@@ -7,7 +7,7 @@ export function addVary(headers: HeaderList, name: string): void {
     headers.append('Vary', name);
     return;
   }
-  const stated = headers.getAll('vary').join(',').toLowerCase().split(',');
+  const sent = headers.getAll('vary').join(',').toLowerCase().split(',');
   const lower = name.toLowerCase();
-  if (!stated.some((one) => one.trim() === lower || one.trim() === '*')) headers.append('Vary', name);
+  if (!sent.some((one) => one.trim() === lower || one.trim() === '*')) headers.append('Vary', name);
 }

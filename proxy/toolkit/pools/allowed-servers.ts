@@ -17,10 +17,10 @@ export function compileAllowed(entries: readonly string[]): Allowed | null {
 function testOf(entry: string): Allowed | null {
   const network = networkOf(entry);
   if (network !== null) return (host, port) => isIP(host) !== 0 && network.has(host) && usualPorts.includes(port);
-  const [, bracketed, plain = '', stated] = /^(?:\[([^\]]+)\]|([^:/\s[\]@]+))(?::(\d{1,5}))?$/.exec(entry) ?? [];
+  const [, bracketed, plain = '', written] = /^(?:\[([^\]]+)\]|([^:/\s[\]@]+))(?::(\d{1,5}))?$/.exec(entry) ?? [];
   const name = (bracketed ?? plain).toLowerCase().replace(/\.$/, '');
   const glob = name === '' || (bracketed !== undefined && isIP(name) !== 6) ? null : compileGlob(name);
-  const ports = stated === undefined ? usualPorts : [Number(stated)];
+  const ports = written === undefined ? usualPorts : [Number(written)];
   if (glob === null || ports.some((port) => port < 1 || port > 65_535)) return null;
   return (host, port) => ports.includes(port) && glob(host.replace(/\.$/, ''));
 }

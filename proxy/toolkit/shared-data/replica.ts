@@ -115,7 +115,7 @@ export class Replica {
     for (const keys of [this.fresh, this.repairs]) for (const key of keys) yield this.records.get(key) as DataRecord;
   }
 
-  hear(record: DataRecord): void {
+  receive(record: DataRecord): void {
     this.reach(record.era);
     if (record.era < this.era) return;
     const { key } = record;

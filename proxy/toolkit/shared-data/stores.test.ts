@@ -28,7 +28,7 @@ class Fleet {
       ageMs: 0,
     }));
     const { values } = mergeValues(topic, parts);
-    for (const { stores } of receivers) stores.hear(values as Record<string, DataMessage>);
+    for (const { stores } of receivers) stores.receive(values as Record<string, DataMessage>);
   }
 
   settle(rounds = 30): void {

@@ -44,7 +44,7 @@ export class DataStores {
   private readonly deps: StoresDeps;
   private readonly stores = new Map<string, Store>();
   private summaries = 0;
-  private heardAt = -Infinity;
+  private receivedAt = -Infinity;
   /** Results repeat a report until it is replaced. */
   private compared = new Set<string>();
 
@@ -79,7 +79,7 @@ export class DataStores {
   /** Whether the fleet has responded recently but has not yet confirmed all changes. */
   hasUnsharedChanges(): boolean {
     for (const { replica } of this.stores.values()) replica.collect();
-    return this.deps.now() - this.heardAt < 2 * summaryMs && this.all().some(({ replica }) => replica.unshared > 0);
+    return this.deps.now() - this.receivedAt < 2 * summaryMs && this.all().some(({ replica }) => replica.unshared > 0);
   }
 
   /** The stores take turns until the report is full. */
@@ -98,13 +98,13 @@ export class DataStores {
     return values;
   }
 
-  hear(values: Readonly<Record<string, DataMessage>>): void {
-    this.heardAt = this.deps.now();
+  receive(values: Readonly<Record<string, DataMessage>>): void {
+    this.receivedAt = this.deps.now();
     const compared = new Set<string>();
     for (const [key, message] of Object.entries(values)) {
       const store = this.stores.get(message.store);
       if (store === undefined) continue;
-      if ('key' in message) store.replica.hear(message);
+      if ('key' in message) store.replica.receive(message);
       else if (key === store.summaryKey) store.summaryKey = null;
       else if (!key.startsWith(`${this.deps.proxy}/`)) {
         compared.add(key);
@@ -120,7 +120,7 @@ export class DataStores {
     const store = this.storeOf(owner);
     if (typeof store === 'string') return;
     store.replica.reach(era);
-    for (const record of records) store.replica.hear(record);
+    for (const record of records) store.replica.receive(record);
   }
 
   private *messagesOf(store: Store): Generator<readonly [key: string, message: DataMessage], void> {

@@ -13,8 +13,8 @@ describe('rendezvous hashing', () => {
   it('ignores the order of targets, and moves only the keys of a target that leaves', () => {
     const weights = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 2, maxLength: 12 });
     fc.assert(
-      fc.property(weights, fc.string(), (stated, key) => {
-        const targets = targetsOf(stated);
+      fc.property(weights, fc.string(), (configured, key) => {
+        const targets = targetsOf(configured);
         const chosen = new Rendezvous(targets).find(key);
         for (const gone of targets.filter((target) => target !== chosen)) {
           expect(new Rendezvous(targets.filter((target) => target !== gone).toReversed()).find(key)).toBe(chosen);

@@ -61,7 +61,7 @@ async function askTwice(port: number, protocol: UpstreamProtocol, open: (open: n
   return answers;
 }
 
-function told({ text, failure }: Answer): string {
+function reported({ text, failure }: Answer): string {
   return failure === null ? text : `${failure.status} ${failure.code} ${failure.message}`;
 }
 
@@ -82,7 +82,7 @@ describe('HTTP/2 over TLS', () => {
       await using origin = await SecureOrigin.start(options);
       let open = 0;
       const answers = await askTwice(origin.port, protocol, (count) => (open = count));
-      expect([answers.map(told), open]).toEqual([[text, text], 1]);
+      expect([answers.map(reported), open]).toEqual([[text, text], 1]);
     },
   );
 
@@ -102,7 +102,7 @@ describe('HTTP/2 over TLS', () => {
     await using origin = await plainOrigin(options);
     let open = -1;
     const answers = await askTwice(origin.port, 'http2', (count) => (open = count));
-    expect([answers.map(told), open]).toEqual([[refused, refused], 0]);
+    expect([answers.map(reported), open]).toEqual([[refused, refused], 0]);
     expect(origin.connections.map(({ received }) => received).join('')).toBe('');
   });
 
@@ -115,7 +115,7 @@ describe('HTTP/2 over TLS', () => {
     const upstream = upstreams.create(contentFor(origin.port, 'auto'));
     upstream.setResolved({ 'server.test': ['127.0.0.1'] });
     const answers = await Promise.all([ask(upstream), ask(upstream), ask(upstream)]);
-    expect(answers.map(told)).toEqual(['one', 'one', 'one']);
+    expect(answers.map(reported)).toEqual(['one', 'one', 'one']);
     expect(upstream.stats()).toMatchObject({ open: 3, idle: 3, active: 0 });
     expect(origin.requests).toHaveLength(3);
   });
@@ -126,9 +126,9 @@ describe('HTTP/2 over TLS', () => {
     const upstream = upstreams.create(contentFor(origin.port, 'auto'));
     upstream.setResolved({ 'server.test': ['127.0.0.1'] });
     // The origin ignores the upgrade and responds, so the connection stays open.
-    expect(told(await ask(upstream, upgrade()))).toBe('version 1.1');
-    expect(told(await ask(upstream))).toBe('version 2.0');
-    expect(told(await ask(upstream, upgrade()))).toBe('version 1.1');
+    expect(reported(await ask(upstream, upgrade()))).toBe('version 1.1');
+    expect(reported(await ask(upstream))).toBe('version 2.0');
+    expect(reported(await ask(upstream, upgrade()))).toBe('version 1.1');
     expect(upstream.stats()).toMatchObject({ open: 2, idle: 2 });
   });
 
@@ -141,13 +141,13 @@ describe('HTTP/2 over TLS', () => {
     if (server === undefined) throw new Error('no server');
     const servers = [{ ...server, protocol: 'http2' as const }];
     const other = { ...server, scheme: 'http' as const, host: '127.0.0.1', port: plain.port };
-    const { protocol: _, ...stated } = content;
-    const alone = upstreams.create({ ...stated, servers });
-    const both = upstreams.create({ ...stated, servers: [...servers, other] });
+    const { protocol: _, ...configured } = content;
+    const alone = upstreams.create({ ...configured, servers });
+    const both = upstreams.create({ ...configured, servers: [...servers, other] });
     for (const upstream of [alone, both]) upstream.setResolved({ 'server.test': ['127.0.0.1'] });
     const answers = [await ask(both, upgrade()), await ask(both, upgrade())];
-    expect(answers.map(told)).toEqual(['one', 'one']);
-    expect(told(await ask(alone, upgrade()))).toMatch(/^501 UpgradeRefused /);
+    expect(answers.map(reported)).toEqual(['one', 'one']);
+    expect(reported(await ask(alone, upgrade()))).toMatch(/^501 UpgradeRefused /);
     expect([alone.stats().active, origin.versions]).toEqual([0, []]);
   });
 
@@ -163,7 +163,7 @@ describe('HTTP/2 over TLS', () => {
     upstream.setResolved({ 'server.test': ['127.0.0.1'] });
     for (const wait of [0, 4 * 60_000, 60_000]) {
       upstreams.clock.advance(wait);
-      expect(told(await ask(upstream))).toBe('one');
+      expect(reported(await ask(upstream))).toBe('one');
     }
     expect(offers).toEqual(['h2 http/1.1', 'http/1.1', 'http/1.1', 'h2 http/1.1', 'http/1.1']);
   });
@@ -174,14 +174,14 @@ describe('HTTP/2 over TLS', () => {
     const upstream = upstreams.create(contentFor(origin.port, 'auto'));
     upstream.setResolved({ 'server.test': ['127.0.0.1'] });
     upstream.send(makeRequest(), new Answer()).cancel(new ProxyError('ClientAbort', 'left'));
-    expect(told(await ask(upstream))).toBe('one');
+    expect(reported(await ask(upstream))).toBe('one');
     expect(upstream.stats()).toMatchObject({ active: 0 });
   });
 
   it('results in 502 for an HTTP/1.1 pool whose origin speaks only HTTP/2', async () => {
     await using origin = await SecureOrigin.start();
     const [answer] = await askTwice(origin.port, 'http1', () => {});
-    expect(answer && told(answer)).toBe('502 UpstreamProtocol the upstream server does not offer HTTP/1.1');
+    expect(answer && reported(answer)).toBe('502 UpstreamProtocol the upstream server does not offer HTTP/1.1');
   });
 
   it('is verified: a wrong name results in a 502 that explains it', async () => {
@@ -189,13 +189,13 @@ describe('HTTP/2 over TLS', () => {
     using upstreams = new TestUpstreams();
     const upstream = upstreams.create(contentFor(origin.port, 'http2', 'other.test'));
     upstream.setResolved({ 'other.test': ['127.0.0.1'] });
-    expect(told(await ask(upstream))).toMatch(/^502 TlsFailed ERR_TLS_CERT_ALTNAME_INVALID/);
+    expect(reported(await ask(upstream))).toMatch(/^502 TlsFailed ERR_TLS_CERT_ALTNAME_INVALID/);
   });
 
   it('results in 502 if the port speaks plain text', async () => {
     await using origin = await Http2Origin.start();
     const [answer] = await askTwice(origin.port, 'http2', () => {});
-    expect(answer && told(answer)).toMatch(/^502 TlsFailed ERR_SSL_/);
+    expect(answer && reported(answer)).toMatch(/^502 TlsFailed ERR_SSL_/);
   });
 
   it('results in 502 if the origin negotiates h2 and then speaks HTTP/1.1', async () => {
@@ -205,7 +205,7 @@ describe('HTTP/2 over TLS', () => {
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const [answer] = await askTwice((server.address() as AddressInfo).port, 'http2', () => {});
-    expect(answer && told(answer)).toBe(
+    expect(answer && reported(answer)).toBe(
       '502 UpstreamProtocol PROTOCOL_ERROR: the upstream server uses HTTP/1.1, but the pool uses HTTP/2',
     );
     await new Promise<void>((resolve) => server.close(() => resolve()));

@@ -6,7 +6,7 @@ import type { SecureContext } from 'node:tls';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
 import { createPool } from './create-pool.ts';
 import { type ConnectDeps, TlsTarget, tlsContext } from './connect.ts';
-import { endpointServers, statedServers } from '../balancing/endpoint-servers.ts';
+import { endpointServers, configuredServers } from '../balancing/endpoint-servers.ts';
 import { IdleBudget } from './idle.ts';
 import { queueOf, type UpstreamDeps, type UpstreamQueues } from '../deps.ts';
 import type { Pool } from './pool.ts';
@@ -73,7 +73,7 @@ export class PoolSet {
     const used = new Map<string, KeyedPool>();
     const poolOf = (server: Server, address: string): Pool => this.poolOf(server, address, { former, used });
     const targets: Target[] = [];
-    for (const server of statedServers(this.content, endpoints)) {
+    for (const server of configuredServers(this.content, endpoints)) {
       const addresses = isIP(server.host) === 0 ? (resolved?.get(server.host) ?? []) : [server.host];
       const pools = addresses.map((address) => poolOf(server, address));
       if (pools.length > 0) targets.push(new Target(server, this.content, pools));

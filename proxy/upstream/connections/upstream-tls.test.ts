@@ -45,7 +45,7 @@ function upstreamFor(upstreams: TestUpstreams, port: number, tls: Partial<Tls> =
   return upstream;
 }
 
-async function told(upstream: UpstreamInstance): Promise<string> {
+async function reported(upstream: UpstreamInstance): Promise<string> {
   const { text, failure } = await ask(upstream);
   return failure === null ? text : `${failure.status} ${failure.code} ${failure.message}`;
 }
@@ -62,8 +62,8 @@ describe('a server over TLS', () => {
     await using below = await secure({ cert, key });
     await using beside = await secure();
     using upstreams = new TestUpstreams();
-    expect(await told(upstreamFor(upstreams, below.port, { ca }))).toBe('secret');
-    expect(await told(upstreamFor(upstreams, beside.port, { ca }))).toMatch(/^502 TlsFailed/);
+    expect(await reported(upstreamFor(upstreams, below.port, { ca }))).toBe('secret');
+    expect(await reported(upstreamFor(upstreams, beside.port, { ca }))).toMatch(/^502 TlsFailed/);
   });
 
   it.each([
@@ -78,7 +78,7 @@ describe('a server over TLS', () => {
         await using raw = await secure({ cert: certificate, key, maxVersion });
         using upstreams = new TestUpstreams();
         const upstream = upstreamFor(upstreams, raw.port, {}, host);
-        for (let i = 0; i < 3; i++) expect(await told(upstream)).toMatch(text);
+        for (let i = 0; i < 3; i++) expect(await reported(upstream)).toMatch(text);
         expect(raw.requests).toEqual([]);
         expect(upstream.stats()).toMatchObject({ open: 0, idle: 0, active: 0 });
       }
@@ -97,7 +97,7 @@ describe('a server over TLS', () => {
     await using raw = await startRawOrigin((connection) => act(connection));
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port);
-    expect(await told(upstream)).toMatch(text);
+    expect(await reported(upstream)).toMatch(text);
     expect(upstream.stats()).toMatchObject({ open: 0, active: 0 });
   });
 
@@ -105,7 +105,7 @@ describe('a server over TLS', () => {
     await using raw = await startRawOrigin(() => {});
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port);
-    const asked = told(upstream);
+    const asked = reported(upstream);
     await raw.waitForConnections(1);
     await raw.connections[0]?.until(({ received }) => received !== '');
     upstreams.clock.advance(10_000);
@@ -124,19 +124,21 @@ describe('a server over TLS', () => {
       });
       using upstreams = new TestUpstreams();
       const { certificate, key } = own;
-      expect(await told(upstreamFor(upstreams, raw.port, { certificate, key }))).toBe('secret');
+      expect(await reported(upstreamFor(upstreams, raw.port, { certificate, key }))).toBe('secret');
       const rootFirst = authority.certificate + certificate;
-      expect(await told(upstreamFor(upstreams, raw.port, { certificate: rootFirst, key }))).toBe('secret');
-      expect(await told(upstreamFor(upstreams, raw.port))).toMatch(/^502 TlsFailed ERR_SSL_.*(CERTIFICATE|HANDSHAKE)/);
+      expect(await reported(upstreamFor(upstreams, raw.port, { certificate: rootFirst, key }))).toBe('secret');
+      expect(await reported(upstreamFor(upstreams, raw.port))).toMatch(
+        /^502 TlsFailed ERR_SSL_.*(CERTIFICATE|HANDSHAKE)/,
+      );
     },
   );
 
   it('is sent the server name that the policy states, whatever its host is', async () => {
     await using raw = await secure();
     using upstreams = new TestUpstreams();
-    expect(await told(upstreamFor(upstreams, raw.port, { serverName: 'server.test' }, '127.0.0.1'))).toBe('secret');
+    expect(await reported(upstreamFor(upstreams, raw.port, { serverName: 'server.test' }, '127.0.0.1'))).toBe('secret');
     expect(raw.connections.map(({ socket }) => (socket as TLSSocket).servername)).toEqual(['server.test']);
-    expect(await told(upstreamFor(upstreams, raw.port, { serverName: 'other.test' }))).toMatch(/ALTNAME_INVALID$/);
+    expect(await reported(upstreamFor(upstreams, raw.port, { serverName: 'other.test' }))).toMatch(/ALTNAME_INVALID$/);
   });
 });
 
@@ -147,13 +149,13 @@ describe('TLS sessions with a server', () => {
       await using raw = await secure({ maxVersion });
       using upstreams = new TestUpstreams();
       const first = upstreamFor(upstreams, raw.port);
-      for (let i = 0; i < 3; i++) expect(await told(first)).toBe('secret');
+      for (let i = 0; i < 3; i++) expect(await reported(first)).toBe('secret');
       expect(reused(raw)).toEqual([false, true, true]);
       const others: Partial<Tls>[] = [{ serverName: 'server.test' }, { certificate: own.certificate, key: own.key }];
       for (const change of others) {
         const second = upstreamFor(upstreams, raw.port, change);
         second.inherit(first);
-        expect(await told(second)).toBe('secret');
+        expect(await reported(second)).toBe('secret');
       }
       expect(reused(raw)).toEqual([false, true, true, false, false]);
     },
@@ -163,21 +165,21 @@ describe('TLS sessions with a server', () => {
     await using raw = await secure({ cert: strange.certificate, key: strange.key });
     using upstreams = new TestUpstreams();
     const lax = upstreamFor(upstreams, raw.port, { verify: false });
-    expect(await told(lax)).toBe('secret');
-    expect(await told(lax)).toBe('secret');
+    expect(await reported(lax)).toBe('secret');
+    expect(await reported(lax)).toBe('secret');
     const strict = upstreamFor(upstreams, raw.port);
     strict.inherit(lax);
-    expect(await told(strict)).toMatch(/^502 TlsFailed/);
+    expect(await reported(strict)).toMatch(/^502 TlsFailed/);
   });
 
   it('only cost a full handshake if the server has forgotten them', async () => {
     await using raw = await secure();
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port);
-    await told(upstream);
+    await reported(upstream);
     const { port } = raw;
     await raw.close();
-    expect(await told(upstream)).toMatch(/^503 ConnectFailed/);
+    expect(await reported(upstream)).toMatch(/^503 ConnectFailed/);
     await using again = await startRawOrigin(
       (connection) => connection.onRequest(() => connection.send(answer('new'))),
       {
@@ -186,7 +188,7 @@ describe('TLS sessions with a server', () => {
       },
     );
     upstreams.clock.advance(10_000);
-    expect(await told(upstream)).toBe('new');
+    expect(await reported(upstream)).toBe('new');
     expect(reused(again)).toEqual([false]);
   });
 });
@@ -234,7 +236,7 @@ describe('a server that is identified by subject alternative names', () => {
     await using raw = await secure({ cert, key });
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port, { subjectAltNames });
-    expect([await told(upstream), await told(upstream)]).toEqual([text, text]);
+    expect([await reported(upstream), await reported(upstream)]).toEqual([text, text]);
     expect(raw.requests).toHaveLength(text === refused ? 0 : 2);
   });
 
@@ -242,6 +244,6 @@ describe('a server that is identified by subject alternative names', () => {
     await using raw = await secure({ cert: strange.certificate, key: strange.key });
     using upstreams = new TestUpstreams();
     const upstream = upstreamFor(upstreams, raw.port, { subjectAltNames: ['server.test'] });
-    expect(await told(upstream)).toBe('502 TlsFailed UNABLE_TO_GET_ISSUER_CERT_LOCALLY');
+    expect(await reported(upstream)).toBe('502 TlsFailed UNABLE_TO_GET_ISSUER_CERT_LOCALLY');
   });
 });

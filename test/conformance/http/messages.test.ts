@@ -3,10 +3,10 @@ import { readAnswers, readRequests } from './messages.ts';
 
 const requests = (text: string): string[] => {
   const { messages, problem } = readRequests(text);
-  const told = messages.map(
+  const reported = messages.map(
     ({ start, body, whole }) => `${start.join(' ')} ${JSON.stringify(body)}${whole ? '' : ' cut'}`,
   );
-  return problem === '' ? told : [...told, problem];
+  return problem === '' ? reported : [...reported, problem];
 };
 const head = 'POST / HTTP/1.1\r\nHost: a\r\n';
 

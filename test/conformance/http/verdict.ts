@@ -28,14 +28,14 @@ export interface Verdict {
 }
 
 export function verdictsOf(results: readonly RowResult[], later: readonly LaterRow[]): Verdict[] {
-  const told = later.map(({ row, id, source, later: what }): Verdict => ({
+  const reported = later.map(({ row, id, source, later: what }): Verdict => ({
     row,
     id,
     source,
     verdict: 'later',
     note: what,
   }));
-  return [...results.map(verdictOf), ...told].toSorted((a, b) => a.row - b.row);
+  return [...results.map(verdictOf), ...reported].toSorted((a, b) => a.row - b.row);
 }
 
 function verdictOf({ row, wrongs, played }: RowResult): Verdict {

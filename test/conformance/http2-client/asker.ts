@@ -11,7 +11,7 @@ export interface Asked {
   readonly trailers?: OutgoingHttpHeaders;
 }
 
-export interface Heard {
+export interface Received {
   readonly status: number;
   readonly interim: readonly number[];
   readonly headers: IncomingHttpHeaders;
@@ -31,7 +31,7 @@ export class Asker implements AsyncDisposable {
     this.session.on('error', () => {});
   }
 
-  ask({ path, method = 'GET', headers = {}, body, trailers }: Asked): Promise<Heard> {
+  ask({ path, method = 'GET', headers = {}, body, trailers }: Asked): Promise<Received> {
     const fields = { ':path': path, ':method': method, ...headers };
     const stream = this.session.request(fields, {
       endStream: body === undefined && trailers === undefined,

@@ -1,7 +1,7 @@
 // The cases that run against each origin. A case returns an empty string, or what is wrong.
 
 import { createHash } from 'node:crypto';
-import type { Asker, Heard } from './asker.ts';
+import type { Asker, Received } from './asker.ts';
 import { fileText } from './origins.ts';
 
 type Case = (asker: Asker) => Promise<string>;
@@ -11,23 +11,24 @@ const long = 'upload '.repeat(200_000);
 const many = Array.from({ length: 100 }, (_, index) => index);
 
 /** Describes the first difference. */
-function differs(heard: Heard, wanted: Partial<Pick<Heard, 'status' | 'text' | 'reset'>>): string {
+function differs(received: Received, wanted: Partial<Pick<Received, 'status' | 'text' | 'reset'>>): string {
   for (const [name, value] of Object.entries(wanted)) {
-    const got = heard[name as keyof typeof wanted];
-    if (got !== value) return `${name} is ${String(got).slice(0, 60)}, status ${heard.status}, reset ${heard.reset}`;
+    const got = received[name as keyof typeof wanted];
+    if (got !== value)
+      return `${name} is ${String(got).slice(0, 60)}, status ${received.status}, reset ${received.reset}`;
   }
   return '';
 }
 
-function factsOf({ text }: Heard): Readonly<Record<string, unknown>> {
+function factsOf({ text }: Received): Readonly<Record<string, unknown>> {
   return JSON.parse(text) as Record<string, unknown>;
 }
 
 /** Fields of the Go origin's description of the request. */
-async function facts(asked: Promise<Heard>, wanted: Readonly<Record<string, unknown>>): Promise<string> {
-  const heard = await asked;
-  if (heard.status !== 200) return differs(heard, { status: 200 });
-  const got = factsOf(heard);
+async function facts(asked: Promise<Received>, wanted: Readonly<Record<string, unknown>>): Promise<string> {
+  const received = await asked;
+  if (received.status !== 200) return differs(received, { status: 200 });
+  const got = factsOf(received);
   const wrong = Object.entries(wanted).filter(([name, value]) => JSON.stringify(got[name]) !== JSON.stringify(value));
   return wrong.length === 0 ? '' : `${wrong.map(([name]) => `${name}=${JSON.stringify(got[name])}`).join(' ')}`;
 }
@@ -42,8 +43,8 @@ export const nghttpdCases: Cases = {
   },
   'an answer without a body': async (asker) => differs(await asker.ask({ path: '/empty' }), { status: 200, text: '' }),
   HEAD: async (asker) => {
-    const heard = await asker.ask({ path: '/file', method: 'HEAD' });
-    return differs(heard, { status: 200, text: '', reset: 0 });
+    const received = await asker.ask({ path: '/file', method: 'HEAD' });
+    return differs(received, { status: 200, text: '', reset: 0 });
   },
   'no such file': async (asker) => differs(await asker.ask({ path: '/none' }), { status: 404 }),
   'an upload of 1.4 MB that comes back': async (asker) =>
@@ -55,8 +56,8 @@ export const nghttpdCases: Cases = {
     }),
   'a hundred at a time': async (asker) => {
     const bodies = many.map((index) => `body ${index}`);
-    const heard = await Promise.all(bodies.map((body) => asker.ask({ path: '/', method: 'POST', body })));
-    return heard.map((each, index) => differs(each, { status: 200, text: bodies[index] ?? '' })).find(Boolean) ?? '';
+    const received = await Promise.all(bodies.map((body) => asker.ask({ path: '/', method: 'POST', body })));
+    return received.map((each, index) => differs(each, { status: 200, text: bodies[index] ?? '' })).find(Boolean) ?? '';
   },
   'one that is cancelled beside one that is not': async (asker) => {
     const [whole] = await Promise.all([download(asker), asker.cancel('/file'), asker.cancel('/file')]);
@@ -90,19 +91,19 @@ export const goCases: Cases = {
       trailer: 'all',
     }),
   'an upload that comes back, with its sum as a trailer': async (asker) => {
-    const heard = await asker.ask({ path: '/echo', method: 'POST', body: long });
+    const received = await asker.ask({ path: '/echo', method: 'POST', body: long });
     const sum = createHash('sha256').update(long, 'latin1').digest('hex');
-    return differs(heard, { status: 200, text: long }) || (heard.trailers['x-sum'] === sum ? '' : 'another sum');
+    return differs(received, { status: 200, text: long }) || (received.trailers['x-sum'] === sum ? '' : 'another sum');
   },
   '16 MiB': async (asker) => {
     const { status, text } = await asker.ask({ path: `/big?size=${16 << 20}` });
     return status === 200 && text.length === 16 << 20 ? '' : `status ${status}, ${text.length} bytes`;
   },
   'early hints': async (asker) => {
-    const heard = await asker.ask({ path: '/early' });
-    return heard.interim.join() === '103'
-      ? differs(heard, { status: 200, text: 'late' })
-      : `interim ${heard.interim.join()}`;
+    const received = await asker.ask({ path: '/early' });
+    return received.interim.join() === '103'
+      ? differs(received, { status: 200, text: 'late' })
+      : `interim ${received.interim.join()}`;
   },
   'an origin that aborts its answer': async (asker) => {
     const broken = await asker.ask({ path: '/abort' });
@@ -110,8 +111,10 @@ export const goCases: Cases = {
     return differs(await asker.ask({ path: '/big?size=16' }), { status: 200 });
   },
   'a hundred at a time, while every tenth makes the origin leave': async (asker) => {
-    const heard = await Promise.all(many.map((index) => asker.ask({ path: index % 10 === 0 ? '/leave' : '/facts' })));
-    return heard.map((each) => differs(each, { status: 200, reset: 0 })).find(Boolean) ?? '';
+    const received = await Promise.all(
+      many.map((index) => asker.ask({ path: index % 10 === 0 ? '/leave' : '/facts' })),
+    );
+    return received.map((each) => differs(each, { status: 200, reset: 0 })).find(Boolean) ?? '';
   },
   'HEAD and 404': async (asker) => {
     const head = await asker.ask({ path: '/big?size=16', method: 'HEAD' });

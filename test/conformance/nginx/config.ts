@@ -125,11 +125,11 @@ function location(
   const burst = Number(keys['limit-rpm']) * Number(keys['limit-burst-multiplier'] ?? 5);
   const port = setup.services[service];
   const proxy = `proxy_pass http://127.0.0.1:$chosen;`;
-  const stated = (name: string): string => (setup.usesForwardedHeaders ? `ngx.var.http_x_forwarded_${name} or` : '');
+  const sent = (name: string): string => (setup.usesForwardedHeaders ? `ngx.var.http_x_forwarded_${name} or` : '');
   return `set $namespace default; set $ingress_name ${site.host}-0; set $service_name "${service}"; set $service_port http;
-    set_by_lua_block $public_port { return ${stated('port')} ngx.var.https == "on" and 443 or 80 }
-    set_by_lua_block $public_scheme { return ${stated('proto')} ngx.var.scheme }
-    set_by_lua_block $public_host { return ${stated('host')} ngx.var.http_host }
+    set_by_lua_block $public_port { return ${sent('port')} ngx.var.https == "on" and 443 or 80 }
+    set_by_lua_block $public_scheme { return ${sent('proto')} ngx.var.scheme }
+    set_by_lua_block $public_host { return ${sent('host')} ngx.var.http_host }
     set_by_lua_block $chosen { ${canary(site, setup)} return ${port ?? 0} }
     header_filter_by_lua_block { if ngx.var.hsts ~= "" then ngx.header.strict_transport_security = ngx.var.hsts end }
     ${needsTls ? toHttps : ''}

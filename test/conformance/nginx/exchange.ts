@@ -18,8 +18,8 @@ function fieldsOf(side: string, { headers }: IncomingMessage): Texts {
 export async function outcomeOf(ports: { http: number; https: number }, host: string, text: string): Promise<Texts> {
   const [line = '', ...fields] = text.split(' | ');
   const [path, method = 'GET'] = line.split(' ').toReversed();
-  const stated = Object.fromEntries(fields.map((field) => field.split(': '))) as Texts;
-  const { ':from': localAddress, ':scheme': scheme, ':bytes': bytes = '0', ...headers } = stated;
+  const given = Object.fromEntries(fields.map((field) => field.split(': '))) as Texts;
+  const { ':from': localAddress, ':scheme': scheme, ':bytes': bytes = '0', ...headers } = given;
   const options = {
     host: '127.0.0.1',
     localAddress,

@@ -18,7 +18,7 @@ let world: World;
 const ports = new Map<string, number>();
 
 beforeAll(async () => {
-  for (const stated of ['8080', '8081', '8443']) ports.set(stated, await reservePort());
+  for (const configured of ['8080', '8081', '8443']) ports.set(configured, await reservePort());
   for (const echo of ['9001', '9002', '9003']) ports.set(echo, rest.use(await startEchoUpstream(echo)).port);
   const text = (name: string): string =>
     readFileSync(path.join(folder, name), 'utf8').replace(/\b(808[01]|8443|900[123])\b/g, (found) =>

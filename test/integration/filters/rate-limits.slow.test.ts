@@ -68,13 +68,13 @@ it('shares the quota of the sample between proxies, and shows it in status and e
   await world.write('sample.yaml', sample);
   const as = (key: string, proxy: number) =>
     world.ask(port + proxy * portStep, get('/', 'quota.localhost', `X-Api-Key: ${key}`));
-  let heard = 0;
+  let seen = 0;
   const { fleet } = world.proxy(1).runtime;
-  const hear = fleet.hear.bind(fleet);
-  fleet.hear = (topic, state) => {
-    hear(topic, state);
+  const receive = fleet.receive.bind(fleet);
+  fleet.receive = (topic, state) => {
+    receive(topic, state);
     if (topic !== 'limits') return;
-    for (const [key, [, , used]] of Object.entries(state.values as RateUses)) if (key.startsWith('c')) heard = used;
+    for (const [key, [, , used]] of Object.entries(state.values as RateUses)) if (key.startsWith('c')) seen = used;
   };
   for (const remaining of [4, 3, 2, 1, 0]) {
     const { headers } = await world.untilAnswer(
@@ -84,7 +84,7 @@ it('shares the quota of the sample between proxies, and shows it in status and e
     );
     expect(headers.get('ratelimit')?.[0]).toContain(`"per-key";r=${remaining};t=`);
   }
-  await until('the other proxy has heard of it', () => heard === 5);
+  await until('the other proxy has heard of it', () => seen === 5);
   const answers = [await as('alice', 1), await as('alice', 0), await as('bob', 1)];
   expect(answers.map(({ status }) => status)).toEqual([429, 429, 200]);
   expect(await world.metrics(1)).toContain('easegress_proxy_limit_shares 2');

@@ -309,9 +309,9 @@ it.each([
   });
   const place = path.join(folder.path, 'in');
   if (code.includes('link')) symlinkSync('../secret.json', path.join(place, 'link.js'));
-  const told = expect.stringContaining(message) as string;
-  expect(await runCommand(validate, [place])).toMatchObject({ code: 1, out: told });
-  expect(await runCommand(bundleCommand, [place])).toEqual({ code: 1, out: '', err: told });
+  const reported = expect.stringContaining(message) as string;
+  expect(await runCommand(validate, [place])).toMatchObject({ code: 1, out: reported });
+  expect(await runCommand(bundleCommand, [place])).toEqual({ code: 1, out: '', err: reported });
 });
 
 it('bundle prints manifests that need no files, with code as large as a ConfigMap holds', async () => {

@@ -48,7 +48,7 @@ beforeAll(async () => {
     functions: { ...functionsOfFiles, runtimes: ['container'] },
   });
   sessions.publish(compiler.update([]));
-  run.use(new FleetSharing(sessions, systemClock)).listens('functions', (report) => scaling.hear(report));
+  run.use(new FleetSharing(sessions, systemClock)).listens('functions', (report) => scaling.onReport(report));
   for (const [index, threads] of [2, 0].entries()) {
     const flags = `--threads=${threads} --port-offset=${index * portStep} --admin=127.0.0.1:0 --debug-port=0 --access-log=off`;
     const source = () => localSource(sessions, `proxy-${index}`, log);

@@ -19,7 +19,7 @@ const rest = new AsyncDisposableStack();
 const limit = 128;
 /** Half of the descriptors that the process does not need for itself. */
 const maxClients = 24;
-const told = 'out of file descriptors';
+const reported = 'out of file descriptors';
 const over = 'file descriptors are available again';
 const authority = [':authority', 'a.test'] as const;
 
@@ -62,7 +62,7 @@ describe('a proxy with few file descriptors', () => {
     await Promise.all([early, ...kept()].map((client) => ask(client, '/up', ' 200 ')));
     expect(await status(`http://127.0.0.1:${admin}/readyz`)).toBe(200);
     expect(await metrics(admin)).toMatch(/turned_away_total\{[^}]*reason="descriptors"\} [1-9]/);
-    await until(() => lines(told) === 1);
+    await until(() => lines(reported) === 1);
     for (const client of crowd) await client[Symbol.asyncDispose]();
     await until(() => lines(over) === 1);
 
@@ -76,7 +76,7 @@ describe('a proxy with few file descriptors', () => {
       peers.map((peer) => peer.until(() => [...peer.heads.keys()].some((id) => peer.status(id) === 503))),
     );
     for (let n = 0; n < 20; n++) await ask(early, '/good', '200 OK');
-    await until(() => lines(told) === 2);
+    await until(() => lines(reported) === 2);
     for (const peer of peers) await peer[Symbol.asyncDispose]();
     await until(() => lines(over) === 2);
     expect(await status(`http://127.0.0.1:${port}/up`)).toBe(200);

@@ -295,7 +295,7 @@ describe('an application that takes itself out of service', () => {
   afterAll(() => second.stop());
 
   /** `METHOD PATH BODY`, or `grpc TYPE BODY`. */
-  async function tell(line: string, instance = second): Promise<void> {
+  async function report(line: string, instance = second): Promise<void> {
     const [method = '', path = '', body = ''] = line.split(' ');
     if (method === 'grpc') await call(open(instance), path, JSON.parse(body) as object);
     else expect((await callPort(registryOf(instance), path, { method, body })).status).toBeLessThan(300);
@@ -346,18 +346,18 @@ describe('an application that takes itself out of service', () => {
     [grpc('"type":"deregisterInstance"'), grpc('"instance":{"enabled":false}'), grpc('"type":"registerInstance"')],
   ])('gets no calls after %s, even after %s, until %s', async (out, idle, back) => {
     const all = announced();
-    await tell(out);
-    await tell(idle);
+    await report(out);
+    await report(idle);
     expect(await answering()).toEqual(['stock']);
     await expect.poll(announced).toBe(all - 1);
-    await tell(back);
+    await report(back);
     await expect.poll(answering).toEqual(['second', 'stock']);
   });
 
   it('stays in service when it deregisters something else, or when a web page sends the request', async () => {
-    await tell(`PUT ${consul}/register {"ID":"m","Name":"stock-management"}`);
-    await tell(`PUT ${consul}/register {"ID":"a","Name":"stock"}`);
-    for (const line of [`PUT ${consul}/deregister/m`, 'DELETE /eureka/apps/OTHER/a']) await tell(line);
+    await report(`PUT ${consul}/register {"ID":"m","Name":"stock-management"}`);
+    await report(`PUT ${consul}/register {"ID":"a","Name":"stock"}`);
+    for (const line of [`PUT ${consul}/deregister/m`, 'DELETE /eureka/apps/OTHER/a']) await report(line);
     const ofPage = { method: 'POST', headers: { origin: 'http://a.test' }, body: '<status>DOWN</status>' };
     expect((await callPort(registryOf(second), eureka, ofPage)).status).toBe(403);
     expect(await answering()).toEqual(['second', 'stock']);
@@ -365,15 +365,15 @@ describe('an application that takes itself out of service', () => {
 
   it('is in service when it deregisters first, and then registers under another name', async () => {
     await using third = await mesh.instance('stock', { name: 'third' });
-    await tell(`PUT ${consul}/deregister/x`, third);
-    await tell(`PUT ${consul}/register {"ID":"x","Name":"stock-api"}`, third);
+    await report(`PUT ${consul}/deregister/x`, third);
+    await report(`PUT ${consul}/register {"ID":"x","Name":"stock-api"}`, third);
     expect((await callPort(third.sidecar.admin.port, '/readyz')).status).toBe(200);
   });
 
   it('is not ready, and hands calls back even if no operator notifies the callers', async () => {
     await mesh.stopOperator();
     onTestFinished(() => mesh.startOperator());
-    await tell(`DELETE ${eureka}/a`);
+    await report(`DELETE ${eureka}/a`);
     expect(await answering()).toEqual(['stock']);
     expect(await callPort(second.sidecar.admin.port, '/readyz')).toMatchObject({
       status: 503,

@@ -72,8 +72,8 @@ async function ask(url: string, options: Omit<ConnectionOptions, 'port'>, ...fie
   const send = get(pathname, host, 'Connection: close', ...fields);
   const answer = await askTls({ port: gateway.https, servername: host, send, ...options });
   const { headers = {} } = JSON.parse(/\{.*\}/s.exec(answer.text)?.[0] ?? '{}') as { headers?: Record<string, string> };
-  const told = Object.fromEntries(Object.entries(headers).filter(([name]) => name.startsWith('ssl')));
-  return { ...answer, status: Number(answer.text.slice(9, 12)), told };
+  const reported = Object.fromEntries(Object.entries(headers).filter(([name]) => name.startsWith('ssl')));
+  return { ...answer, status: Number(answer.text.slice(9, 12)), reported };
 }
 
 function http2(servername: string, options: ConnectionOptions): ClientHttp2Session {
@@ -147,14 +147,14 @@ describe('client certificates of a host', () => {
       'ssl-client-cert: a',
       'ssl_client_verify: a',
     ];
-    expect((await ask('optional', {}, ...forged)).told).toEqual({ 'ssl-client-verify': 'NONE' });
-    expect((await ask('off', clients.member, ...forged)).told).toEqual({ 'ssl-client-verify': 'NONE' });
-    expect((await ask('deep', deepClient, ...forged)).told).toEqual({
+    expect((await ask('optional', {}, ...forged)).reported).toEqual({ 'ssl-client-verify': 'NONE' });
+    expect((await ask('off', clients.member, ...forged)).reported).toEqual({ 'ssl-client-verify': 'NONE' });
+    expect((await ask('deep', deepClient, ...forged)).reported).toEqual({
       'ssl-client-verify': 'SUCCESS',
       'ssl-client-subject-dn': String.raw`CN=b\C3\BCro,O=Shop\, Inc.,C=DE`,
       'ssl-client-issuer-dn': 'CN=lower',
     });
-    expect((await ask('any', clients.stranger)).told).toMatchObject({
+    expect((await ask('any', clients.stranger)).reported).toMatchObject({
       'ssl-client-verify': 'FAILED:unable to verify the first certificate',
       'ssl-client-cert': encodeURIComponent(clients.stranger.cert),
     });

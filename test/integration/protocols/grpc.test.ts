@@ -146,10 +146,10 @@ describe('grpc-timeout', () => {
     const { client, origin, world } = await place();
     client.headers(1, [...call, ['grpc-timeout', '1S']], 0);
     const peer = await origin.request(0, 1);
-    const told = peer.heads.get(1)?.[0]?.headers.getAll('grpc-timeout') ?? [];
-    expect(told).toHaveLength(1);
-    expect(told[0]).toMatch(/^\d+u$/);
-    expect(parseInt(told[0] ?? '', 10)).toBeLessThan(1_000_000);
+    const reported = peer.heads.get(1)?.[0]?.headers.getAll('grpc-timeout') ?? [];
+    expect(reported).toHaveLength(1);
+    expect(reported[0]).toMatch(/^\d+u$/);
+    expect(parseInt(reported[0] ?? '', 10)).toBeLessThan(1_000_000);
     await client.untilDone(1);
     expect(ownAnswer(client, 1)).toEqual(words('4', 'gateway: deadline exceeded'));
     await peer.until(() => peer.resetCode(1) === errorCode.cancel);

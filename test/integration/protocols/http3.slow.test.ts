@@ -81,8 +81,9 @@ describe('an HTTPServer with http3', () => {
       await quic.ask(connection, get());
       return { path, connection };
     };
-    const heard = (index: number) => Object.keys(world.proxy(index).runtime.fleet.state('quic')?.values ?? {}).length;
-    await expect.poll(() => [heard(0), heard(1)]).toEqual([2, 2]);
+    const received = (index: number) =>
+      Object.keys(world.proxy(index).runtime.fleet.state('quic')?.values ?? {}).length;
+    await expect.poll(() => [received(0), received(1)]).toEqual([2, 2]);
     expect(world.proxy(0).runtime.fleet.states()).not.toHaveProperty('quic');
     // The kernel spreads these connections over both threads of each proxy.
     for (let round = 0; round < 8; round++) {

@@ -257,8 +257,8 @@ describe('a Secret', () => {
     expect((await askTls(request)).error).not.toBe('');
     const { ca: _, ...lenient } = request;
     for (let i = 0; i < 3; i++) expect((await askTls(lenient)).text).toContain('x-server: rest');
-    const told = world.logs.filter(({ message }) => message.startsWith('no certificate for this host'));
-    expect(told.map(({ fields }) => fields['host'])).toEqual(['late.test']);
+    const reported = world.logs.filter(({ message }) => message.startsWith('no certificate for this host'));
+    expect(reported.map(({ fields }) => fields['host'])).toEqual(['late.test']);
     world.put('late.yaml', late(tlsSecret('late', authority.server('late.test'))));
     const answer = async () => ({ ...nothing, head: (await askTls(request)).error });
     await world.untilAnswer('its certificate is served', answer, ({ head }) => head === '');

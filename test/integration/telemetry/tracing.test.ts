@@ -35,8 +35,10 @@ const host = (name: string, tracing?: object) =>
 const proxy = (name: string, pool = {}) => {
   return { name, kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${origin.port}` }], ...pool }] };
 };
-const annotated = (name: string, stated: Record<string, string>) => {
-  const entries = Object.entries(stated).map(([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value] as const);
+const annotated = (name: string, configured: Record<string, string>) => {
+  const entries = Object.entries(configured).map(
+    ([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value] as const,
+  );
   const spec = { ingressClassName: 'easegress', rules: [hostRule(name, { '/': 'api' })] };
   return ingress(name, spec, { annotations: Object.fromEntries(entries) });
 };

@@ -117,8 +117,8 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
 const rules = path.join(monitoringFolder, 'alerts.yaml');
 
 function promtoolCase(alert: string, isTrouble: boolean): object {
-  const input = Object.entries(cases[alert] ?? {}).map(([series, stated]) => {
-    const values = typeof stated === 'string' ? stated : stated[isTrouble ? 0 : 1];
+  const input = Object.entries(cases[alert] ?? {}).map(([series, configured]) => {
+    const values = typeof configured === 'string' ? configured : configured[isTrouble ? 0 : 1];
     return { series, values: values.includes(' ') ? values : `${values}x30` };
   });
   const firing = isTrouble ? [{ labels: `{alertname="${alert}"}`, value: 1 }] : [];

@@ -199,13 +199,13 @@ beforeAll(async () => {
   for (const [kind, list] of Object.entries(cases)) {
     for (const [title, spec] of list) {
       const put = namespace.put(kind, nameOf(title), placed(spec));
-      answers.set(`${kind} ${title}`, await put.then(() => null, told));
+      answers.set(`${kind} ${title}`, await put.then(() => null, reported));
     }
   }
   await gateway.fleet.startOperator();
 });
 
-function told(error: unknown): string {
+function reported(error: unknown): string {
   if (error instanceof ApiError) return error.message;
   throw error;
 }

@@ -31,9 +31,9 @@ describe('the CRDs', () => {
     using client = await clientFor(kubeconfig);
     const { metadata } = await read(file);
     const { status } = (await client.request({ path: `${collection}/${metadata.name}` })) as Crd;
-    const told = (status?.conditions ?? []).map((condition) => `${condition.type} ${condition.status}`);
-    expect(told).toEqual(expect.arrayContaining(['NamesAccepted True', 'Established True']));
-    expect(told.filter((text) => text.startsWith('NonStructuralSchema'))).toEqual([]);
+    const reported = (status?.conditions ?? []).map((condition) => `${condition.type} ${condition.status}`);
+    expect(reported).toEqual(expect.arrayContaining(['NamesAccepted True', 'Established True']));
+    expect(reported.filter((text) => text.startsWith('NonStructuralSchema'))).toEqual([]);
   });
 
   it.each(files)('%s is accepted with all its rules', async (file) => {

@@ -64,9 +64,9 @@ it('is renewed for all replicas by the leader before it expires, and when it is 
   const first = follows.pair.certificate;
   using _late = await open(namespace, { later: 9.95 * year });
   expect(await stored(namespace)).toBe(first);
-  const told = changed(follows);
+  const reported = changed(follows);
   using leads = await open(namespace, { leads: true, later: 9.95 * year });
-  await told;
+  await reported;
   const second = await stored(namespace);
   expect(second).not.toBe(first);
   expect(follows.pair.certificate).toBe(second);
@@ -84,10 +84,10 @@ it('does not stop a replica that may not read it from starting, and appears once
   const makeshift = replica.pair.certificate;
   expect(makeshift).toContain('BEGIN CERTIFICATE');
   expect(replica.pair.certificate).toBe(makeshift);
-  const told = changed(replica);
+  const reported = changed(replica);
   const verbs = ['list', 'watch', 'create'];
   await namespace.grant([{ apiGroups: [''], resources: ['secrets'], verbs }]);
-  await told;
+  await reported;
   expect(replica.pair.certificate).toBe(await stored(namespace));
   await rm(dir, { recursive: true });
 });

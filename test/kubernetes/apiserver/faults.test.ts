@@ -46,7 +46,7 @@ class Faults implements AsyncDisposable {
 
   /** Waits until the source has reported what was written. */
   async caughtUp(): Promise<void> {
-    await this.witness.until(() => this.told() === formatSorted(this.written));
+    await this.witness.until(() => this.reported() === formatSorted(this.written));
   }
 
   /** How many upserts and deletes were reported for an object. */
@@ -68,7 +68,7 @@ class Faults implements AsyncDisposable {
     this.namespace[Symbol.dispose]();
   }
 
-  private told(): string {
+  private reported(): string {
     return formatSorted([...this.witness.objects.values()].map(({ name, spec }) => [name, spec['port']] as const));
   }
 }

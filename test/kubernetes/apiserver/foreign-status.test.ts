@@ -132,14 +132,14 @@ describe('an Event about a proxy that hangs repeatedly', () => {
       });
     };
     const path = `/apis/events.k8s.io/v1/namespaces/${namespace.name}/events`;
-    const told = async () => {
+    const reported = async () => {
       const { items } = (await namespace.client.request({ path })) as {
         items: readonly { regarding: { name: string }; series?: { count: number } }[];
       };
       return items.map(({ regarding, series }) => `${regarding.name} ${series?.count ?? 1}`).toSorted();
     };
     const becomes = (...wanted: string[]) =>
-      until(`it is ${wanted.join()}`, async () => (await told()).join() === wanted.join());
+      until(`it is ${wanted.join()}`, async () => (await reported()).join() === wanted.join());
     hang('proxy-1 a');
     await becomes('proxy-1 1');
     for (const id of ['b', 'c', 'd']) hang(`proxy-1 ${id}`);

@@ -143,8 +143,8 @@ describe('replicas and a proxy in a cluster', () => {
           await annotate(fleet, marks.rotate, 'now');
           await until('proxies are told', async () => (await annotation(fleet, marks.nextFrom)) !== '');
           expect(await trusted(fleet)).toBe(2);
-          const told = await readFile(fleet.caFile, 'utf8');
-          expect(await issuerOf(fleet.ports[0] ?? 0, told)).toBe(first);
+          const reported = await readFile(fleet.caFile, 'utf8');
+          expect(await issuerOf(fleet.ports[0] ?? 0, reported)).toBe(first);
           expect(await annotation(fleet, marks.rotate)).toBe('');
           await reconnect();
           await annotate(fleet, marks.nextFrom, past);

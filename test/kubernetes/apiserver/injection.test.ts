@@ -197,9 +197,9 @@ it('works with a quota, a LimitRange and the Pod Security Standard `restricted`'
     },
   };
   const burstable = { ...app, resources: { ...app.resources, requests: { cpu: '100m' } } };
-  const outcome = (stated: Record<string, string> = {}, container: typeof app = burstable): Promise<unknown> => {
+  const outcome = (configured: Record<string, string> = {}, container: typeof app = burstable): Promise<unknown> => {
     const annotations = Object.fromEntries(
-      Object.entries(stated).map(([name, text]) => [annotationPrefix + name, text]),
+      Object.entries(configured).map(([name, text]) => [annotationPrefix + name, text]),
     );
     const metadata = { name: 'a', labels: { [meshServiceLabel]: 'orders' }, annotations };
     const body = { ...pod('a', 'orders', { containers: [container] }), metadata };

@@ -184,10 +184,10 @@ it("shows the client's address, host and scheme to a function with runtime knati
     traffic: [{ latest: true, percent: 100, tag: 'next' }],
   });
   await expect.poll(() => statusOf('fn.test')).toBe(200);
-  const stated = ['Knative-Serving-Revision: d', 'K-Original-Host: other.test', 'X-Forwarded-For: 192.0.2.1'];
+  const configured = ['Knative-Serving-Revision: d', 'K-Original-Host: other.test', 'X-Forwarded-For: 192.0.2.1'];
   const pods = new Set<string>();
   await until('both revisions have answered', async () => {
-    const { pod, version, headers } = await gateway.seen('fn.test', { headers: stated });
+    const { pod, version, headers } = await gateway.seen('fn.test', { headers: configured });
     expect(headers).toMatchObject({
       [pod === 'a' ? 'host' : ':authority']: host,
       'k-original-host': 'fn.test',

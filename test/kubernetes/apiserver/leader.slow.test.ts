@@ -64,15 +64,15 @@ describe('three replicas and four proxies', () => {
     const metrics = await (await fetch(`http://127.0.0.1:${running.operator(leader).adminPort}/metrics`)).text();
     expect(metrics).toContain('easegress_operator_fleet_quarantined 1\n');
     // The leader knows all proxies. A follower only knows its own, and names the leader.
-    const [told, asked] = await statusOf(running.operator(leader));
-    expect(told.filter(({ state }) => state !== 'current')).toMatchObject([
+    const [reported, asked] = await statusOf(running.operator(leader));
+    expect(reported.filter(({ state }) => state !== 'current')).toMatchObject([
       {
         proxy: `${release}-proxy-4`,
         state: 'quarantined',
         operator: `${fleet.addresses[follower - 1] ?? ''}:${fleet.ports[follower - 1] ?? 0}`,
       },
     ]);
-    expect([told.length, asked]).toEqual([4, '']);
+    expect([reported.length, asked]).toEqual([4, '']);
     const [few, note] = await statusOf(running.operator(third));
     expect([few.length, note]).toEqual([
       1,

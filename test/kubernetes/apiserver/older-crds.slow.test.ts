@@ -80,12 +80,12 @@ describe('CRDs that are older than the operator', () => {
     };
     await until('what can be written is', async () => (await conditions()).includes('"Programmed"'));
     for (let n = 0; n < 20; n++) await put(client, ['Pipeline', 'pipelines'], { filters }, `more-${n}`);
-    const told = async (): Promise<number> =>
+    const reported = async (): Promise<number> =>
       (await readFile(join(dir, 'operator.log'), 'utf8')).split('no status for this kind').length - 1;
-    await until('that of the others is told', async () => (await told()) > 0, 60);
+    await until('that of the others is told', async () => (await reported()) > 0, 60);
     const page = await (await fetch(`http://127.0.0.1:${operator.adminPort}/metrics`)).text();
     expect(page).toMatch(/^easegress_operator_status_writes_total\{what="missing"\} [1-9]/m);
-    expect(await told()).toBe(1);
+    expect(await reported()).toBe(1);
     expect(operator.child.exitCode).toBeNull();
   }, 240_000);
 });

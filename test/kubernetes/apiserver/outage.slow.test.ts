@@ -101,8 +101,8 @@ describe('an operator', () => {
     await running.answers('two');
     await until('it is known to be back', async () => (await running.reached()) === 1);
     // On a busy machine the outage lasts longer than a term as leader.
-    const told = (await running.lines()).slice(before.length).filter((line) => !line.includes('no longer leads'));
-    expect(told, told.filter((line) => line !== away && line !== back).join('; ')).toEqual([away, back]);
+    const reported = (await running.lines()).slice(before.length).filter((line) => !line.includes('no longer leads'));
+    expect(reported, reported.filter((line) => line !== away && line !== back).join('; ')).toEqual([away, back]);
   }, 120_000);
 
   it('does not wait for connections that have gone silent', async () => {
@@ -113,9 +113,9 @@ describe('an operator', () => {
     await until('it is known to be away', async () => (await running.reached()) === 0);
     running.link.mend();
     await running.answers('two');
-    const told = (await running.lines()).slice(before.length);
-    expect(told.filter((line) => line === away || line === back)).toEqual([away, back]);
-    expect(told.filter((line) => line.includes('cannot be read'))).toEqual([]);
+    const reported = (await running.lines()).slice(before.length);
+    expect(reported.filter((line) => line === away || line === back)).toEqual([away, back]);
+    expect(reported.filter((line) => line.includes('cannot be read'))).toEqual([]);
     expect(await running.lists()).toBe(lists);
   }, 120_000);
 

@@ -21,9 +21,9 @@ describe('a cluster without our CRDs', () => {
     const witness = new ObjectWitness();
     const started = opened.source.start(witness.listen);
     await until('it says so', () => opened.source.blocked?.includes('install the CRD') === true);
-    const told = opened.lines.filter(({ message }) => message.includes('install the CRD httpservers.easegress'));
-    expect(told).toHaveLength(1);
-    expect(told[0]?.level).toBe('error');
+    const reported = opened.lines.filter(({ message }) => message.includes('install the CRD httpservers.easegress'));
+    expect(reported).toHaveLength(1);
+    expect(reported[0]?.level).toBe('error');
     expect(witness.synced).toBe(0);
     await installCrds(kubeconfig);
     await started;
@@ -45,15 +45,15 @@ describe('an API server that stops and comes back', () => {
     await using opened = await openSource(kubeconfig, 'default');
     const witness = new ObjectWitness();
     await opened.source.start(witness.listen);
-    const told = (): string[] => witness.names().filter((name) => name !== 'Service/kubernetes');
+    const reported = (): string[] => witness.names().filter((name) => name !== 'Service/kubernetes');
     await server.restart(async () => {
       await until('the operator has noticed', () => opened.lines.some(({ level }) => level === 'warn'));
-      expect(told()).toEqual(['Service/before']);
+      expect(reported()).toEqual(['Service/before']);
     });
-    expect(told()).toEqual(['Service/before']);
+    expect(reported()).toEqual(['Service/before']);
     await client.request({ method: 'POST', path, body: service('after') });
     await client.request({ method: 'DELETE', path: `${path}/before` });
-    await witness.until(() => told().join() === 'Service/after');
+    await witness.until(() => reported().join() === 'Service/after');
     expect([witness.synced, opened.source.stalled()]).toEqual([1, []]);
   });
 });

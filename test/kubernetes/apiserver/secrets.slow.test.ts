@@ -52,7 +52,7 @@ class SecretWorld implements AsyncDisposable {
   }
 
   /** The current content of a Secret, or undefined if none was reported. */
-  told(name: string): string | undefined {
+  reported(name: string): string | undefined {
     const { data } = this.witness.objects.get(`Secret/${this.namespace.name}/${name}`)?.spec ?? {};
     const value = (data as Record<string, string> | undefined)?.['value'];
     return value === undefined ? undefined : Buffer.from(value, 'base64').toString();
@@ -99,7 +99,7 @@ describe('Secrets of a cluster', () => {
     await started;
     expect(world.witness.names()).toEqual(['HTTPServer/web', 'Secret/tls']);
     expect(world.order().at(-1)).toBe('synced');
-    expect(world.told('tls')).toBe('one');
+    expect(world.reported('tls')).toBe('one');
     expect(world.fetched.toSorted()).toEqual(['missing', 'tls']);
   });
 
@@ -122,7 +122,7 @@ describe('Secrets of a cluster', () => {
     await world.server('web', ...names);
     await world.start();
     expect(world.witness.names().length).toBe(1001);
-    expect(names.filter((name) => world.told(name) !== name)).toEqual([]);
+    expect(names.filter((name) => world.reported(name) !== name)).toEqual([]);
     expect(world.order().at(-1)).toBe('synced');
   });
 
@@ -130,13 +130,13 @@ describe('Secrets of a cluster', () => {
     await using world = await SecretWorld.create();
     await world.server('web', 'tls');
     await world.start();
-    expect(world.told('tls')).toBeUndefined();
+    expect(world.reported('tls')).toBeUndefined();
     await world.secret('tls', 'one');
-    await world.witness.until(() => world.told('tls') === 'one');
+    await world.witness.until(() => world.reported('tls') === 'one');
     await world.secret('tls', 'two');
-    await world.witness.until(() => world.told('tls') === 'two');
+    await world.witness.until(() => world.reported('tls') === 'two');
     await world.namespace.remove('Secret', 'tls');
-    await world.witness.until(() => world.told('tls') === undefined);
+    await world.witness.until(() => world.reported('tls') === undefined);
     expect(world.opened.source.secrets).toBe(1);
   });
 
@@ -148,9 +148,9 @@ describe('Secrets of a cluster', () => {
     await world.start();
     await world.server('a');
     await world.witness.until(() => world.order().filter((name) => name === 'a').length === 2);
-    expect(world.told('tls')).toBe('one');
+    expect(world.reported('tls')).toBe('one');
     await world.namespace.remove('HTTPServer', 'b');
-    await world.witness.until(() => world.told('tls') === undefined);
+    await world.witness.until(() => world.reported('tls') === undefined);
     expect(world.opened.source.secrets).toBe(0);
     expect(world.fetched).toEqual(['tls']);
   });

@@ -227,10 +227,10 @@ describe('the Kubernetes source', () => {
     await using opened = await openSourceOf(kubeconfig, { ...what, configMaps: true });
     await opened.source.start(witness.listen);
     expect(witness.names()).toEqual(['ConfigMap/texts', 'Pipeline/web']);
-    const told = () => witness.objects.get(`ConfigMap/${namespace.name}/texts`)?.spec;
-    expect(told()).toEqual({ data: { value: 'one' } });
+    const reported = () => witness.objects.get(`ConfigMap/${namespace.name}/texts`)?.spec;
+    expect(reported()).toEqual({ data: { value: 'one' } });
     await configMap('texts', 'two');
-    await witness.until(() => JSON.stringify(told()) === '{"data":{"value":"two"}}');
+    await witness.until(() => JSON.stringify(reported()) === '{"data":{"value":"two"}}');
     expect(opened.source.secrets).toBe(0);
   });
 

@@ -292,18 +292,18 @@ describe('Events on an API server', () => {
     await applyIngress(namespace, { name: 'guarded', annotations: guarded });
     await applyIngress(namespace, { name: 'theirs', className: 'other', annotations: foreign });
     const first = await gateway.fleet.startOperator();
-    const told = async () =>
+    const reported = async () =>
       (await eventsIn(namespace)).map(({ reason, regarding }) => `${regarding.name} ${reason}`).toSorted();
     const expected = ['guarded ForeignProtection', 'shop ForeignAnnotation'];
-    await until('they are told', async () => (await told()).length === 2);
-    expect(await told()).toEqual(expected);
+    await until('they are told', async () => (await reported()).length === 2);
+    expect(await reported()).toEqual(expected);
     const verdict = (await eventsIn(namespace)).find(({ reason }) => reason === 'ForeignProtection')?.note;
     expect(verdict).toContain('auth-url restricts access under another controller, but not here');
 
     await gateway.fleet.stop(first);
     const second = await gateway.fleet.startOperator();
     await until('it has asked', async () => (await queueOf(second)) === 0);
-    expect(await told()).toEqual(expected);
+    expect(await reported()).toEqual(expected);
   });
 });
 

@@ -36,13 +36,13 @@ it('keeps a host with the namespace that holds it, and serves the rest of what t
   const answered = async (host: string) => (await ask(port, get('/', host)).catch(() => null))?.body;
   await until('the other tenant is served', async () => (await answered('b.test')) === other.name);
   expect([await answered('shop.test'), await answered('x.apps.test')]).toEqual([namespace.name, namespace.name]);
-  const told = async (type: string) => {
+  const reported = async (type: string) => {
     const { status, reason } = conditionOf(await other.get('HTTPServer', 'web'), type) ?? {};
     return `${type} ${status} ${reason}`;
   };
-  await until('it is programmed', async () => (await told('Programmed')) === 'Programmed True Programmed');
-  expect(await told('ResolvedRefs')).toBe('ResolvedRefs False HostNotGranted');
-  expect(await told('Accepted')).toBe('Accepted True Accepted');
+  await until('it is programmed', async () => (await reported('Programmed')) === 'Programmed True Programmed');
+  expect(await reported('ResolvedRefs')).toBe('ResolvedRefs False HostNotGranted');
+  expect(await reported('Accepted')).toBe('Accepted True Accepted');
 });
 
 it('records the holders once it may, keeps them across replicas and restarts, and obeys an administrator', async () => {

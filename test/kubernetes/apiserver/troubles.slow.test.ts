@@ -38,8 +38,9 @@ describe('an operator whose API server takes most of a second for each response'
     await answers(fleet.port, 'one');
     await serve(fleet, 'two');
     await answers(fleet.port, 'two');
-    const isTold = async (): Promise<boolean> => (await programmed(fleet.namespace, 'Pipeline', 'hello')) === 'True, 2';
-    await until('the change is programmed', isTold, 60);
+    const isProgrammed = async (): Promise<boolean> =>
+      (await programmed(fleet.namespace, 'Pipeline', 'hello')) === 'True, 2';
+    await until('the change is programmed', isProgrammed, 60);
     expect(await fleet.log('operator-1')).not.toContain('no longer leads');
   }, 120_000);
 });

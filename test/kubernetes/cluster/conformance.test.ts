@@ -53,7 +53,7 @@ async function applyIngress(space: TestSpace, spec: IngressSpec): Promise<void> 
   await space.apply([{ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'tested' }, spec }]);
 }
 
-interface Told {
+interface Reported {
   readonly type: string;
   readonly object: { readonly status?: { readonly loadBalancer?: { readonly ingress?: readonly Address[] } } };
 }
@@ -73,7 +73,7 @@ async function addressOf(space: TestSpace): Promise<string> {
       const lines = `${rest}${chunk.toString('utf8')}`.split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines) {
-        const { object }: Told = JSON.parse(line);
+        const { object }: Reported = JSON.parse(line);
         const first = object.status?.loadBalancer?.ingress?.[0];
         address ||= first?.ip ?? first?.hostname ?? '';
       }

@@ -19,8 +19,8 @@ async function proxies(): Promise<Proxy[]> {
   const { logs } = inject('cluster');
   if (logs === '') throw new Error('this test fills volumes of a node, and with KUBECONFIG the node is not ours');
   const rows = '{range .items[*]}{.metadata.name} {.metadata.uid}{"\\n"}{end}';
-  const told = await kubectl('get', 'pods', '-l', ofProxies, '-o', `jsonpath=${rows}`);
-  return told
+  const reported = await kubectl('get', 'pods', '-l', ofProxies, '-o', `jsonpath=${rows}`);
+  return reported
     .trim()
     .split('\n')
     .map((row) => {

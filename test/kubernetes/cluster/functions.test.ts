@@ -57,7 +57,7 @@ async function watchFor(path: string, fits: (object: ApiObject) => boolean): Pro
     path,
     metadataOnly: false,
     keep: (object) => fits(object) && seen.resolve(performance.now()),
-    tell: () => undefined,
+    onChange: () => undefined,
     listed: listed.resolve,
     troubled: () => undefined,
     clock: systemClock,

@@ -92,8 +92,13 @@ async function installChart(access: Place): Promise<string[]> {
   try {
     await run('helm', [...line.split(' '), namespace, ...imageFlags(access.image)], { env, cwd: root });
   } catch (error) {
-    const told = ['get pods -o wide', 'get events', 'logs deploy/easegress-operator', 'logs deploy/easegress-proxy'];
-    for (const command of told) {
+    const reported = [
+      'get pods -o wide',
+      'get events',
+      'logs deploy/easegress-operator',
+      'logs deploy/easegress-proxy',
+    ];
+    for (const command of reported) {
       console.error(`kubectl ${command}\n${(await kubectl(command)).split('\n').slice(-30).join('\n')}`);
     }
     throw error;

@@ -30,12 +30,12 @@ async function deploy(name: string, inline: string, more: object = {}): Promise<
   try {
     await space.kubectl('wait', '--for=condition=Ready', `function/${name}`, '--timeout=40s');
   } catch (error) {
-    const told = await Promise.all([
+    const reported = await Promise.all([
       space.kubectl('get', `function/${name}`, '-o', 'jsonpath={.status}'),
       space.kubectl('logs', 'deployment/easegress-runner'),
       kubectl('logs', '-l', 'app.kubernetes.io/component=operator', '--tail=25'),
     ]);
-    throw new Error(`${name} is not ready:\n${told.join('\n')}`, { cause: error });
+    throw new Error(`${name} is not ready:\n${reported.join('\n')}`, { cause: error });
   }
 }
 

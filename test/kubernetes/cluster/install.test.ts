@@ -17,8 +17,8 @@ describe('a chart that was installed by helm', () => {
     await space.ingress('web', 'web.test', 'web');
     const address = await proxyAddress();
     await until('the Ingress has an address', async () => {
-      const told = await space.kubectl('get', 'ingress/web', '-o', 'jsonpath={.status.loadBalancer.ingress[0].ip}');
-      return told === address;
+      const reported = await space.kubectl('get', 'ingress/web', '-o', 'jsonpath={.status.loadBalancer.ingress[0].ip}');
+      return reported === address;
     });
     const answer = await askAt(address, 'web.test', '/a/b?c=d');
     expect(answer.status).toBe(200);
@@ -43,8 +43,8 @@ describe('a chart that was installed by helm', () => {
     try {
       const addresses = 'jsonpath={.status.loadBalancer.ingress[*].ip}';
       await until('the Ingress has both', async () => {
-        const told = await space.kubectl('get', 'ingress/web', '-o', addresses);
-        return told === [external, given].toSorted().join(' ');
+        const reported = await space.kubectl('get', 'ingress/web', '-o', addresses);
+        return reported === [external, given].toSorted().join(' ');
       });
       expect((await askAt(external, 'external.test')).status).toBe(200);
     } finally {
@@ -77,7 +77,7 @@ describe('a chart that was installed by helm', () => {
 
   it('passes its own test', async () => {
     const { namespace } = inject('cluster');
-    const told = await command('helm', ['test', 'easegress', '--namespace', namespace, '--timeout', '60s']);
-    expect(told).toContain('Phase:          Succeeded');
+    const reported = await command('helm', ['test', 'easegress', '--namespace', namespace, '--timeout', '60s']);
+    expect(reported).toContain('Phase:          Succeeded');
   });
 });

@@ -27,12 +27,12 @@ async function waitFor(condition: string, object: string): Promise<void> {
   try {
     await space.kubectl('wait', `--for=condition=${condition}`, object, '--timeout=120s');
   } catch (error) {
-    const told = await Promise.all([
+    const reported = await Promise.all([
       space.kubectl('get', 'events'),
       space.kubectl('logs', '-l', meshServiceLabel, '--all-containers', '--ignore-errors', '--tail=15').catch(String),
       kubectl('logs', '-l', 'app.kubernetes.io/component=operator', '--tail=15'),
     ]);
-    throw new Error(`${object} is not ${condition}:\n${told.join('\n')}`, { cause: error });
+    throw new Error(`${object} is not ${condition}:\n${reported.join('\n')}`, { cause: error });
   }
 }
 

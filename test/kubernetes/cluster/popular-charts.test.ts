@@ -43,8 +43,13 @@ beforeAll(async () => {
   await changeRelease('upgrade', 'easegress', chartFolder, '--reuse-values', '--set', values);
   address = await proxyAddress();
   const published = async (): Promise<boolean> => {
-    const told = await space.kubectl('get', 'ingress', '-o', 'jsonpath={.items[*].status.loadBalancer.ingress[0].ip}');
-    return told.split(' ').length === ingresses.length + solvers.length;
+    const reported = await space.kubectl(
+      'get',
+      'ingress',
+      '-o',
+      'jsonpath={.items[*].status.loadBalancer.ingress[0].ip}',
+    );
+    return reported.split(' ').length === ingresses.length + solvers.length;
   };
   await until('all Ingresses have an address', published, 60);
   await until('both proxies serve them', async () => {

@@ -55,7 +55,7 @@ async function evictPod(name: string): Promise<boolean> {
 const componentLabel = (component: string): string => `app.kubernetes.io/component=${component}`;
 
 async function podsOf(component: string, path: string): Promise<string[]> {
-  const told = await kubectl(
+  const reported = await kubectl(
     'get',
     'pods',
     '-l',
@@ -63,7 +63,7 @@ async function podsOf(component: string, path: string): Promise<string[]> {
     '-o',
     `jsonpath={range .items[*]}{${path}}{"\\n"}{end}`,
   );
-  return told.trim().split('\n');
+  return reported.trim().split('\n');
 }
 
 describe('the gateway', () => {

@@ -73,8 +73,8 @@ async function exchange(...line: string[]): Promise<void> {
 async function tags(): Promise<string[]> {
   const images = '{range .items[*]}{.spec.containers[0].image}{"\\n"}{end}';
   const all = 'app.kubernetes.io/component in (operator, proxy)';
-  const told = await kubectl('get', 'pods', '-l', all, '-o', `jsonpath=${images}`);
-  return [...new Set(told.trim().split('\n'))];
+  const reported = await kubectl('get', 'pods', '-l', all, '-o', `jsonpath=${images}`);
+  return [...new Set(reported.trim().split('\n'))];
 }
 
 describe('the gateway', () => {

@@ -76,10 +76,10 @@ function template(app: string, nodeName: string, spec: object, labels: object = 
   };
 }
 
-const pod = (...stated: Parameters<typeof template>): object => ({
+const pod = (...configured: Parameters<typeof template>): object => ({
   apiVersion: 'v1',
   kind: 'Pod',
-  ...template(...stated),
+  ...template(...configured),
 });
 
 function service(name: string, ports: Readonly<Record<number, number>>, more: object = {}): object {

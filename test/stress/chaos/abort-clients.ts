@@ -35,7 +35,7 @@ export async function aborts(load: MixedLoad, tally: Tally, secure: boolean): Pr
       const left = performance.now();
       if (whole) raw.resetAndDestroy();
       sending.destroy();
-      return heard(load, id, { what: `HTTP/1.1, ${whole ? 'reset' : 'body under way'}`, left });
+      return outcomeOf(load, id, { what: `HTTP/1.1, ${whole ? 'reset' : 'body under way'}`, left });
     });
     await load.pace.pause(300);
   }
@@ -68,13 +68,13 @@ export async function resets(load: MixedLoad, tally: Tally, link: Http2Link): Pr
       if ((await begun) === 'closed') throw new Error(`reset with ${stream.rstCode}`);
       const left = performance.now();
       stream.close(cancelCode);
-      return heard(load, id, { what: `${path}${ended ? '' : ', body under way'}`, left });
+      return outcomeOf(load, id, { what: `${path}${ended ? '' : ', body under way'}`, left });
     });
     await load.pace.pause(300);
   }
 }
 
-async function heard(
+async function outcomeOf(
   load: MixedLoad,
   id: string,
   { what, left }: { what: string; left: number },

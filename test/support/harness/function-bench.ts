@@ -18,9 +18,9 @@ import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Upstream, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { pipelineText, testContext, TestDeps, testRequest } from './pipeline-deps.ts';
 
-type Stated = z.input<typeof functionFilter.schema.spec>;
-export type BenchSpec = Omit<Stated, 'function' | 'revisions'> & {
-  readonly revisions?: readonly Omit<NonNullable<Stated['revisions']>[number], 'pool'>[];
+type Configured = z.input<typeof functionFilter.schema.spec>;
+export type BenchSpec = Omit<Configured, 'function' | 'revisions'> & {
+  readonly revisions?: readonly Omit<NonNullable<Configured['revisions']>[number], 'pool'>[];
 };
 
 /** A request that an instance is handling. */
@@ -87,7 +87,7 @@ export class FunctionBench {
     const threads = Array.from({ length: count }, (_, index): DataThread => {
       const report = (topic: TopicName, values: FleetValues): void => {
         this.reports.push({ thread: index, topic, values });
-        if (topic === 'cancels') for (const thread of threads) thread.hear(topic, values);
+        if (topic === 'cancels') for (const thread of threads) thread.receive(topic, values);
       };
       const warn = ({ reason }: Readonly<Record<string, unknown>>, message: string): void =>
         void this.warnings.push(`${message}: ${String(reason)}`);
@@ -113,8 +113,12 @@ export class FunctionBench {
   }
 
   update({ revisions = [{ name: 'hello-1', percent: 100 }], ...rest }: BenchSpec): void {
-    const stated = { ...rest, function: 'hello', revisions: revisions.map((revision) => ({ ...revision, pool: {} })) };
-    const spec = functionFilter.schema.spec.parse(stated);
+    const configured = {
+      ...rest,
+      function: 'hello',
+      revisions: revisions.map((revision) => ({ ...revision, pool: {} })),
+    };
+    const spec = functionFilter.schema.spec.parse(configured);
     const upstreams = Object.fromEntries(revisions.map(({ name }, index) => [`revisions[${index}].pool`, name]));
     const origins = [{ kind: 'FunctionSpec', namespace: 'shop', name: 'hello' }];
     const unit = { ...pipelineText({ filters: [{ name: 'call', kind: 'Function', spec, upstreams }] }), origins };

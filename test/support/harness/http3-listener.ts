@@ -42,7 +42,7 @@ export async function startHttp3(options: Http3Options = {}, tls: Partial<TlsCon
   let reported: FleetValues = {};
   const report = (values = reported): FleetValues => {
     reported = values;
-    for (const member of fleet) member.hear('quic', values);
+    for (const member of fleet) member.receive('quic', values);
     return values;
   };
   const timer: ThreadDeps['timer'] = (ms, run) => {

@@ -122,8 +122,8 @@ export function describeObjectSource(name: string, createWorld: () => Promise<Ob
       await world.source.start(witness.listen);
       await world.put('HTTPServer', 'b', { port: 2 });
       await witness.until(() => port(witness, 'b') === 2);
-      const told = witness.batches.flat().filter((event) => event.type === 'upsert' && event.object.name === 'a');
-      expect(told).toHaveLength(1);
+      const reported = witness.batches.flat().filter((event) => event.type === 'upsert' && event.object.name === 'a');
+      expect(reported).toHaveLength(1);
     });
 
     it('keeps objects of one name and different kinds apart', async () => {
@@ -143,9 +143,9 @@ export function describeObjectSource(name: string, createWorld: () => Promise<Ob
       const witness = new ObjectWitness();
       await world.source.start(witness.listen);
       await world.source[Symbol.asyncDispose]();
-      const told = witness.batches.length;
+      const reported = witness.batches.length;
       await world.put('HTTPServer', 'a', { port: 1 });
-      expect(witness.batches).toHaveLength(told);
+      expect(witness.batches).toHaveLength(reported);
       await world[Symbol.asyncDispose]();
       await using other = await createWorld();
       await other.source[Symbol.asyncDispose]();

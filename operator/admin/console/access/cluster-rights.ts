@@ -89,9 +89,9 @@ export class ClusterRights {
       return grant === 'all' || (name !== null && grant.includes(name));
     };
     const object = ({ kind, namespace, name }: ObjectRef): boolean => has(kind, namespace, name);
-    const stated = [...grants].map((grant) => JSON.stringify(grant)).toSorted();
+    const grantTexts = [...grants].map((grant) => JSON.stringify(grant)).toSorted();
     return {
-      key: sha256Hex(JSON.stringify([allTraffic, proxies, stated])),
+      key: sha256Hex(JSON.stringify([allTraffic, proxies, grantTexts])),
       object,
       // The names in a rule for httpservers/traffic refer to HTTPServers, not to other objects with the same name.
       traffic: (one) =>
@@ -147,6 +147,6 @@ export class ClusterRights {
   }
 }
 
-function lists(stated: readonly string[], wanted: readonly string[]): boolean {
-  return stated.some((one) => one === '*' || wanted.includes(one));
+function lists(grantTexts: readonly string[], wanted: readonly string[]): boolean {
+  return grantTexts.some((one) => one === '*' || wanted.includes(one));
 }

@@ -169,13 +169,13 @@ function manifestOf(object: RawObject, kinds: Kinds): string {
   // Redaction keeps the shape of the object.
   const { spec, labels, annotations } = redactedObject(object, kinds) as RawObject;
   const { group = '', version = '', apiKind = object.kind, body } = kinds.get(object.kind) ?? {};
-  const stated = Object.entries({ namespace, labels, annotations }).filter(
+  const metadataFields = Object.entries({ namespace, labels, annotations }).filter(
     ([, value]) => Object.keys(value).length > 0,
   );
   return writeYaml({
     apiVersion: group === '' ? version : `${group}/${version}`,
     kind: apiKind,
-    metadata: { name, ...Object.fromEntries(stated) },
+    metadata: { name, ...Object.fromEntries(metadataFields) },
     ...(body === 'whole' ? spec : { spec }),
   });
 }

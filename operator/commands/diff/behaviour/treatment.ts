@@ -112,7 +112,7 @@ export class Treatment {
   }
 
   private addBroker(name: string): void {
-    const stated = this.state.content(name, 'broker')?.service ?? { anonymous: false };
+    const configured = this.state.content(name, 'broker')?.service ?? { anonymous: false };
     const {
       pipelines = {},
       redis,
@@ -120,7 +120,7 @@ export class Treatment {
       aclFile,
       usernameFromCertificate,
       ...service
-    }: Partial<BrokerService> = stated;
+    }: Partial<BrokerService> = configured;
     if (passwordFile !== undefined) this.protections.add('the password file of the MQTT broker');
     if (aclFile !== undefined) this.protections.add('the ACL of the MQTT broker');
     if (usernameFromCertificate === true) this.protections.add('user names from the certificates of MQTT clients');
@@ -138,8 +138,8 @@ export class Treatment {
 
   /** Replaces references to Secrets, ConfigMaps and files by a digest of their values. */
   private resolved(filter: PipelineContent['filters'][number]): [string, Filter][] {
-    const stated = filterSchemas.get(filter.kind);
-    const schema = stated?.expandsTo ?? stated;
+    const configured = filterSchemas.get(filter.kind);
+    const schema = configured?.expandsTo ?? configured;
     if (schema === undefined) return [];
     const uses = sourcesIn(schema.spec, filter.spec);
     const spec = uses.length === 0 ? filter.spec : structuredClone(filter.spec);

@@ -34,7 +34,7 @@ export interface Matcher {
 export const maxVariants = 4096;
 
 export function matchersOf(path: PathContent, isPattern: boolean): Matcher[] {
-  const stated =
+  const configured =
     isPattern && /[{*]/.test(path.path)
       ? { exact: '', prefix: '', regexp: patternAsRegexp(path.path) }
       : {
@@ -43,7 +43,7 @@ export function matchersOf(path: PathContent, isPattern: boolean): Matcher[] {
           regexp: path.pathRegexp,
         };
   return (['exact', 'prefix', 'regexp'] as const).flatMap((kind) => {
-    const text = stated[kind];
+    const text = configured[kind];
     if (text === '') return [];
     const start = kind === 'regexp' ? expressionOf(text).literal : text.replace(/\/$/, '');
     return [{ kind, text, start: start.toLowerCase(), path }];
@@ -86,13 +86,13 @@ export function pathClasses(matchers: readonly Pick<Matcher, 'kind' | 'text'>[])
     text.endsWith('/') ? text.slice(0, -1) : `${text}/`,
   ]);
   const open = [...expressions.flatMap(({ examples, literal }) => [...examples, literal]), ...prefixes];
-  const stated = new Set([...textsOf('exact'), ...open]);
-  const longer = open.map((text) => text + (Array.from('x0z~_!$*+@').find((end) => !stated.has(text + end)) ?? ''));
+  const configured = new Set([...textsOf('exact'), ...open]);
+  const longer = open.map((text) => text + (Array.from('x0z~_!$*+@').find((end) => !configured.has(text + end)) ?? ''));
   // An expression without `^` can match below any prefix.
   const floating = expressions.flatMap(({ literal, examples }) => (literal === '' ? examples.slice(0, 4) : []));
   const below = prefixes.flatMap((prefix) => floating.map((text) => `${prefix}x${text}`));
-  const isPlain = (text: string): boolean => stated.has(text) || !isAmbiguous(escapePath(text));
-  return [...new Set([...stated, ...longer, ...below])].filter((text) => text.startsWith('/') && isPlain(text));
+  const isPlain = (text: string): boolean => configured.has(text) || !isAmbiguous(escapePath(text));
+  return [...new Set([...configured, ...longer, ...below])].filter((text) => text.startsWith('/') && isPlain(text));
 }
 
 /** A probe for each combination of the paths' conditions. A result longer than `maxVariants` is incomplete. */
@@ -137,11 +137,11 @@ export function variantsOf(plain: Probe, paths: readonly PathContent[]): Probe[]
  * it.
  */
 function valueClasses(conditions: PathContent['headers']): string[] {
-  const stated = conditions.flatMap(({ values, regexp }) => [
+  const configured = conditions.flatMap(({ values, regexp }) => [
     ...values,
     ...(regexp === '' ? [] : expressionOf(regexp).examples.flatMap((text) => [text, `${text}~`, `~${text}`])),
   ]);
-  return stated.map((value) => value || '~other');
+  return configured.map((value) => value || '~other');
 }
 
 const knownAddresses = new Map<string, readonly string[]>();

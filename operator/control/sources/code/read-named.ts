@@ -18,11 +18,11 @@ export interface FolderReading extends Pick<NamedReading, 'inputs'> {
   readonly value: FolderValue;
 }
 
-/** Finds a folder that a filter serves. `stated` starts in the working directory. */
-export async function findFolder(stated: string, besideManifest: string): Promise<FolderReading> {
+/** Finds a folder that a filter serves. `written` starts in the working directory. */
+export async function findFolder(written: string, besideManifest: string): Promise<FolderReading> {
   const inputs = new Map<string, string>();
   for (const [found, place] of [
-    ['as stated', path.resolve(stated)],
+    ['as stated', path.resolve(written)],
     ['beside the manifest', besideManifest],
   ] as const) {
     inputs.set(place, await signatureOf(place));

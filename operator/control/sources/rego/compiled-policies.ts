@@ -141,7 +141,7 @@ class CompilingSource implements ObjectSource {
   /** Forwards the held and new events that need not wait. */
   private release(events: readonly ObjectEvent[]): void {
     const isBusy = this.waitingObjects.size > 0 && !this.overdue;
-    if (!isBusy && this.held.size === 0) return this.tell(events);
+    if (!isBusy && this.held.size === 0) return this.emit(events);
     for (const event of events) {
       const subject = event.type === 'upsert' ? event.object : event.type === 'delete' ? event.key : null;
       this.held.set(subject === null ? event : keyOf(subject), event);
@@ -151,10 +151,10 @@ class CompilingSource implements ObjectSource {
       ([key, { type }]) => !isBusy || (type !== 'synced' && !this.waitingObjects.has(key)),
     );
     for (const [key] of ready) this.held.delete(key);
-    if (ready.length > 0) this.tell(ready.map(([, event]) => event));
+    if (ready.length > 0) this.emit(ready.map(([, event]) => event));
   }
 
-  private tell(events: readonly ObjectEvent[]): void {
+  private emit(events: readonly ObjectEvent[]): void {
     this.listener(events);
     if (events.some(({ type }) => type === 'synced')) this.synced.resolve();
   }

@@ -73,7 +73,7 @@ class WatchedAddresses implements AddressSource {
       ...place,
       metadataOnly: false,
       keep,
-      tell: (changes) => this.take(changes),
+      onChange: (changes) => this.take(changes),
       listed: () => {
         if (this.addresses.length === 0) log.warn({}, `${what} has no address yet, so Ingresses get none`);
       },

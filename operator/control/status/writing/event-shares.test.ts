@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Told } from '#operator/kubernetes/writes/event-body.ts';
+import type { EventDraft } from '#operator/kubernetes/writes/event-body.ts';
 import { EventShares, maxPending } from './event-shares.ts';
 
 function shares() {
@@ -9,9 +9,9 @@ function shares() {
     (key) => void turn.push(key),
     (_, namespace) => void lost.push(namespace),
   );
-  const told = { reason: 'x' } as unknown as Told;
+  const event = { reason: 'x' } as unknown as EventDraft;
   const add = (namespace: string, from: number, to: number): void => {
-    for (let i = from; i < to; i++) events.add(`Event/${namespace}/${i}`, told);
+    for (let i = from; i < to; i++) events.add(`Event/${namespace}/${i}`, event);
   };
   return { events, turn, lost, add };
 }

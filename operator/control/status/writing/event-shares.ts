@@ -2,14 +2,14 @@
 // of Events, or whose quota rejects them, does not delay others. The total is bounded: at the limit, the longest queue
 // drops its last Event, so that each namespace gets a fair share.
 
-import type { Told } from '#operator/kubernetes/writes/event-body.ts';
+import type { EventDraft } from '#operator/kubernetes/writes/event-body.ts';
 
 export const maxPending = 5_000;
 
 export class EventShares {
   /** Events that were not queued, or were evicted. */
   dropped = 0;
-  private readonly byNamespace = new Map<string, Map<string, Told>>();
+  private readonly byNamespace = new Map<string, Map<string, EventDraft>>();
   private readonly first: (key: string) => void;
   private readonly lost: (key: string, namespace: string) => void;
   private count = 0;
@@ -33,11 +33,11 @@ export class EventShares {
     return this.byNamespace.get(namespaceIn(key))?.has(key) === true;
   }
 
-  find(key: string): Told | undefined {
+  find(key: string): EventDraft | undefined {
     return this.byNamespace.get(namespaceIn(key))?.get(key);
   }
 
-  add(key: string, told: Told): void {
+  add(key: string, event: EventDraft): void {
     const namespace = namespaceIn(key);
     const own = this.byNamespace.get(namespace);
     if (this.count >= maxPending) {
@@ -49,8 +49,8 @@ export class EventShares {
       this.drop(last);
     }
     this.count++;
-    if (own !== undefined) return void own.set(key, told);
-    this.byNamespace.set(namespace, new Map([[key, told]]));
+    if (own !== undefined) return void own.set(key, event);
+    this.byNamespace.set(namespace, new Map([[key, event]]));
     this.first(key);
   }
 
@@ -67,8 +67,8 @@ export class EventShares {
     if (head === key && next !== undefined) this.first(next);
   }
 
-  private richest(): Map<string, Told> | null {
-    let richest: Map<string, Told> | null = null;
+  private richest(): Map<string, EventDraft> | null {
+    let richest: Map<string, EventDraft> | null = null;
     for (const each of this.byNamespace.values()) if (each.size > (richest?.size ?? 0)) richest = each;
     return richest;
   }

@@ -15,7 +15,7 @@ const service = rawObject('Service', 'shop', { ports: [{ port: 80 }] });
 const foreign = { 'higress.io/proxy-body-size': '1m' };
 const conflict = new ApiError(409, { reason: 'AlreadyExists' });
 
-function told({ events }: WriterWorld): string[] {
+function reported({ events }: WriterWorld): string[] {
   return events.map(({ body }) => `${String(body['reason'])} ${String((body['regarding'] as { name: string }).name)}`);
 }
 
@@ -24,7 +24,7 @@ describe('Events', () => {
     using world = new WriterWorld([service, ingress('shop', foreign)]);
     world.ack();
     await world.settle(60_000);
-    expect(told(world)).toEqual(['ForeignAnnotation shop']);
+    expect(reported(world)).toEqual(['ForeignAnnotation shop']);
     expect(world.events[0]).toMatchObject({
       path: '/apis/events.k8s.io/v1/namespaces/default/events',
       body: {
@@ -45,7 +45,7 @@ describe('Events', () => {
     world.put(ingress('shop', {}));
     world.put(ingress('shop', { ...foreign, 'higress.io/ssl-ciphers': 'x' }));
     await world.settle();
-    expect(told(world)).toEqual(['ForeignAnnotation shop', 'ForeignAnnotation shop']);
+    expect(reported(world)).toEqual(['ForeignAnnotation shop', 'ForeignAnnotation shop']);
   });
 
   it('are rate-limited for verdicts that need no action, but not for faults or later edits', async () => {
@@ -57,7 +57,7 @@ describe('Events', () => {
     world.ack();
     world.put(ingress('later', fine));
     for (let n = 0; n < 1000 && world.writer.events.waiting > 0; n++) await world.settle(100);
-    expect(told(world).slice(verdictBurst)).toEqual(['ForeignProtection z', 'AnnotationsWork later']);
+    expect(reported(world).slice(verdictBurst)).toEqual(['ForeignProtection z', 'AnnotationsWork later']);
   });
 
   it('have the same name on every replica, and count as written if they already exist', async () => {
@@ -81,14 +81,14 @@ describe('Events', () => {
       [],
     ],
   ])('%s', async (_, status, expected) => {
-    const stated = ingress('shop', {});
-    const spec = { ...stated.spec, ingressClassName: 'team' };
-    using world = new WriterWorld([service, { ...stated, spec }], {}, { classByName: false });
+    const configured = ingress('shop', {});
+    const spec = { ...configured.spec, ingressClassName: 'team' };
+    using world = new WriterWorld([service, { ...configured, spec }], {}, { classByName: false });
     await world.settle(1_000);
-    expect(told(world)).toEqual([]);
+    expect(reported(world)).toEqual([]);
     world.overwrite('Ingress/default/shop', status, []);
     await world.settle(60_000);
-    expect(told(world)).toEqual(expected);
+    expect(reported(world)).toEqual(expected);
   });
 
   it('are not retried in a terminating namespace', async () => {
@@ -116,7 +116,7 @@ describe('Events', () => {
     expect([world.sent, world.events]).toEqual([[], []]);
     world.put(className({ parameters: { kind: 'X', name: 'x' } }));
     await world.settle();
-    expect(told(world)).toEqual(['ParametersNotSupported shop']);
+    expect(reported(world)).toEqual(['ParametersNotSupported shop']);
     expect(world.sent.map(({ body }) => 'status' in body)).toEqual([false]);
   });
 
@@ -136,7 +136,7 @@ describe('Events', () => {
     world.quarantined = false;
     world.ack();
     await world.settle();
-    expect(told(world)).toEqual(['NotAcknowledging proxy-1']);
+    expect(reported(world)).toEqual(['NotAcknowledging proxy-1']);
     expect(world.events[0]?.body['regarding']).toMatchObject({ apiVersion: 'v1', kind: 'Pod', uid: 'uid-1' });
   });
 
@@ -168,9 +168,9 @@ describe('Events', () => {
     const other = (name: string, meta: { namespace: string }): RawObject => ({ ...ingress(name, foreign), ...meta });
     world.put(ingress('full', foreign), other('bad', fine), other('good', fine));
     await world.settle();
-    expect(told(world).filter((text) => text.startsWith('Foreign'))).toEqual(['ForeignAnnotation good']);
+    expect(reported(world).filter((text) => text.startsWith('Foreign'))).toEqual(['ForeignAnnotation good']);
     await world.settle(60_000);
-    expect(told(world).filter((text) => text.endsWith('full'))).toHaveLength(1);
+    expect(reported(world).filter((text) => text.endsWith('full'))).toHaveLength(1);
   });
 
   it.each([0, 1])('have notes that the API server accepts, whatever the object contains (%i)', async (shift) => {

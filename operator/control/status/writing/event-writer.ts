@@ -17,7 +17,7 @@ import {
   isNowhere,
   isThere,
   noteOf,
-  type Told,
+  type EventDraft,
 } from '#operator/kubernetes/writes/event-body.ts';
 import { EventShares } from './event-shares.ts';
 import { findingEvents, EventRateLimiter } from './finding-events.ts';
@@ -52,7 +52,7 @@ export class EventWriter implements Disposable {
   private readonly pending: EventShares;
   private readonly rateLimiter = new EventRateLimiter();
   /** Keys of Events that were created or suppressed by the rate limit, oldest first. */
-  private readonly told = new Set<string>();
+  private readonly writtenKeys = new Set<string>();
   private readonly byObject = new Map<string, ReadonlySet<string>>();
   /** Events that wait to see whether another gateway serves the Ingress, with functions that cancel them. */
   private readonly doubted = new Map<string, () => void>();
@@ -81,7 +81,7 @@ export class EventWriter implements Disposable {
   begin(): void {
     this.pending.clear();
     this.proxies.begin();
-    this.told.clear();
+    this.writtenKeys.clear();
     this.byObject.clear();
     this[Symbol.dispose]();
   }
@@ -95,17 +95,17 @@ export class EventWriter implements Disposable {
     const about = this.subjectOf(key, status);
     if (about === null) return;
     const events = new Map(
-      eventsOf(status, this.options.unreported(status), about).map((told) => [eventKey(told), told]),
+      eventsOf(status, this.options.unreported(status), about).map((event) => [eventKey(event), event]),
     );
     const before = this.byObject.get(key);
     if (events.size === 0 && before === undefined) return;
     for (const gone of before ?? []) if (!events.has(gone)) this.forget(gone);
     if (events.size === 0) this.byObject.delete(key);
     else this.byObject.set(key, new Set(events.keys()));
-    for (const [name, told] of events) {
-      if (this.told.has(name) || this.pending.has(name)) continue;
-      if (told.reason === 'IngressClassNotFound' || awaited.has(told.reason)) this.doubt(key, name, told);
-      else if (this.rateLimiter.admits(told, this.options.clock.now())) this.pending.add(name, told);
+    for (const [name, event] of events) {
+      if (this.writtenKeys.has(name) || this.pending.has(name)) continue;
+      if (event.reason === 'IngressClassNotFound' || awaited.has(event.reason)) this.doubt(key, name, event);
+      else if (this.rateLimiter.admits(event, this.options.clock.now())) this.pending.add(name, event);
       else this.remember(name);
     }
   }
@@ -116,13 +116,13 @@ export class EventWriter implements Disposable {
     // An Event needs a namespace.
     if (about === null || about.namespace === '') return;
     const note = `Another writer keeps overwriting the status, so a published address may alternate. If two installations have the className ${className}, change it in one of them.`;
-    const told = { about, reason: 'StatusOverwritten', action: 'WriteStatus', note };
-    const name = eventKey(told);
-    if (this.told.has(name) || this.pending.has(name)) return;
-    if (this.rateLimiter.admits(told, this.options.clock.now())) this.pending.add(name, told);
+    const event = { about, reason: 'StatusOverwritten', action: 'WriteStatus', note };
+    const name = eventKey(event);
+    if (this.writtenKeys.has(name) || this.pending.has(name)) return;
+    if (this.rateLimiter.admits(event, this.options.clock.now())) this.pending.add(name, event);
   }
 
-  private subjectOf(key: string, { object }: ObjectStatus): Told['about'] | null {
+  private subjectOf(key: string, { object }: ObjectStatus): EventDraft['about'] | null {
     const observed = this.options.source.observed(key);
     const kind = this.options.kinds.get(object.kind);
     if (observed === undefined || kind === undefined) return null;
@@ -134,12 +134,12 @@ export class EventWriter implements Disposable {
     };
   }
 
-  private doubt(key: string, name: string, told: Told): void {
+  private doubt(key: string, name: string, event: EventDraft): void {
     if (this.doubted.has(name)) return;
     const cancel = this.options.clock.timer(elsewhereMs, () => {
       this.doubted.delete(name);
       const status = this.options.source.observed(key)?.status ?? {};
-      if (!hasAddresses(status)) this.pending.add(name, told);
+      if (!hasAddresses(status)) this.pending.add(name, event);
     });
     this.doubted.set(name, cancel);
   }
@@ -156,24 +156,24 @@ export class EventWriter implements Disposable {
 
   attempt(key: string): Attempt {
     if (this.proxies.owns(key)) return this.proxies.attempt(key);
-    const told = this.pending.find(key);
-    return told === undefined ? nothing : { kind: 'write', run: () => this.create(key, told) };
+    const event = this.pending.find(key);
+    return event === undefined ? nothing : { kind: 'write', run: () => this.create(key, event) };
   }
 
   private forget(key: string): void {
     this.doubted.get(key)?.();
     this.doubted.delete(key);
     this.pending.remove(key);
-    this.told.delete(key);
+    this.writtenKeys.delete(key);
   }
 
-  private async create(key: string, told: Told): Promise<void> {
+  private async create(key: string, event: EventDraft): Promise<void> {
     const { client, instance, wallClock } = this.options;
     try {
       await client.request({
         method: 'POST',
-        path: eventsPath(told.about.namespace),
-        body: eventBody(key, told, { now: wallClock(), instance }),
+        path: eventsPath(event.about.namespace),
+        body: eventBody(key, event, { now: wallClock(), instance }),
       });
     } catch (error) {
       // An Event that the API server will never accept must not block the others in its namespace.
@@ -185,14 +185,18 @@ export class EventWriter implements Disposable {
   }
 
   private remember(key: string): void {
-    this.told.add(key);
-    const [oldest] = this.told;
-    if (this.told.size > maxRemembered && oldest !== undefined) this.told.delete(oldest);
+    this.writtenKeys.add(key);
+    const [oldest] = this.writtenKeys;
+    if (this.writtenKeys.size > maxRemembered && oldest !== undefined) this.writtenKeys.delete(oldest);
   }
 }
 
 /** Findings that no condition shows, and rejections by proxies. */
-function eventsOf({ conditions }: ObjectStatus, findings: readonly Diagnostic[], about: Told['about']): Told[] {
+function eventsOf(
+  { conditions }: ObjectStatus,
+  findings: readonly Diagnostic[],
+  about: EventDraft['about'],
+): EventDraft[] {
   const events = findingEvents(findings, about);
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   if (programmed !== undefined && isRejection(programmed)) {

@@ -2,15 +2,15 @@
 // that need no action. These are rate-limited, so that a start with thousands of Ingresses does not flood the cluster.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { noteOf, type Told } from '#operator/kubernetes/writes/event-body.ts';
+import { noteOf, type EventDraft } from '#operator/kubernetes/writes/event-body.ts';
 
 const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWithoutMeaning']);
 /** A second installation with the same class overwrites the status of all objects at once. */
 const rateLimited: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers', 'StatusOverwritten']);
 
 /** Faults come first. Annotations that have no effect share one Event. */
-export function findingEvents(diagnostics: readonly Diagnostic[], about: Told['about']): Told[] {
-  const event = (reason: string, text: string): Told => ({
+export function findingEvents(diagnostics: readonly Diagnostic[], about: EventDraft['about']): EventDraft[] {
+  const event = (reason: string, text: string): EventDraft => ({
     about,
     reason,
     action: 'Compile',
@@ -38,7 +38,7 @@ export class EventRateLimiter {
   private refilled = -Infinity;
 
   /** `now`: milliseconds. */
-  admits({ reason }: Told, now: number): boolean {
+  admits({ reason }: EventDraft, now: number): boolean {
     if (!rateLimited.has(reason)) return true;
     this.tokens = Math.min(verdictBurst, this.tokens + ((now - this.refilled) / 1000) * verdictsPerSecond);
     this.refilled = now;

@@ -14,7 +14,7 @@ import {
   isNowhere,
   isThere,
   microTime,
-  type Told,
+  type EventDraft,
 } from '#operator/kubernetes/writes/event-body.ts';
 import { type Attempt, nothing } from '#operator/kubernetes/writes/write-queue.ts';
 
@@ -34,7 +34,7 @@ export const seriesMs = 360_000;
 const maxPods = 1_000;
 
 interface Silence {
-  readonly told: Told;
+  readonly event: EventDraft;
   /** How often the proxy went silent, and how many of those occurrences were written. */
   times: number;
   written: number;
@@ -79,10 +79,10 @@ export class ProxyEvents {
     return left > 0 ? { kind: 'later', ms: left } : { kind: 'write', run: () => this.write(key, silence) };
   }
 
-  private fellSilent(told: Told): void {
+  private fellSilent(event: EventDraft): void {
     // The note is not part of the key: a Pod has one Event with this reason.
-    const key = eventKey(told, '');
-    const silence = this.silences.get(key) ?? { told, times: 0, written: 0, at: null, count: 0 };
+    const key = eventKey(event, '');
+    const silence = this.silences.get(key) ?? { event, times: 0, written: 0, at: null, count: 0 };
     silence.times++;
     this.silences.set(key, silence);
     const [oldest] = this.silences.keys();
@@ -104,34 +104,34 @@ export class ProxyEvents {
   }
 
   /** Adds the new occurrences to the Event and returns its count. */
-  private async counted(key: string, { told, count }: Silence, more: number): Promise<number> {
+  private async counted(key: string, { event, count }: Silence, more: number): Promise<number> {
     if (count > 0) {
-      const written = await this.patch(key, told, count + more);
+      const written = await this.patch(key, event, count + more);
       if (written !== null) return written;
     }
     try {
-      await this.create(key, told, more);
+      await this.create(key, event, more);
       return more;
     } catch (error) {
       if (!isThere(error)) throw error;
     }
     // A previous leader created the Event, or this replica did before a restart.
-    const present = await this.read(key, told);
+    const present = await this.read(key, event);
     if (more === 1 && this.options.wallClock() - present.at < seriesMs) return present.count;
-    return (await this.patch(key, told, present.count + more)) ?? 0;
+    return (await this.patch(key, event, present.count + more)) ?? 0;
   }
 
-  private async create(key: string, told: Told, count: number): Promise<void> {
+  private async create(key: string, event: EventDraft, count: number): Promise<void> {
     const { client, wallClock, instance } = this.options;
     const now = wallClock();
-    const body = { ...eventBody(key, told, { now, instance }), ...(count > 1 ? seriesOf(count, now) : {}) };
-    await client.request({ method: 'POST', path: eventsPath(told.about.namespace), body });
+    const body = { ...eventBody(key, event, { now, instance }), ...(count > 1 ? seriesOf(count, now) : {}) };
+    await client.request({ method: 'POST', path: eventsPath(event.about.namespace), body });
   }
 
   /** Returns null if the Event has expired; Events live for an hour. */
-  private async patch(key: string, told: Told, count: number): Promise<number | null> {
+  private async patch(key: string, event: EventDraft, count: number): Promise<number | null> {
     try {
-      await this.change(key, told, seriesOf(count, this.options.wallClock()));
+      await this.change(key, event, seriesOf(count, this.options.wallClock()));
       return count;
     } catch (error) {
       if (error instanceof ApiError && error.status === 404) return null;
@@ -140,14 +140,14 @@ export class ProxyEvents {
   }
 
   /** Reads the Event with a no-op patch, which needs no extra permission. */
-  private async read(key: string, told: Told): Promise<{ readonly count: number; readonly at: number }> {
-    const { series, eventTime } = (await this.change(key, told, {})) as Mapping;
+  private async read(key: string, event: EventDraft): Promise<{ readonly count: number; readonly at: number }> {
+    const { series, eventTime } = (await this.change(key, event, {})) as Mapping;
     const { count, lastObservedTime } = (series ?? {}) as Mapping;
     const at = typeof lastObservedTime === 'string' ? lastObservedTime : eventTime;
     return { count: typeof count === 'number' ? count : 1, at: typeof at === 'string' ? Date.parse(at) : 0 };
   }
 
-  private change(key: string, { about }: Told, body: Mapping): Promise<unknown> {
+  private change(key: string, { about }: EventDraft, body: Mapping): Promise<unknown> {
     const path = `${eventsPath(about.namespace)}/${eventName(key)}`;
     const contentType = 'application/merge-patch+json';
     return this.options.client.request({ method: 'PATCH', path, contentType, body });

@@ -22,23 +22,27 @@ export class Refusals {
   refused(key: string, error: unknown): void {
     const status = error instanceof ApiError ? error.status : 0;
     const kind = key.slice(0, key.indexOf('/'));
-    const told = { object: key, ...(status === 0 ? {} : { status }), err: error };
+    const logFields = { object: key, ...(status === 0 ? {} : { status }), err: error };
     const missing = 'the API server has no status for this kind; install the CRDs of this version';
-    this.tell(`${kind} ${status}`, status === 404 ? missing : 'the API server rejected a status update', told);
+    this.warnThrottled(
+      `${kind} ${status}`,
+      status === 404 ? missing : 'the API server rejected a status update',
+      logFields,
+    );
   }
 
   contested(key: string, className: string): void {
     const message =
       'another writer keeps overwriting the status; if a second installation has this className, change it in one of them';
-    this.tell('contested', message, { object: key, className });
+    this.warnThrottled('contested', message, { object: key, className });
   }
 
   /** Reports that an Event of that namespace was dropped because thousands are queued. */
   lost(namespace: string): void {
-    this.tell('Event', 'too many Events to write; some are dropped', { namespace });
+    this.warnThrottled('Event', 'too many Events to write; some are dropped', { namespace });
   }
 
-  private tell(topic: string, message: string, fields: Readonly<Record<string, unknown>>): void {
+  private warnThrottled(topic: string, message: string, fields: Readonly<Record<string, unknown>>): void {
     const name = this.topics.has(topic) || this.topics.size < maxTopics ? topic : '';
     const known = this.topics.get(name);
     const now = this.now();
@@ -47,7 +51,7 @@ export class Refusals {
       return;
     }
     this.topics.set(name, { at: now, untold: 0 });
-    const untold = known?.untold ?? 0;
-    this.log.warn({ ...fields, ...(untold === 0 ? {} : { untold }) }, message);
+    const suppressed = known?.untold ?? 0;
+    this.log.warn({ ...fields, ...(suppressed === 0 ? {} : { untold: suppressed }) }, message);
   }
 }

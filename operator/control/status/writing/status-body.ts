@@ -64,11 +64,11 @@ export function conditionsBody(
   const others = mappingsIn(present['classes']).filter((each) => each['className'] !== className);
   const decides =
     hasVerdict(written, generation) || !others.some((each) => hasVerdict(readConditions(each), generation));
-  const stated = readConditions(present);
-  const summary = others.length === 0 ? written : [...written, ...overruled(stated, written)];
+  const current = readConditions(present);
+  const summary = others.length === 0 ? written : [...written, ...overruled(current, written)];
   const stored = mappingsIn(present['ancestors']);
   const ancestors = fields && mergedAncestors(mappingsIn(fields['ancestors']), stored, { generation, time });
-  if (same && sameValue(ancestors ?? stored, stored) && (!summed || !decides || agree(stated, summary))) return null;
+  if (same && sameValue(ancestors ?? stored, stored) && (!summed || !decides || agree(current, summary))) return null;
   return {
     ...observed,
     ...(ancestors && { ancestors }),
@@ -78,9 +78,9 @@ export function conditionsBody(
 }
 
 /** An apply cannot remove the Reconciling or Stalled that another class has written, so it makes them false. */
-function overruled(stated: readonly Condition[], written: readonly WrittenCondition[]): WrittenCondition[] {
+function overruled(current: readonly Condition[], written: readonly WrittenCondition[]): WrittenCondition[] {
   const last = written.at(-1);
-  const stale = stated.filter(({ type }) => kstatusTypes.has(type) && !written.some((each) => each.type === type));
+  const stale = current.filter(({ type }) => kstatusTypes.has(type) && !written.some((each) => each.type === type));
   return last === undefined ? [] : stale.map(({ type }) => ({ ...last, type, status: 'False', message: '' }));
 }
 
@@ -102,9 +102,9 @@ function hasVerdict(conditions: readonly Condition[], generation: number): boole
 }
 
 /** The wording may differ, because two operators that agree must not overwrite each other. */
-function agree(stated: readonly Condition[], wanted: readonly Condition[]): boolean {
+function agree(current: readonly Condition[], wanted: readonly Condition[]): boolean {
   return wanted.every(({ type, status, observedGeneration }) =>
-    stated.some(
+    current.some(
       (each) => each.type === type && each.status === status && each.observedGeneration === observedGeneration,
     ),
   );

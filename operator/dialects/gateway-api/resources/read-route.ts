@@ -43,8 +43,8 @@ function readRoute<R extends Rule>(
     const parentRefs = readableEntries(parentRefSchema, spec['parentRefs']);
     return { value: { parentRefs, hostnames: [], rules: [], fault: faultOf(own) }, findings };
   }
-  const rules = (value.rules ?? defaultRules).map((stated, index) => {
-    const read = readRule(schema, stated ?? {}, ['spec', 'rules', index]);
+  const rules = (value.rules ?? defaultRules).map((configured, index) => {
+    const read = readRule(schema, configured ?? {}, ['spec', 'rules', index]);
     findings.push(...read.findings);
     return read.rule;
   });
@@ -53,13 +53,13 @@ function readRoute<R extends Rule>(
 
 function readRule<R extends Rule>(
   schema: z.ZodType<R>,
-  stated: unknown,
+  configured: unknown,
   at: FieldPath,
 ): { readonly rule: R & Faulty; readonly findings: readonly Finding[] } {
-  const isMapping = typeof stated === 'object' && stated !== null && !Array.isArray(stated);
-  const written: unknown = isMapping && 'matches' in stated ? stated.matches : null;
+  const isMapping = typeof configured === 'object' && configured !== null && !Array.isArray(configured);
+  const written: unknown = isMapping && 'matches' in configured ? configured.matches : null;
   const matches = written === null || (Array.isArray(written) && written.length === 0) ? [{}] : written;
-  const read = readStrictly(schema, isMapping ? { ...stated, matches } : stated, at);
+  const read = readStrictly(schema, isMapping ? { ...configured, matches } : configured, at);
   const findings = [...read.findings.map(strictAboutMatches), ...(read.value === null ? [] : unpaired(read.value, at))];
   const fault = faultOf(findings);
   if (read.value !== null && fault === null) return { rule: { ...read.value, fault }, findings };

@@ -34,11 +34,11 @@ const restricting: ReadonlySet<unknown> = new Set([
 const restrictingWord =
   /\b(?:filters?|auth[nz]?|oauth2?|authenticat\w+|authoriz\w+|jwt|oidc|login|m?tls|certificates?|validation|verif\w+|allow\w*|deny\w*|denied|block\w*|(?:white|black)list|access|acl|rbac|security|rate ?limits?|waf|firewall|csrf|routability|visibility)\b(?! log)/;
 
-export function readStrictly<S extends z.ZodType>(schema: S, stated: unknown, at: FieldPath): StrictRead<z.infer<S>> {
-  const read = readFields(schema, stated, { at });
+export function readStrictly<S extends z.ZodType>(schema: S, written: unknown, at: FieldPath): StrictRead<z.infer<S>> {
+  const read = readFields(schema, written, { at });
   const findings = withoutNulls(read.findings).map((finding): Finding => {
     const { code, path } = finding;
-    if (!isIgnoredField(code) || !mayRestrict(path, path.slice(at.length).reduce(memberOf, stated))) return finding;
+    if (!isIgnoredField(code) || !mayRestrict(path, path.slice(at.length).reduce(memberOf, written))) return finding;
     const message = finding.message
       .replace('so it has no effect', 'and it could be meant to restrict access')
       .replace(/remove it$/, 'do its job with a supported field or filter, then remove it');
@@ -79,7 +79,7 @@ export function faultOf(findings: readonly Finding[]): string | null {
 }
 
 /** The entries of a list that are valid, without their unknown fields. */
-export function readableEntries<S extends z.ZodType>(schema: S, stated: unknown): z.infer<S>[] {
-  if (!Array.isArray(stated)) return [];
-  return stated.slice(0, 64).flatMap((entry: unknown) => readFields(schema, entry, { at: [] }).value ?? []);
+export function readableEntries<S extends z.ZodType>(schema: S, written: unknown): z.infer<S>[] {
+  if (!Array.isArray(written)) return [];
+  return written.slice(0, 64).flatMap((entry: unknown) => readFields(schema, entry, { at: [] }).value ?? []);
 }

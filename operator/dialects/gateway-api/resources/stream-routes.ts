@@ -57,14 +57,14 @@ const udpAnnotations = tcpAnnotations.extend({
 
 function readStreamRoute({ kind, spec, annotations }: RawObject): Reading<StreamRouteSpec> {
   const { value, findings } = readStrictly(kind === 'TLSRoute' ? tlsRouteSchema : portRouteSchema, spec, ['spec']);
-  const stated = Object.entries(ownAnnotations(annotations)).map(
+  const configured = Object.entries(ownAnnotations(annotations)).map(
     ([key, text]) => [key.slice(prefix.length), text.trim()] as const,
   );
   const { data = {}, error } = (kind === 'UDPRoute' ? udpAnnotations : tcpAnnotations).safeParse(
-    Object.fromEntries(stated),
+    Object.fromEntries(configured),
   );
   // An unknown name may be a misspelt address list.
-  const faults = stated.flatMap(([key, text]): Finding[] => {
+  const faults = configured.flatMap(([key, text]): Finding[] => {
     const expected = error?.issues.find(({ path }) => path[0] === key)?.message;
     const path = ['metadata', 'annotations', prefix + key];
     if (expected !== undefined) return [invalidField(path, `is ${quoted(text)}; expected ${expected}`)];

@@ -34,7 +34,7 @@ export class ServiceWatch implements AsyncDisposable {
       labels: `${releaseLabel}=${release}`,
       metadataOnly: false,
       keep: readService,
-      tell: (changes) => {
+      onChange: (changes) => {
         for (const change of changes) {
           if (change.type === 'upsert') this.put(change.value);
           else this.remove(change.key.slice(change.key.indexOf('/') + 1));

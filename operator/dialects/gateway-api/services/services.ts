@@ -143,10 +143,10 @@ export class GatewayServices implements AsyncDisposable {
       if (typeof wanted === 'object' && wanted.addresses.length > 0) keys.add(key);
     }
     if (this.deps.leadership.leading) for (const key of [ledgerKey, ...keys]) this.queue.mark(key);
-    this.tell(keys);
+    this.notify(keys);
   }
 
-  private tell(gateways: Iterable<string>): void {
+  private notify(gateways: Iterable<string>): void {
     for (const key of gateways) if (this.gateways.has(key)) for (const listener of this.listeners) listener(key);
   }
 
@@ -183,7 +183,7 @@ export class GatewayServices implements AsyncDisposable {
       present?.hash === hashOf(manifest) &&
       (present.version === this.written.get(key) || !hasDrifted(manifest, present));
     if (!isCurrent) return { kind: 'write', run: () => this.apply(key, manifest, wanted) };
-    if (this.refused.delete(key)) this.tell([key]);
+    if (this.refused.delete(key)) this.notify([key]);
     return nothing;
   }
 
@@ -196,7 +196,7 @@ export class GatewayServices implements AsyncDisposable {
     const { ledger, starved } = settle(this.ledger, { wanted, present: this.watch.present, now });
     const former = this.starved;
     this.starved = starved;
-    this.tell([...former.keys(), ...starved.keys()].filter((key) => former.get(key) !== starved.get(key)));
+    this.notify([...former.keys(), ...starved.keys()].filter((key) => former.get(key) !== starved.get(key)));
     const data = ledgerData(ledger);
     if (sameValue(data, ledgerData(this.ledger))) return nothing;
     const write = async (): Promise<void> => {
@@ -258,7 +258,7 @@ export class GatewayServices implements AsyncDisposable {
       }
       throw error;
     } finally {
-      if (this.refused.get(key) !== former) this.tell(key === ledgerKey ? this.gateways.keys() : [key]);
+      if (this.refused.get(key) !== former) this.notify(key === ledgerKey ? this.gateways.keys() : [key]);
     }
   }
 

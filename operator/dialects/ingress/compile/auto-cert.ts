@@ -17,21 +17,21 @@ import { certifiedHosts, wildcardOf } from './tls-hosts.ts';
 import { hasCertificate } from './tls.ts';
 
 export function autoCertUnits(read: Reader, { object, source }: Parsed<'Ingress'>): Output {
-  const stated = object?.spec.autoCert;
-  const listener = stated === undefined ? null : read.get(ingressPortCell, 'https');
-  if (object === null || stated === undefined || listener === null) return { units: [], diagnostics: [] };
+  const configured = object?.spec.autoCert;
+  const listener = configured === undefined ? null : read.get(ingressPortCell, 'https');
+  if (object === null || configured === undefined || listener === null) return { units: [], diagnostics: [] };
   const { namespace, name, createdAt } = object;
   const id = `${namespace}/${name}`;
-  const hosts = stated.hosts.filter((host) => read.get(hostShareCell, `${id} ${host}`) !== null);
+  const hosts = configured.hosts.filter((host) => read.get(hostShareCell, `${id} ${host}`) !== null);
   const aliases = furtherNames(read, id, object.spec);
-  if (hosts.length + aliases.size === 0 && (stated.hosts.length > 0 || certifiedHosts(object.spec).size > 0))
+  if (hosts.length + aliases.size === 0 && (configured.hosts.length > 0 || certifiedHosts(object.spec).size > 0))
     return { units: [], diagnostics: [] };
   const path = formatPath(['metadata', 'annotations', autoCertAnnotation]);
   const prefix = `certificate/${namespace}/Ingress:${name}`;
   const { certificates, diagnostics } = autoCertificates(read, {
     source,
     path,
-    manager: stated.manager,
+    manager: configured.manager,
     hosts,
     aliases,
     prefix,
@@ -55,8 +55,8 @@ function furtherNames(read: Reader, id: string, spec: IngressSpec): Set<string> 
   const shareOf = (host: string) => (ruled.has(host) ? read.get(hostShareCell, `${id} ${host}`) : null);
   const route = spec.nginx?.route;
   const aliases = [...ruled.keys()].flatMap((host) => {
-    const stated = new Set(route === undefined ? [] : [...route.aliases, wwwCounterpart(route, host)]);
-    return shareOf(host)?.nginx?.aliases.filter((alias) => stated.has(alias)) ?? [];
+    const configured = new Set(route === undefined ? [] : [...route.aliases, wwwCounterpart(route, host)]);
+    return shareOf(host)?.nginx?.aliases.filter((alias) => configured.has(alias)) ?? [];
   });
   const listed = spec.tls
     .flatMap(({ hosts }) => hosts)

@@ -41,8 +41,8 @@ export function isServed(read: Reader, id: string): boolean {
 
 /** The class through which an Ingress is served, even if it names none. */
 export function classOfIngress(read: Reader, { className, legacyClass, nginx }: IngressSpec): string {
-  const stated = className ?? legacyClass;
-  if (stated !== null) return stated;
+  const configured = className ?? legacyClass;
+  if (configured !== null) return configured;
   const options = read.get(ingressOptions, '');
   if (nginx?.isNginxClass === true) return options.nginx.className.split(',')[0] ?? '';
   return read.get(defaultClassCell, '') || options.className;

@@ -45,9 +45,10 @@ function isMapping(value: unknown): value is Record<string, Json> {
 
 /** On a host, an Ingress only holds the paths that it declares there. */
 function states(kind: string, rule: Record<string, Json>, host: string): boolean {
-  const stated = isMapping(rule['http']) ? rule['http']['paths'] : null;
+  const configured = isMapping(rule['http']) ? rule['http']['paths'] : null;
   const all =
-    kind === 'HTTPServer' || (Array.isArray(stated) && stated.some((path) => isMapping(path) && path['path'] === '/'));
+    kind === 'HTTPServer' ||
+    (Array.isArray(configured) && configured.some((path) => isMapping(path) && path['path'] === '/'));
   return rule['host'] === host && all;
 }
 
@@ -95,8 +96,8 @@ describe('hosts of an object that cannot be served', () => {
     ],
     ['it has too many TLS entries', 'Ingress', { rules: ingressRules(10), tls: many(1001, () => ({})) }],
   ])('go to no other object when %s (%s)', (_, kind, spec) => {
-    const stated = (spec['rules'] as unknown[]).length === 300 ? 60_000 : (spec['rules'] as unknown[]).length;
-    const asked = [0, 1, Math.floor(stated / 2), stated - 1].map((i) => `h${i}.test`);
+    const configured = (spec['rules'] as unknown[]).length === 300 ? 60_000 : (spec['rules'] as unknown[]).length;
+    const asked = [0, 1, Math.floor(configured / 2), configured - 1].map((i) => `h${i}.test`);
     // Every second host is claimed by name, the rest by wildcards.
     const same = asked.flatMap((host, i) => (i % 2 === 0 ? [] : [waiting(kind, host, `same${i}`)]));
     const compiler = fleetCompiler([...around, ...same]);

@@ -5,7 +5,7 @@ import { routeChecks } from '#operator/compile/routes/age-warnings.ts';
 import { refusesRequests } from '../nginx/compile/claims.ts';
 import type { HostMatch } from '#proxy/common/contract/units/units.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
-import { statedHosts, hostClaimFilters, certificateHosts } from '#operator/compile/hooks.ts';
+import { configuredHosts, hostClaimFilters, certificateHosts } from '#operator/compile/hooks.ts';
 import { wwwCounterpart } from '../nginx/compile/claims.ts';
 import { streamServicesCell } from '../nginx/compile/stream-services.ts';
 import {
@@ -65,7 +65,7 @@ export const ingressCompile: CompileHooks = {
         through: [...(filters ?? []), ...(backend.kind === 'Pipeline' ? [backend] : [])],
       }));
     }),
-    provide(statedHosts, (object) => (object.kind === 'Ingress' ? hostsOfRules(object) : [])),
+    provide(configuredHosts, (object) => (object.kind === 'Ingress' ? hostsOfRules(object) : [])),
   ],
 };
 

@@ -41,13 +41,15 @@ export function withForeignProtections(
     return isHostClosed || isServiceClosed ? { kind: 'unreadable' } : backend;
   };
   const closed = closes([[`IngressClass//${classOfIngress(read, spec)}`], [keyOf(route)]]) || spec.closed;
-  const stated = spec.canaryRules ?? spec.rules;
+  const configured = spec.canaryRules ?? spec.rules;
   // An Ingress that only answers ACME challenges has nothing to close.
-  const guarded = stated.filter(({ paths }) => spec.defaultBackend !== null || paths.some((path) => !path.challenge));
-  const hosts = stated.length === 0 ? [''] : [...new Set(guarded.map(({ host }) => host))];
+  const guarded = configured.filter(
+    ({ paths }) => spec.defaultBackend !== null || paths.some((path) => !path.challenge),
+  );
+  const hosts = configured.length === 0 ? [''] : [...new Set(guarded.map(({ host }) => host))];
   const closedHosts = new Set(hosts.filter((host) => closes([], host)));
   const defaultBackend = spec.defaultBackend && checked(spec.defaultBackend, closedHosts.size > 0);
-  const rules = stated.map((rule) => ({
+  const rules = configured.map((rule) => ({
     ...rule,
     paths: rule.paths.map((path) =>
       path.challenge ? path : { ...path, backend: checked(path.backend, closedHosts.has(rule.host)) },

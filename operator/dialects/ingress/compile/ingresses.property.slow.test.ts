@@ -156,12 +156,12 @@ describe('Ingresses', () => {
     ];
     const own = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 2 });
     fc.assert(
-      fc.property(own, fc.array(path, { minLength: 1, maxLength: 2 }), fc.nat(), (names, stated, how) => {
+      fc.property(own, fc.array(path, { minLength: 1, maxLength: 2 }), fc.nat(), (names, configured, how) => {
         const worlds = names.map((name, i) =>
           rawObject(
             'Ingress',
             name,
-            { rules: [{ host: `${name}.io`, http: { paths: stated } }] },
+            { rules: [{ host: `${name}.io`, http: { paths: configured } }] },
             { namespace: i % 2 === 0 ? 'n' : 'm' },
           ),
         );
@@ -208,7 +208,7 @@ describe('Ingresses', () => {
   });
 });
 
-interface Stated {
+interface Configured {
   readonly host?: string;
   readonly http: { readonly paths: readonly { path: string; pathType: string; backend: Backend }[] };
 }
@@ -222,10 +222,11 @@ interface Backend {
  */
 function referenceMatch(ingresses: readonly RawObject[], host: string, target: string): string {
   const byAge = ingresses.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
-  const rulesOf = (one: RawObject): readonly Stated[] => one.spec['rules'] as Stated[];
+  const rulesOf = (one: RawObject): readonly Configured[] => one.spec['rules'] as Configured[];
   const wildcard = `*${host.slice(host.indexOf('.'))}`;
-  const has = (one: RawObject, stated: string): boolean =>
-    rulesOf(one).some((each) => each.host === stated) || (stated === '' && one.spec['defaultBackend'] !== undefined);
+  const has = (one: RawObject, configured: string): boolean =>
+    rulesOf(one).some((each) => each.host === configured) ||
+    (configured === '' && one.spec['defaultBackend'] !== undefined);
   const chosen = [host, wildcard, ''].find((each) => byAge.some((one) => has(one, each)));
   if (chosen === undefined) return '404';
   const found = byAge.flatMap((one) =>

@@ -133,8 +133,8 @@ describe('the response of a backend has to begin', () => {
     ['at any time when that is none', {}, '0s', 0],
     ['at any time for gRPC, whose calls have deadlines of their own', { appProtocol: 'grpc' }, null, 0],
     ['within the time stated for gRPC', { appProtocol: 'grpc' }, '5s', 5000],
-  ])('%s', (_, port, stated, timeout) => {
-    const annotations = stated === null ? {} : { 'easegress.ingress.kubernetes.io/proxy-timeout': stated };
+  ])('%s', (_, port, configured, timeout) => {
+    const annotations = configured === null ? {} : { 'easegress.ingress.kubernetes.io/proxy-timeout': configured };
     const spec = { defaultBackend: backend };
     const objects = [
       rawObject('Ingress', 'a', spec, { annotations }),

@@ -382,8 +382,8 @@ function closedOwners(read: Reader, { object, source }: Parsed<'Ingress'>): Comp
   if (object === null || object.spec.closedHosts.length === 0) return [];
   const ingress = `${object.namespace}/${object.name}`;
   const claimant = { object: source.origin, createdAt: object.createdAt };
-  const stated = object.spec.closedHosts.flatMap(({ host }) => hostMatches(host));
-  const hosts = stated.filter((match) => mayHave(read, claimant, match));
+  const configured = object.spec.closedHosts.flatMap(({ host }) => hostMatches(host));
+  const hosts = configured.filter((match) => mayHave(read, claimant, match));
   const rules = inGroups(hosts).map((group: HostMatch[], index) => {
     const content: RuleContent = { hosts: group, ipFilter: null, paths: [{ ...openPath, pipeline: null }] };
     return emit('rule', `rule/Ingress/${ingress}/closed/${index}`, content, [source]);

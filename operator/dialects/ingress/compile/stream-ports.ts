@@ -33,19 +33,19 @@ export const defaultPortSettings = {
 
 export function streamPort(read: Reader, protocol: StreamProtocol, port: number): StreamPort {
   const fleet = read.get(fleetInput, '');
-  const stated = fleetStreamPort(read, protocol, port);
+  const configured = fleetStreamPort(read, protocol, port);
   const taken = (by: string): StreamPort => ({ unavailable: `port ${port} serves ${by}; choose another port` });
-  if (protocol === 'udp' && servesHttp3(read, port, stated?.bindPort)) return taken('HTTP/3');
+  if (protocol === 'udp' && servesHttp3(read, port, configured?.bindPort)) return taken('HTTP/3');
   if (protocol === 'tcp' && servesHttp(read, port)) return taken('HTTP');
   if (protocol === 'tcp' && fleet === null && read.get(mqttPortClaims, String(port)) !== null) return taken('MQTT');
-  if (fleet !== null && stated === undefined) {
+  if (fleet !== null && configured === undefined) {
     const line = `- {name: ${protocol}-${port}, port: ${port}, stream: ${protocol}}`;
     const unavailable = `proxies have no ${protocol.toUpperCase()} port ${port}; add \`${line}\` to \`proxy.ports\` in the values of the chart`;
     return { unavailable };
   }
-  const settings = portSettingsOf({ ...defaultPortSettings, ...stated });
+  const settings = portSettingsOf({ ...defaultPortSettings, ...configured });
   const unit = listenerOf(port, settings.address, `default/${protocol}`);
-  return { unit, content: streamListener(stated?.bindPort ?? port, settings, protocol) };
+  return { unit, content: streamListener(configured?.bindPort ?? port, settings, protocol) };
 }
 
 export function fleetStreamPort(read: Reader, protocol: StreamProtocol, port: number): FleetPort | undefined {

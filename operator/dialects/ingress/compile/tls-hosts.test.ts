@@ -193,15 +193,15 @@ describe('an Ingress with many rules and TLS entries', () => {
   ])('makes claims in proportion to its size, with entries %s', (_, entry) => {
     const many = Array.from({ length: 300 }, (_each, i) => i);
     const tls = many.map((i) => ({ ...entry(i), secretName: `s${i}` }));
-    const stated = ingress(
+    const configured = ingress(
       'a',
       1,
       many.map((i) => `a${i}.io`),
       tls,
     );
-    const claims = ingressClaims(parseObject(stated).value as TypedObject<'Ingress'>);
+    const claims = ingressClaims(parseObject(configured).value as TypedObject<'Ingress'>);
     const size = claims.reduce((sum, { value }) => sum + JSON.stringify(value).length, 0);
     expect(claims.length).toBeLessThan(1_600);
-    expect(size).toBeLessThan(3 * JSON.stringify(stated.spec).length);
+    expect(size).toBeLessThan(3 * JSON.stringify(configured.spec).length);
   });
 });

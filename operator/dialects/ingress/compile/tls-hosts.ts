@@ -8,7 +8,7 @@ interface TlsHosts {
   /** Hosts of the rules, without duplicates. */
   readonly ruled: readonly string[];
   /** Hosts and wildcards of all entries. */
-  readonly stated: ReadonlySet<string>;
+  readonly configured: ReadonlySet<string>;
   /** Hosts by name of their Secret. If several entries have the same host, the last one is used. */
   readonly bySecret: ReadonlyMap<string, readonly string[]>;
 }
@@ -29,8 +29,8 @@ export function certifiedHosts(spec: IngressSpec): ReadonlyMap<string, readonly 
 }
 
 export function coveredByTls(spec: IngressSpec, host: string): boolean {
-  const { stated } = read(spec);
-  return stated.has(host) || stated.has(wildcardOf(host));
+  const { configured } = read(spec);
+  return configured.has(host) || configured.has(wildcardOf(host));
 }
 
 /** The most Secrets to try for a host without a TLS entry. It is bounded because every such host tries each one. */
@@ -61,7 +61,7 @@ function read(spec: IngressSpec): TlsHosts {
 }
 
 /** `ruled` is only read for a TLS entry, so it can be empty here. */
-const withoutTls: TlsHosts = { ruled: [], stated: new Set(), bySecret: new Map() };
+const withoutTls: TlsHosts = { ruled: [], configured: new Set(), bySecret: new Map() };
 
 /** The tables of a small Ingress are rebuilt in microseconds, and would take more memory than the Ingress itself. */
 export function isWorthCaching({ rules, tls }: IngressSpec): boolean {
@@ -75,13 +75,13 @@ export function isWorthCaching({ rules, tls }: IngressSpec): boolean {
 
 function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   const ruled = [...new Set(rules.flatMap(({ host }) => (host === '' ? [] : [host])))];
-  const stated = new Set<string>();
+  const configured = new Set<string>();
   const secrets = new Map<string, string>();
   // The last entry without hosts replaces earlier ones.
   const forAll = tls.findLast(({ hosts, secretName }) => hosts.length === 0 && secretName !== '');
-  if (tls.some(({ hosts }) => hosts.length === 0)) for (const host of ruled) stated.add(host);
+  if (tls.some(({ hosts }) => hosts.length === 0)) for (const host of ruled) configured.add(host);
   for (const entry of tls) {
-    for (const host of entry.hosts) stated.add(host);
+    for (const host of entry.hosts) configured.add(host);
     if (entry.secretName === '') continue;
     const hosts = entry === forAll ? ruled : entry.hosts;
     for (const host of hosts) secrets.set(host, entry.secretName);
@@ -93,7 +93,7 @@ function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   const bySecret = new Map<string, string[]>();
   for (const { secretName } of tls) if (secretName !== '') bySecret.set(secretName, []);
   for (const [host, secret] of secrets) bySecret.get(secret)?.push(host);
-  return { ruled, stated, bySecret };
+  return { ruled, configured, bySecret };
 }
 
 export function wildcardOf(host: string): string {

@@ -138,9 +138,11 @@ describe('annotations of other controllers', () => {
     ['haproxy.org/server-ssl', 'true', true],
     ['haproxy.org/server-ssl', 'false', false],
     ['nginx.org/grpc-services', 'shop', true],
-  ])('%s: %s gets the advice to use `appProtocol` in the Service: %s', (name, value, told) => {
+  ])('%s: %s gets the advice to use `appProtocol` in the Service: %s', (name, value, reported) => {
     const [found] = readIngressAnnotations({ [name]: value }).findings;
-    expect(found?.message.includes(`use \`appProtocol\` for the port in the Service instead of ${name}`)).toBe(told);
+    expect(found?.message.includes(`use \`appProtocol\` for the port in the Service instead of ${name}`)).toBe(
+      reported,
+    );
   });
 
   it.each([
@@ -150,15 +152,15 @@ describe('annotations of other controllers', () => {
     [`${higress}rewrite-target`, '/v1/$1', 'rewrite-target: /v1`'],
     [`${higress}ssl-redirect`, 'false', 'ssl-redirect: "false"`'],
   ])('%s: %s is reported with its replacement, until that is set: %s', (name, value, remedy) => {
-    const told = `; use \`${ingressPrefix}${remedy} instead of ${name}`;
+    const reported = `; use \`${ingressPrefix}${remedy} instead of ${name}`;
     const messageOf = (annotations: Record<string, string>): string =>
       readIngressAnnotations(annotations)
         .findings.map(({ message }) => message)
         .join('\n');
-    expect(messageOf({ [name]: value })).toContain(told);
+    expect(messageOf({ [name]: value })).toContain(reported);
     const [own = ''] = /^[a-z-]+/.exec(remedy) ?? [];
-    const stated = { 'proxy-timeout': '5m', 'rewrite-target': '/v1', 'ssl-redirect': 'false' }[own] ?? '';
-    expect(messageOf({ [name]: value, [ingressPrefix + own]: stated })).not.toContain('instead of');
+    const configured = { 'proxy-timeout': '5m', 'rewrite-target': '/v1', 'ssl-redirect': 'false' }[own] ?? '';
+    expect(messageOf({ [name]: value, [ingressPrefix + own]: configured })).not.toContain('instead of');
   });
 
   it.each([

@@ -57,14 +57,14 @@ describe('an Ingress that exceeds its limits', () => {
 
   it('keeps each host once with all of its paths, and the catch-all host if a rule names none', () => {
     const http = (path: unknown, pathType: unknown) => ({ http: { paths: [{ path, pathType }, { path: 'x' }, 5] } });
-    const stated = [
+    const configured = [
       { host: 'A.t', ...http('/a', 'Exact') },
       { host: 'a.t', ...http('/b', 'ImplementationSpecific') },
       { host: 'a_b', ...http('/', 'Prefix') },
       { host: 7 },
       null,
     ];
-    const { value } = readIngress({ rules: [...stated, ...many(1000, () => ({ host: 'z.t' }))] }, {});
+    const { value } = readIngress({ rules: [...configured, ...many(1000, () => ({ host: 'z.t' }))] }, {});
     const paths = [
       { type: 'Exact', path: '/a' },
       { type: 'Prefix', path: '/b' },

@@ -43,8 +43,8 @@ export function readFilters(
   if (value === undefined) return none;
   const references = new Map<string, FilterReference>();
   for (const entry of value.match(/[^\s,]+/g) ?? ['']) {
-    const [stated = '', name = '', ...rest] = entry.split('/');
-    const kind = kinds.find((known) => known.toLowerCase() === stated.toLowerCase());
+    const [written = '', name = '', ...rest] = entry.split('/');
+    const kind = kinds.find((known) => known.toLowerCase() === written.toLowerCase());
     if (kind === undefined || !isObjectName(name) || rest.length > 0) {
       const remedy = 'list objects of this namespace with their kinds, as in `Pipeline/login, Filter/limit`';
       return invalid(filtersAnnotation, `has ${JSON.stringify(entry.slice(0, 80))}`, remedy);

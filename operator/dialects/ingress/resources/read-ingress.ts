@@ -64,15 +64,15 @@ export function readIngress(
   addAll(findings, replacedFindings(annotations));
   if (nginx !== null) addAll(findings, nginxFindings(nginx));
   const filters = readFilters(annotations, ignoredAnnotations(annotations), findings);
-  const stated = fields['defaultBackend'];
+  const configured = fields['defaultBackend'];
   // The translation is added afterwards, because caches depend on the identity of its parts.
   const plain = compactor.compact<IngressSpec>('Ingress', {
     className,
     legacyClass,
     defaultBackend:
-      stated === undefined
+      configured === undefined
         ? (crowded?.anyHost ?? null)
-        : toIngressBackend(stated, ['spec', 'defaultBackend'], findings),
+        : toIngressBackend(configured, ['spec', 'defaultBackend'], findings),
     tls: list(fields['tls']).map((entry, index) => readTls(mapping(entry), index, findings)),
     issued: isIssued(annotations),
     rules: list(fields['rules']).flatMap((rule, index) => readRule(mapping(rule), { index, nginx }, findings)),
@@ -84,7 +84,7 @@ export function readIngress(
     closed: read.closed || filters === null || nginx?.closed === true || crowded !== null,
   });
   const value = nginx === null ? plain : { ...plain, nginx };
-  if (value.rules.length === 0 && stated === undefined && !findings.some(isError)) {
+  if (value.rules.length === 0 && configured === undefined && !findings.some(isError)) {
     findings.push(invalidField(['spec'], 'the Ingress has neither `rules` nor `defaultBackend`; set one of them'));
   }
   if (nginx !== null && nginx.route.canary !== null)
@@ -125,10 +125,10 @@ function readClosed(rules: unknown): Closed {
   const room = new Map<string, number>();
   let anyHost: IngressBackend | null = null;
   for (const rule of list(rules)) {
-    const { host: stated = '' } = mapping(rule);
-    if (stated === '') anyHost = { kind: 'unreadable' };
-    if (typeof stated !== 'string' || !isHost(stated.toLowerCase())) continue;
-    const host = stated.toLowerCase();
+    const { host: configured = '' } = mapping(rule);
+    if (configured === '') anyHost = { kind: 'unreadable' };
+    if (typeof configured !== 'string' || !isHost(configured.toLowerCase())) continue;
+    const host = configured.toLowerCase();
     const paths = hosts.get(host) ?? [];
     hosts.set(host, paths);
     for (const each of pathsOfRule(rule)) {
@@ -152,10 +152,10 @@ interface Position {
 }
 
 function readRule(rule: Fields, { index, nginx }: Position, findings: Finding[]): IngressRule[] {
-  const stated = rule['host'];
+  const configured = rule['host'];
   const at = ['spec', 'rules', index];
-  if (stated !== undefined && typeof stated !== 'string') return [];
-  const host = (stated ?? '').toLowerCase();
+  if (configured !== undefined && typeof configured !== 'string') return [];
+  const host = (configured ?? '').toLowerCase();
   if (host !== '' && !isHost(host)) {
     const message = `\`host\` is ${JSON.stringify(host.slice(0, 80))}; expected ${nameFor(host)}`;
     findings.push(invalidField([...at, 'host'], message));
@@ -181,12 +181,12 @@ function readPath(
   { index, nginx, at }: Position & { readonly at: FieldPath },
   findings: Finding[],
 ): IngressPath[] {
-  const { path: stated = '', pathType } = fields;
-  if (typeof stated !== 'string') return [everyPath(index)];
+  const { path: configured = '', pathType } = fields;
+  if (typeof configured !== 'string') return [everyPath(index)];
   const backend = toIngressBackend(fields['backend'], [...at, 'backend'], findings);
   const type = pathType === 'Exact' ? 'Exact' : 'Prefix';
   // Kubernetes allows an empty path with ImplementationSpecific; it matches all paths.
-  const path = stated === '' ? '/' : stated;
+  const path = configured === '' ? '/' : configured;
   const fault = pathFault(path, pathType === 'ImplementationSpecific');
   if (fault !== null) {
     findings.push(invalidField([...at, 'path'], `\`path\` is ${JSON.stringify(path.slice(0, 80))}; expected ${fault}`));

@@ -32,10 +32,12 @@ export function knativeCertificates(
   }
   for (const [index, entry] of tls.slice(0, maxEntries).entries()) {
     const place = { object: origin, path: `spec.tls[${index}]` };
-    const stated = new Set(entry.hosts.map(hostName));
-    const hosts = publicHosts.filter((host) => stated.size === 0 || stated.has(host) || stated.has(wildcardOf(host)));
+    const configured = new Set(entry.hosts.map(hostName));
+    const hosts = publicHosts.filter(
+      (host) => configured.size === 0 || configured.has(host) || configured.has(wildcardOf(host)),
+    );
     if (hosts.length === 0) {
-      if ([...stated].some((host) => privateHosts.has(host))) {
+      if ([...configured].some((host) => privateHosts.has(host))) {
         const message =
           'the private gateway has no TLS port, so hosts inside the cluster are only served with plain HTTP';
         diagnostics.push(diagnostic('NotYetActive', origin, place.path, message));

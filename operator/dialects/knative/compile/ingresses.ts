@@ -56,8 +56,8 @@ function compileIngress(read: Reader, object: TypedObject<'KnativeIngress'>, sou
   const { spec, namespace, name, createdAt } = object;
   const routes = knativeRoutes(spec, namespace);
   const found = toDiagnostics(object, routes.findings);
-  const rules = routes.rules.flatMap((stated) => {
-    const { rule, diagnostics } = keptHosts(read, { object: source.origin, createdAt }, stated);
+  const rules = routes.rules.flatMap((configured) => {
+    const { rule, diagnostics } = keptHosts(read, { object: source.origin, createdAt }, configured);
     found.push(...diagnostics, ...portFindings(read, source, rule));
     if (rule.hosts.length === 0) return [];
     const each = rule.paths.map((path) => followed(read, source.origin, path));

@@ -85,22 +85,22 @@ export const managerCell: CellKind<Output> = {
 /** A manager serves its own namespace, and one in the operator's namespace serves all. Others need a ReferenceGrant. */
 export function managerFor(read: Reader, request: AutoCertRequest): TypedObject<'AutoCertManager'> | Diagnostic {
   const { origin } = request.source;
-  const { manager: stated, path } = request;
+  const { manager: configured, path } = request;
   const shared = read.get(operatorNamespace, '');
-  const [name = '', namespace] = stated.split('/', 2).toReversed();
+  const [name = '', namespace] = configured.split('/', 2).toReversed();
   if (namespace !== undefined && namespace !== shared) {
     const refused = refusal(read, origin, { kind: 'AutoCertManager', namespace, name }, { object: origin, path });
     if (refused !== null) return refused;
   }
   for (const each of namespace === undefined ? [origin.namespace, shared] : [namespace]) {
-    const chosen = stated === 'true' ? (read.get(managers, each)?.first()?.value ?? '') : name;
+    const chosen = configured === 'true' ? (read.get(managers, each)?.first()?.value ?? '') : name;
     const found = find(read, 'AutoCertManager', each, chosen)?.object ?? null;
     if (found !== null) return found;
   }
   const which =
-    stated === 'true'
+    configured === 'true'
       ? `no valid AutoCertManager in namespace ${origin.namespace}`
-      : `no valid AutoCertManager ${stated}`;
+      : `no valid AutoCertManager ${configured}`;
   const chart = sharedObjectHint(read, 'acme.enabled');
   return diagnostic('AutoCertUnavailable', origin, path, `there is ${which}; create one with your \`email\`${chart}`);
 }

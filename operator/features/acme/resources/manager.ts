@@ -132,13 +132,13 @@ export const managerKind = {
   ],
 } as const satisfies ResourceKind;
 
-export function readManager(stated: Mapping): Reading<ManagerSpec> {
-  const foreign = entries(stated['domains']).flatMap(({ dnsProvider }, index) => {
+export function readManager(configured: Mapping): Reading<ManagerSpec> {
+  const foreign = entries(configured['domains']).flatMap(({ dnsProvider }, index) => {
     const name = unsupportedProviders.find((known) => known === mappingOf(dnsProvider)['name']);
     const message = `the DNS provider ${name} is not supported; use \`rfc2136\`, or let cert-manager get this certificate and name its Secret in \`certificateRefs\``;
     return name === undefined ? [] : [invalidField(['spec', 'domains', index, 'dnsProvider', 'name'], message)];
   });
   if (foreign.length > 0) return { value: null, findings: foreign };
-  const { value, findings } = readFields(managerSchema, stated, { at: ['spec'] });
+  const { value, findings } = readFields(managerSchema, configured, { at: ['spec'] });
   return { value: findings.some(isError) ? null : value, findings };
 }

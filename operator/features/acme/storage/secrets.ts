@@ -51,7 +51,7 @@ export class SecretStorage implements Storage, Disposable {
       labels: `${label}=${release}`,
       metadataOnly: false,
       keep: (object) => object,
-      tell: (changes) => {
+      onChange: (changes) => {
         for (const each of changes) if (each.type === 'upsert') labelForBackup(each.value, this.path, deps);
         changed(
           changes.map((each) => (each.type === 'upsert' ? this.cacheSecret(each.value) : this.forgetSecret(each.key))),

@@ -95,8 +95,8 @@ function findDuplicateKeys(
 export const expansion: FilterExpansion = {
   kind: aiGatewayProxySchema.kind,
   expand(read, fields, place) {
-    const { controller: stated, middlewares: _, ...own } = fields;
-    const found = controllerFor(read, textOf(stated), { ...place, path: `${place.path}.controller` });
+    const { controller: configured, middlewares: _, ...own } = fields;
+    const found = controllerFor(read, textOf(configured), { ...place, path: `${place.path}.controller` });
     if ('code' in found) return { missing: found };
     const { source, object } = found;
     const controller = `${source.origin.namespace}/${source.origin.name}`;
@@ -139,10 +139,10 @@ export const expansion: FilterExpansion = {
 };
 
 /** A controller serves its own namespace, and one in the operator's namespace serves all. Others need a ReferenceGrant. */
-function controllerFor(read: Reader, stated: string, place: Place): Parsed<typeof kind> | Diagnostic {
+function controllerFor(read: Reader, configured: string, place: Place): Parsed<typeof kind> | Diagnostic {
   const { object, path } = place;
   const shared = read.get(operatorNamespace, '');
-  const [name = '', namespace] = stated.split('/', 2).toReversed();
+  const [name = '', namespace] = configured.split('/', 2).toReversed();
   const refused =
     namespace === undefined || namespace === shared ? null : refusal(read, object, { kind, namespace, name }, place);
   if (refused !== null) return refused;
@@ -150,7 +150,7 @@ function controllerFor(read: Reader, stated: string, place: Place): Parsed<typeo
     const found = find(read, kind, each, name || (read.get(controllers, each)?.first()?.value ?? ''));
     if (found !== null) return found;
   }
-  const which = `${kind} ${stated || `in namespace ${object.namespace}`}`;
+  const which = `${kind} ${configured || `in namespace ${object.namespace}`}`;
   const chart = sharedObjectHint(read, 'aiGateway.enabled');
   return diagnostic(
     'ControllerNotFound',

@@ -69,8 +69,8 @@ export function isInvalid({ className, providers }: ControllerSpec): boolean {
   return className === invalidController.className && providers.length === 0;
 }
 
-export function readController(stated: Mapping): Reading<ControllerSpec> {
-  const { value, findings: found } = readFields(controllerSchema, stated, { at: ['spec'] });
+export function readController(configured: Mapping): Reading<ControllerSpec> {
+  const { value, findings: found } = readFields(controllerSchema, configured, { at: ['spec'] });
   const findings = [...found, ...(value === null ? [] : faultsOf(value))];
   return { value: findings.some(isError) ? invalidController : value, findings };
 }

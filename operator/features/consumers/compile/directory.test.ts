@@ -20,8 +20,8 @@ it.each([
   ['`expires`', consumer('a', { keys: [keyOf('a', { expire: '2020-01-01' })] })],
   ['`plan`', consumer('a', { plans: 'free' })],
   ['`requestsPerDay`', object('Plan', 'a', { quota: { requestPerDay: 1 } })],
-])('admits nobody, and says %s', async (message, stated) => {
-  const { out, err } = await runCommand(compileCommand, ['-'], manifest(api, stated));
+])('admits nobody, and says %s', async (message, configured) => {
+  const { out, err } = await runCommand(compileCommand, ['-'], manifest(api, configured));
   expect(err).toContain(message);
   expect(out).not.toContain('digest');
   expect(err).not.toContain('canary');

@@ -90,11 +90,11 @@ const directoryCell: CellKind<Output> = {
   level: levels.objects,
   same: sameOutput,
   compute(namespace, read) {
-    const stated = Array.from(read.get(plans, namespace)?.entries() ?? [], ([, plan]) => plan);
+    const configured = Array.from(read.get(plans, namespace)?.entries() ?? [], ([, plan]) => plan);
     const directory = directoryPrefix + namespace;
     const shards = read.get(shardsCell, namespace).map((key) => directoryPrefix + key);
-    const content = { directory, plans: stated.map((plan) => plan.content), shards, consumers: [] };
-    const sources = [namespaceSource(namespace), ...stated.map(({ source }) => source)] as const;
+    const content = { directory, plans: configured.map((plan) => plan.content), shards, consumers: [] };
+    const sources = [namespaceSource(namespace), ...configured.map(({ source }) => source)] as const;
     return { units: [emit('consumers', directory, content, sources)], diagnostics: [] };
   },
 };

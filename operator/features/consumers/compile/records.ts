@@ -10,7 +10,7 @@ import {
   type ConsumerContent,
   keyDigest,
   type PlanContent,
-  statedLimits,
+  configuredLimits,
 } from '#proxy/common/contract/units/consumers-unit.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -41,8 +41,8 @@ export const recordCell: CellKind<ConsumerRecord> = {
       return { content: null, findings: [diagnostic('InvalidName', origin, '', message)] };
     }
     const findings: Diagnostic[] = [];
-    const { budget, keys: stated, ...fields } = spec;
-    const keys = stated.flatMap((one, index) => {
+    const { budget, keys: configured, ...fields } = spec;
+    const keys = configured.flatMap((one, index) => {
       const digests = digestsOf(read, one, namespace);
       if (typeof digests !== 'string')
         return digests.map((digest) =>
@@ -93,7 +93,7 @@ function digestsOf(
 export function planContentOf({ name, spec: { rate, quota } }: TypedObject<'Plan'>): PlanContent {
   return {
     name,
-    quota: statedLimits({ day: quota?.requestsPerDay, month: quota?.requestsPerMonth }),
+    quota: configuredLimits({ day: quota?.requestsPerDay, month: quota?.requestsPerMonth }),
     ...(rate && { rate: { requests: rate.requests, periodMs: Math.round(durationMs(rate.per)) } }),
   };
 }

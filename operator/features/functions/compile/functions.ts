@@ -95,9 +95,9 @@ function asRouteConflict(found: Diagnostic): Diagnostic {
 
 /** Empty if older members own the path for all of the function's methods. */
 function ownPath(object: FunctionObject, { lost }: HostMember, base: PathContent): PathContent[] {
-  const { pathType, stripPrefix, methods: stated } = object.spec.route;
-  const methods = stated.filter((method) => lost[method] === undefined);
-  if (stated.length === 0 ? lost[''] !== undefined : methods.length === 0) return [];
+  const { pathType, stripPrefix, methods: configured } = object.spec.route;
+  const methods = configured.filter((method) => lost[method] === undefined);
+  if (configured.length === 0 ? lost[''] !== undefined : methods.length === 0) return [];
   const path = routePath(object);
   const match = pathType === 'Exact' ? { path } : { pathPrefix: path };
   const rewriteTarget = stripPrefix && path !== '/' ? '/' : '';

@@ -43,8 +43,8 @@ export function routePipeline(read: Reader, route: FunctionRoute, source: Source
   const content = joined(before?.content, withMethods(own.unit.content, route));
   const whole = emit('pipeline', name, content, before === null ? [source] : [source, before.source]);
   if (!isTooLarge(whole)) return { name, units: [whole, ...pools], diagnostics };
-  const stated = { what: 'the pipeline, with the call of the function,', remedy: 'shorten it' };
-  return closed([...diagnostics, sizeFinding(whole, { object: origin, path: referencePath }, stated)]);
+  const wording = { what: 'the pipeline, with the call of the function,', remedy: 'shorten it' };
+  return closed([...diagnostics, sizeFinding(whole, { object: origin, path: referencePath }, wording)]);
 }
 
 function closed(diagnostics: readonly Diagnostic[]): RoutePipeline {

@@ -67,10 +67,10 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
     };
     const source = { origin, inputs: digest([inputs, template, values, called.has(revision)]) };
     const made = emit('function', functionUnitName(namespace, revision), content, [source]);
-    const stated = { what: 'the code with its environment', remedy: 'use fewer or shorter variables' };
+    const wording = { what: 'the code with its environment', remedy: 'use fewer or shorter variables' };
     // A bundle has a limit of its own, and is sent in pieces.
     const counted = { ...made, bytes: made.bytes - (template.source?.gzip?.length ?? 0) };
-    if (isTooLarge(counted)) diagnostics.push(sizeFinding(counted, { object: origin, path: 'spec.env' }, stated));
+    if (isTooLarge(counted)) diagnostics.push(sizeFinding(counted, { object: origin, path: 'spec.env' }, wording));
     else units.push(made);
   }
   return { units, diagnostics };

@@ -46,11 +46,11 @@ export class Autoscaler {
     if (demand !== undefined) this.activeAt = Math.max(this.activeAt, now - demand.idleMs);
   }
 
-  /** `heardMs`: for how long all proxies have been reporting; 0 if one is silent. */
-  replicas(now: number, { current, heardMs }: { current: number; heardMs: number }, policy: ScalePolicy): number {
+  /** `observedMs`: for how long all proxies have been reporting; 0 if one is silent. */
+  replicas(now: number, { current, observedMs }: { current: number; observedMs: number }, policy: ScalePolicy): number {
     const { min, max, windowMs, idleMs } = policy;
     const within = (replicas: number): number => Math.max(min, Math.min(max, replicas));
-    const knownMs = Math.min(heardMs, now - this.since);
+    const knownMs = Math.min(observedMs, now - this.since);
     this.peaks = this.peaks.filter(({ at }, index, all) => now - at < windowMs || index === all.length - 1);
     if (!this.active && knownMs > 0 && Math.min(knownMs, now - this.activeAt) >= idleMs) {
       this.peaks = [];

@@ -124,8 +124,9 @@ export function knativeServiceOf(running: Running): Manifest {
   const isLocal = /^svc(\.|$)/.test(spec.knative.hostSuffix);
   const labels = { ...labelsOf(running), ...(isLocal ? { 'networking.knative.dev/visibility': 'cluster-local' } : {}) };
   const metadata = { annotations: scaleAnnotationsOf(spec) };
-  const stated: FunctionSpec['traffic'] = spec.traffic.length === 0 ? [{ latest: true, percent: 100 }] : spec.traffic;
-  const traffic = stated.map(({ revision, latest, percent, tag }) => ({
+  const configured: FunctionSpec['traffic'] =
+    spec.traffic.length === 0 ? [{ latest: true, percent: 100 }] : spec.traffic;
+  const traffic = configured.map(({ revision, latest, percent, tag }) => ({
     revisionName: revision,
     latestRevision: latest,
     percent,

@@ -87,8 +87,8 @@ export function latestReady(revisions: readonly Revision[]): Revision | undefine
 }
 
 export function trafficOf({ traffic }: FunctionSpec, revisions: readonly Revision[]): TrafficShare[] {
-  const stated: FunctionSpec['traffic'] = traffic.length === 0 ? [{ latest: true, percent: 100 }] : traffic;
-  const shares = stated.flatMap((entry) =>
+  const configured: FunctionSpec['traffic'] = traffic.length === 0 ? [{ latest: true, percent: 100 }] : traffic;
+  const shares = configured.flatMap((entry) =>
     sharesOf([entry], revisions.toReversed()).map(({ name, percent, tags: [tag] }) => ({
       revision: name,
       latest: name !== entry.revision,

@@ -33,7 +33,7 @@ function scaled(start: number, changes: Partial<ScalePolicy> = {}) {
     const own = demand === undefined ? {} : { 'shop/f-00001': { ...noDemand, ...demand } };
     for (let ms = 0; ms < seconds * 1000; ms += 200) {
       clock.advance(200);
-      scaling.hear({ fleet, proxies, values: { '': { ...noDemand, idleMs: heartbeatMs }, ...own } });
+      scaling.onReport({ fleet, proxies, values: { '': { ...noDemand, idleMs: heartbeatMs }, ...own } });
     }
     return replicas();
   };

@@ -25,7 +25,7 @@ interface Scaled extends ScaledRevision {
   readonly autoscaler: Autoscaler;
   wanted: number;
   /** The last period in which reports were complete, apart from short gaps. */
-  heard: { readonly from: number; readonly until: number } | null;
+  observed: { readonly from: number; readonly until: number } | null;
 }
 
 export interface ScalingDeps {
@@ -55,7 +55,7 @@ export class Scaling {
       const former = this.functions.get(key)?.get(labels.revision);
       if (former !== undefined && sameValue(former.policy, policy)) return [labels.revision, former];
       const wanted = Math.max(policy.min, Math.min(policy.max, former?.wanted ?? start));
-      return [labels.revision, { ...revision, autoscaler: new Autoscaler(now), wanted, heard: null }];
+      return [labels.revision, { ...revision, autoscaler: new Autoscaler(now), wanted, observed: null }];
     });
     if (planned.length === 0) this.functions.delete(key);
     else this.functions.set(key, new Map(planned));
@@ -67,7 +67,7 @@ export class Scaling {
     this.fleets.clear();
   }
 
-  hear({ fleet, values, proxies }: DemandReport): void {
+  onReport({ fleet, values, proxies }: DemandReport): void {
     const { deps } = this;
     // Runners execute the code of tenants, who must not scale the functions of others.
     if (isRunner(fleet.split('\n'))) return;
@@ -84,23 +84,24 @@ export class Scaling {
     }
   }
 
-  *all(): Generator<Pick<Scaled, 'labels' | 'wanted' | 'heard'>> {
+  *all(): Generator<Pick<Scaled, 'labels' | 'wanted' | 'observed'>> {
     for (const revisions of this.functions.values()) yield* revisions.values();
   }
 
   blocked(): number {
     const now = this.deps.clock.now();
-    const silent = ({ heard }: Pick<Scaled, 'heard'>): boolean => heard === null || now - heard.until >= silentAfterMs;
+    const silent = ({ observed }: Pick<Scaled, 'observed'>): boolean =>
+      observed === null || now - observed.until >= silentAfterMs;
     return [...this.all()].filter((scaled) => scaled.wanted > 0 && silent(scaled)).length;
   }
 
   /** Returns whether the number of replicas has changed. */
   private decide(scaled: Scaled, now: number, isComplete: boolean): boolean {
-    const { autoscaler, policy, labels, heard, wanted: current } = scaled;
-    const from = heard === null || now - heard.until >= silentAfterMs ? now : heard.from;
-    if (isComplete) scaled.heard = { from, until: now };
+    const { autoscaler, policy, labels, observed, wanted: current } = scaled;
+    const from = observed === null || now - observed.until >= silentAfterMs ? now : observed.from;
+    if (isComplete) scaled.observed = { from, until: now };
     autoscaler.record(now, this.demandFor(demandKey(labels.namespace, labels.revision)), policy);
-    scaled.wanted = autoscaler.replicas(now, { current, heardMs: isComplete ? now - from : 0 }, policy);
+    scaled.wanted = autoscaler.replicas(now, { current, observedMs: isComplete ? now - from : 0 }, policy);
     if (scaled.wanted !== current) this.decisions[scaled.wanted > current ? 'up' : 'down']++;
     return scaled.wanted !== current;
   }

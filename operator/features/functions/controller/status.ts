@@ -148,12 +148,12 @@ export function functionSummary({ conditions, fields }: ObjectStatus): string | 
   const { url, latestReadyRevision: revision, state } = fields ?? {};
   if (state === 'inactive') return 'stopped';
   const own = conditions.filter(({ type }) => type === conditionTypes.accepted || type === conditionTypes.resolvedRefs);
-  const told = [conditionsSummary(own)].filter((text) => text !== '');
+  const texts = [conditionsSummary(own)].filter((text) => text !== '');
   const at = typeof url === 'string' ? ` at ${url}` : '';
-  if (ready.status === 'True') return [...told, `live${at}, revision ${String(revision)}`].join('; ');
+  if (ready.status === 'True') return [...texts, `live${at}, revision ${String(revision)}`].join('; ');
   if (own.every(({ status }) => status === 'True')) {
-    told.push(`${ready.status === 'False' ? `not ready (${ready.reason})` : 'deploying'}, ${ready.message}`);
+    texts.push(`${ready.status === 'False' ? `not ready (${ready.reason})` : 'deploying'}, ${ready.message}`);
   }
-  if (typeof revision === 'string') told.push(`last ready revision: ${revision}`);
-  return told.join('; ');
+  if (typeof revision === 'string') texts.push(`last ready revision: ${revision}`);
+  return texts.join('; ');
 }

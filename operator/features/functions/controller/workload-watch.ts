@@ -93,7 +93,7 @@ export class WorkloadWatch implements AsyncDisposable {
       labels: functionLabel,
       metadataOnly: false,
       keep: (object) => readWorkload(kind, object),
-      tell: (changes) => this.take(kind, changes),
+      onChange: (changes) => this.take(kind, changes),
       restored: () => this.forgetVersions(one),
       listed: () => {
         if (!one.listed) this.deps.changed();

@@ -11,18 +11,18 @@ import { functionSpecSchema, routeSchema, type FunctionFields, type FunctionSpec
 import { containerFields, functionRuntimes, templateSchema, type FunctionTemplate } from './template.ts';
 import { readFields } from '#operator/resources/validation/read-fields.ts';
 
-type Stated = Readonly<Record<string, unknown>>;
+type Configured = Readonly<Record<string, unknown>>;
 
-export function readFunction(raw: Stated, name: string): Reading<FunctionSpec> {
+export function readFunction(raw: Configured, name: string): Reading<FunctionSpec> {
   const { value, cleaned, findings: found } = readFields(functionSpecSchema, raw, { at: ['spec'] });
   const findings = found.map(withCounterpart);
   // The input is a mapping, so the cleaned value is one too.
-  const stated = cleaned as Stated;
-  if (value === null) return { value: closedFunction(stated), findings };
+  const configured = cleaned as Configured;
+  if (value === null) return { value: closedFunction(configured), findings };
   const all = [
     ...findings,
     ...[nameRules, runtimeRules, envRules, scaleRules, callRules, switchRules, trafficRules].flatMap((rules) => [
-      ...rules(value, { stated, name }),
+      ...rules(value, { configured, name }),
     ]),
   ];
   const code = value.runtime === 'inline' ? value.source?.inline : undefined;
@@ -41,9 +41,9 @@ export function templateOf(spec: FunctionSpec, referenced: ReadSource = ''): Fun
 }
 
 /** Keeps the valid hosts and the path. Null if it is unclear which requests the function was meant to get. */
-function closedFunction({ className, runtime, route = {} }: Stated): FunctionSpec | null {
+function closedFunction({ className, runtime, route = {} }: Configured): FunctionSpec | null {
   if (typeof route !== 'object' || route === null) return null;
-  const { hosts = [], path, pathType, visibility }: Stated = { ...route };
+  const { hosts = [], path, pathType, visibility }: Configured = { ...route };
   const { shape } = routeSchema;
   const listed: readonly unknown[] = Array.isArray(hosts) ? hosts : [hosts];
   const valid = listed.filter((host) => shape.hosts.safeParse([host]).success).slice(0, 32);
@@ -63,7 +63,7 @@ function closedFunction({ className, runtime, route = {} }: Stated): FunctionSpe
 
 interface Around {
   /** The fields as written, without defaults. */
-  readonly stated: Stated;
+  readonly configured: Configured;
   readonly name: string;
 }
 
@@ -91,10 +91,10 @@ function* nameRules({ runtime }: FunctionFields, { name }: Around): Generator<Fi
   yield { code: 'InvalidName', path: ['metadata', 'name'], message };
 }
 
-function* runtimeRules(spec: FunctionFields, { stated }: Around): Generator<Finding> {
+function* runtimeRules(spec: FunctionFields, { configured }: Around): Generator<Finding> {
   const { runtime, source, image, resources } = spec;
   const why = `with \`runtime: ${runtime}\``;
-  if (runtime !== 'knative' && stated['knative'] !== undefined) yield ignored(['knative'], why);
+  if (runtime !== 'knative' && configured['knative'] !== undefined) yield ignored(['knative'], why);
   if (runtime === 'inline') {
     if (Object.keys(source ?? {}).length !== 1) {
       yield invalid(
@@ -102,7 +102,7 @@ function* runtimeRules(spec: FunctionFields, { stated }: Around): Generator<Find
         'an inline function needs its code in `source.inline`, `source.file` or `source.configMapRef`; set one of them',
       );
     }
-    for (const field of Object.keys(containerFields)) if (stated[field] !== undefined) yield ignored([field], why);
+    for (const field of Object.keys(containerFields)) if (configured[field] !== undefined) yield ignored([field], why);
     if (resources.requests !== undefined) yield ignored(['resources', 'requests'], why);
     for (const limit of Object.keys(resources.limits ?? {})) {
       if (limit !== 'memory') yield ignored(['resources', 'limits', limit], why);
@@ -149,7 +149,7 @@ function* envRules({ runtime, env, envFrom }: FunctionFields): Generator<Finding
   }
 }
 
-function* scaleRules({ runtime, scale, resources }: FunctionFields, { stated }: Around): Generator<Finding> {
+function* scaleRules({ runtime, scale, resources }: FunctionFields, { configured }: Around): Generator<Finding> {
   const { min, max, metric } = scale;
   const wrong = (field: string, message: string): Finding => ({
     code: 'InvalidScale',
@@ -165,7 +165,7 @@ function* scaleRules({ runtime, scale, resources }: FunctionFields, { stated }: 
   } else if (metric === 'cpu' && (resources.requests?.['cpu'] ?? resources.limits?.['cpu']) === undefined) {
     yield wrong('metric', 'CPU use is measured as a share of `resources.requests.cpu`, which is missing; set it');
   }
-  for (const field of Object.keys(stated['scale'] ?? {})) {
+  for (const field of Object.keys(configured['scale'] ?? {})) {
     if (metric === 'cpu' && field === 'idleTimeout') yield ignored(['scale', field], 'with `metric: cpu`');
     if (runtime === 'inline' && (field === 'window' || field === 'initial'))
       yield ignored(['scale', field], 'with `runtime: inline`');
@@ -174,7 +174,7 @@ function* scaleRules({ runtime, scale, resources }: FunctionFields, { stated }: 
 
 const maxCallMs = 15 * 60_000;
 
-function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding> {
+function* callRules(spec: FunctionFields, { configured }: Around): Generator<Finding> {
   const timeout = parseDuration(spec.timeout) ?? 0;
   if (timeout === 0 || timeout > maxCallMs) {
     yield invalid(
@@ -186,7 +186,7 @@ function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding
   if (tls !== undefined && (hosts.length === 0 || visibility !== 'public')) {
     yield invalid(['route', 'tls'], 'a certificate needs a public route with `hosts`; set them, or remove `tls`');
   }
-  for (const field of visibility === 'none' ? Object.keys(stated['route'] ?? {}) : []) {
+  for (const field of visibility === 'none' ? Object.keys(configured['route'] ?? {}) : []) {
     const why = 'with `visibility: none`';
     if (field === 'pipelineRef')
       yield invalid(
@@ -216,12 +216,12 @@ function* callRules(spec: FunctionFields, { stated }: Around): Generator<Finding
 }
 
 /** Checks the settings of features that are off by default. They may stay if the feature is explicitly disabled. */
-function* switchRules(_: FunctionFields, { stated }: Around): Generator<Finding> {
+function* switchRules(_: FunctionFields, { configured }: Around): Generator<Finding> {
   for (const [group, toggle, remedy] of [
     ['async', 'enabled', 'add `enabled: true`'],
     ['retry', 'maxAttempts', 'add `maxAttempts: 2` or more'],
   ] as const) {
-    const fields = Object.keys(stated[group] ?? {});
+    const fields = Object.keys(configured[group] ?? {});
     if (fields.includes(toggle)) continue;
     for (const field of fields) yield ignored([group, field], `without \`${toggle}\``, remedy);
   }

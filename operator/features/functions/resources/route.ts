@@ -26,16 +26,16 @@ export function routePath({ namespace, name, spec }: Routed): string {
 export function routeHosts({ spec: { route, traffic } }: Pick<Routed, 'spec'>): readonly FunctionHost[] {
   if (route.visibility === 'none') return [];
   if (route.hosts.length === 0) return [{ host: '*', tag: '', field: 'spec.route' }];
-  const stated = route.hosts.map((host, index) => ({
+  const configured = route.hosts.map((host, index) => ({
     host: hostName(host),
     tag: '',
     field: `spec.route.hosts[${index}]`,
   }));
-  const exact = stated.filter(({ host }) => !host.startsWith('*'));
+  const exact = configured.filter(({ host }) => !host.startsWith('*'));
   const tagged = traffic.flatMap(({ tag }, index) =>
     tag === undefined
       ? []
       : exact.map(({ host }) => ({ host: `${tag}-${host}`, tag, field: `spec.traffic[${index}].tag` })),
   );
-  return [...Map.groupBy([...stated, ...tagged], ({ host }) => host).values()].flatMap((same) => same.slice(0, 1));
+  return [...Map.groupBy([...configured, ...tagged], ({ host }) => host).values()].flatMap((same) => same.slice(0, 1));
 }

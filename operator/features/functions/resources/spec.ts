@@ -30,8 +30,8 @@ const destinationField = text('Host and port. The host may be a wildcard for one
 const streamIdleField = durationField(
   'Ends a response body after this long without data. `timeout` then only applies until the response starts.',
 ).refine(
-  (stated) => {
-    const ms = parseDuration(stated);
+  (configured) => {
+    const ms = parseDuration(configured);
     return ms === null || (ms !== 0 && ms <= 24 * 3_600_000);
   },
   { error: 'more than `0s` and at most `24h`' },

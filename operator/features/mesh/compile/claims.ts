@@ -79,8 +79,8 @@ export function* meshClaims(object: TypedObject, origin: Origin): Generator<Mesh
   if (object.kind !== 'ServiceMesh') return;
   const { services, canaries, canaryHeader, mtls } = object.spec;
   for (const service of services) {
-    const stated = { service, mode: mtls.mode, canaryHeader };
-    const value = { ...stated, source: { origin, inputs: digest(stated) } };
+    const configured = { service, mode: mtls.mode, canaryHeader };
+    const value = { ...configured, source: { origin, inputs: digest(configured) } };
     yield { kind: meshServices, key: `${namespace}/${service.name}`, member: age, value };
     yield { kind: meshEntries, key: namespace, member: `${service.name} ${age}`, value: entryOf(service, namespace) };
   }

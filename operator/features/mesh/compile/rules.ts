@@ -48,8 +48,8 @@ export const meshRuleCell: CellKind<MeshRule> = {
     const paths = [...orderedPaths(routes), { ...openPath, pipeline: unmatched.name }];
     const whole = rule(paths, [source, ...routes.map((route) => route.source)]);
     if (!isTooLarge(whole)) return { units: [whole, ...unmatched.units], diagnostics: [] };
-    const stated = { what: `the rule for all routes of service ${name}`, remedy: 'use fewer matches or backends' };
-    const excess = sizeFinding(whole, { object: source.origin, path: '' }, stated);
+    const wording = { what: `the rule for all routes of service ${name}`, remedy: 'use fewer matches or backends' };
+    const excess = sizeFinding(whole, { object: source.origin, path: '' }, wording);
     return { units: [rule([openPath], [source])], diagnostics: [], excess };
   },
 };

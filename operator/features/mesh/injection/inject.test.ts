@@ -9,7 +9,7 @@ import { sidecarOptionsSchema } from './options.ts';
 const resources = { requests: { cpu: '50m', memory: '96Mi' }, limits: { memory: '512Mi' } };
 const options = sidecarOptionsSchema.parse({ operator: 'operator.test:9443', image: 'easegress:1', resources });
 
-interface Stated {
+interface Configured {
   readonly service?: string;
   readonly namespace?: string;
   /** Keys are given without their prefix. */
@@ -18,20 +18,20 @@ interface Stated {
   readonly spec?: object;
 }
 
-function review(stated: Stated = {}): Verdict {
-  const { service = 'orders', namespace = 'shop', annotations = {}, ports = [{ containerPort: 8080 }] } = stated;
+function review(configured: Configured = {}): Verdict {
+  const { service = 'orders', namespace = 'shop', annotations = {}, ports = [{ containerPort: 8080 }] } = configured;
   const metadata = {
     labels: { [meshServiceLabel]: service },
     annotations: Object.fromEntries(Object.entries(annotations).map(([name, text]) => [annotationPrefix + name, text])),
   };
-  const object = { metadata, spec: { containers: [{ name: 'app', ports }], ...stated.spec } };
+  const object = { metadata, spec: { containers: [{ name: 'app', ports }], ...configured.spec } };
   const kind = { group: '', version: 'v1', kind: 'Pod' };
   const request = { uid: '1', kind, subResource: '', operation: 'CREATE' as const, name: '', namespace, object };
   return inject(request, { options, className: 'easegress', ca: 'CA' });
 }
 
-function sidecarOf(stated: Stated = {}): { args: string[]; env: object[]; resources: object } {
-  return [review(stated).patch?.[0]?.value].flat()[0] as ReturnType<typeof sidecarOf>;
+function sidecarOf(configured: Configured = {}): { args: string[]; env: object[]; resources: object } {
+  return [review(configured).patch?.[0]?.value].flat()[0] as ReturnType<typeof sidecarOf>;
 }
 
 describe('the port of the application', () => {
@@ -41,14 +41,14 @@ describe('the port of the application', () => {
     { containerPort: 8080, name: 'http' },
   ];
 
-  it.each<[string, Stated, number]>([
+  it.each<[string, Configured, number]>([
     ['the one named http', { ports }, 8080],
     ['else the first TCP port', { ports: ports.slice(0, 2) }, 9090],
     ['the name in the annotation', { ports, annotations: { port: 'metrics' } }, 9090],
     ['the number in the annotation', { ports: [], annotations: { port: '3000' } }, 3000],
     ['none for a Pod that only makes calls', { ports: [], annotations: { port: 'none' } }, 0],
-  ])('is %s', (_what, stated, port) => {
-    expect(sidecarOf(stated).args).toContain(`--port=${port}`);
+  ])('is %s', (_what, configured, port) => {
+    expect(sidecarOf(configured).args).toContain(`--port=${port}`);
   });
 });
 
@@ -71,7 +71,7 @@ it('the sidecar shares the resources of the Pod, unless annotations give it its 
   });
 });
 
-it.each<[string, Stated, string]>([
+it.each<[string, Configured, string]>([
   [
     'an address outside the Pod',
     { annotations: { 'application-host': '192.0.2.1' } },
@@ -87,19 +87,19 @@ it.each<[string, Stated, string]>([
   ['memory without a unit', { annotations: { 'memory-limit': '256' } }, 'such as `256Mi`'],
   ['a variable in an annotation', { annotations: { 'log-level': '$(POD_NAME)' } }, 'expected `error`'],
   ['a container with the name of the sidecar', { spec: { containers: [{ name: 'easegress-sidecar' }] } }, 'rename it'],
-])('refuses a Pod with %s', (_what, stated, text) => {
-  const { errors, code, patch } = review(stated);
+])('refuses a Pod with %s', (_what, configured, text) => {
+  const { errors, code, patch } = review(configured);
   expect(errors.map(({ field, message }) => `${field}: ${message}`).join('\n')).toContain(text);
   expect([code, patch]).toEqual([400, undefined]);
 });
 
-it.each<[string, Stated, unknown[]]>([
+it.each<[string, Configured, unknown[]]>([
   ['kube-system', { namespace: 'kube-system' }, []],
   ['another class', { annotations: { class: 'inner' } }, []],
   ['hostNetwork', { spec: { hostNetwork: true } }, [expect.stringContaining('hostNetwork')]],
   ['Windows', { spec: { os: { name: 'windows' } } }, [expect.stringContaining('Linux')]],
-])('leaves a Pod of %s alone', (_what, stated, warnings) => {
-  expect(review(stated)).toEqual({ errors: [], warnings });
+])('leaves a Pod of %s alone', (_what, configured, warnings) => {
+  expect(review(configured)).toEqual({ errors: [], warnings });
 });
 
 it('warns about a misspelt annotation', () => {

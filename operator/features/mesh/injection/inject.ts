@@ -65,7 +65,7 @@ export function inject(request: AdmissionRequest, { options, className, ca, bypa
     ...(intercepts ? placedSetup(pod, setupContainer(injectionOptions, options)) : []),
     ...appended('/spec/volumes', spec.volumes, sidecarVolumes),
     ...appended('/spec/imagePullSecrets', spec.imagePullSecrets, pullSecrets),
-    ...(injectionOptions.stated['http-proxy'] === 'true' ? proxyVariables(pod) : []),
+    ...(injectionOptions.annotated['http-proxy'] === 'true' ? proxyVariables(pod) : []),
     ...marked('/metadata/labels', metadata.labels, [sidecarLabel, 'injected']),
     // The webhook of another release then leaves the Pod alone.
     ...marked('/metadata/annotations', metadata.annotations, [classAnnotation, className]),

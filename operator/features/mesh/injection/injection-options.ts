@@ -51,7 +51,7 @@ export interface InjectionOptions {
   /** 0 if the application accepts no calls. */
   readonly port: number;
   /** Valid annotations, without their prefix. */
-  readonly stated: Readonly<Partial<Record<keyof typeof annotations, string>>>;
+  readonly annotated: Readonly<Partial<Record<keyof typeof annotations, string>>>;
   /** The resources for which the Pod has a budget that all of its containers share. */
   readonly shared: readonly string[];
   /** Without the sidecar, the Pod has the QoS class Guaranteed. */
@@ -108,7 +108,7 @@ export const setupAnnotations = [
 export function readInjectionOptions(pod: Pod): InjectionOptions {
   const errors: Cause[] = [];
   const warnings: string[] = [];
-  const stated: Partial<Record<string, string>> = {};
+  const annotated: Partial<Record<string, string>> = {};
   const labels = pod.metadata.labels ?? {};
   const intercepts = labels[meshServiceLabel] === undefined;
   const names = [labels['app.kubernetes.io/name'], labels['app'], pod.spec.serviceAccountName];
@@ -127,10 +127,10 @@ export function readInjectionOptions(pod: Pod): InjectionOptions {
       warnings.push(
         `the annotation ${name} has no effect ${intercepts ? 'without' : 'with'} the label ${meshServiceLabel}; remove it`,
       );
-    else if (rule[0].test(value)) stated[short] = value;
+    else if (rule[0].test(value)) annotated[short] = value;
     else errors.push(cause(annotationField(short), `is ${quoted(value)}; expected ${rule[1]}`));
   }
-  const port = errors.length > 0 || intercepts ? 0 : applicationPort(pod, stated['port']);
+  const port = errors.length > 0 || intercepts ? 0 : applicationPort(pod, annotated['port']);
   if (typeof port !== 'number') errors.push(port);
   errors.push(
     ...takenPorts(pod, intercepts ? interceptingPorts : ownPorts),
@@ -142,7 +142,7 @@ export function readInjectionOptions(pod: Pod): InjectionOptions {
     intercepts,
     service,
     port: typeof port === 'number' ? port : 0,
-    stated,
+    annotated,
     shared,
     isGuaranteed,
     errors,
@@ -180,29 +180,29 @@ function keptFree(taken: readonly number[]): string {
 
 function interceptionFaults(pod: Pod): Cause[] {
   const { metadata, spec } = pod;
-  const stated = metadata.labels?.[meshLabel] ?? 'enabled';
-  if (stated !== 'enabled')
-    return [cause(`metadata.labels["${meshLabel}"]`, `is ${quoted(stated)}; expected \`enabled\` or \`disabled\``)];
+  const annotated = metadata.labels?.[meshLabel] ?? 'enabled';
+  if (annotated !== 'enabled')
+    return [cause(`metadata.labels["${meshLabel}"]`, `is ${quoted(annotated)}; expected \`enabled\` or \`disabled\``)];
   const message = `is ${sidecarUser}, the user of the sidecar, whose connections bypass the mesh; choose another user`;
   return [spec, ...applicationContainers(pod)].some((each) => each.securityContext?.runAsUser === sidecarUser)
     ? [cause('securityContext.runAsUser', message)]
     : [];
 }
 
-function applicationPort({ spec }: Pod, stated: string | undefined): number | Cause {
+function applicationPort({ spec }: Pod, annotated: string | undefined): number | Cause {
   const field = annotationField('port');
   const declared = (spec.containers ?? []).flatMap(({ ports }) => ports ?? []).filter((at) => at.protocol === 'TCP');
   const called = (wanted: string) => declared.find(({ name }) => name === wanted)?.containerPort;
-  if (stated === undefined) {
+  if (annotated === undefined) {
     const message = `the Pod declares no TCP port; add a containerPort, or set this annotation to the port of the application, or to \`none\` if it only makes calls`;
     return called('http') ?? declared[0]?.containerPort ?? cause(field, message);
   }
-  if (stated === 'none') return 0;
-  if (!/^\d+$/.test(stated)) {
-    return called(stated) ?? cause(field, `is ${quoted(stated)}, but no TCP port has this name; use its number`);
+  if (annotated === 'none') return 0;
+  if (!/^\d+$/.test(annotated)) {
+    return called(annotated) ?? cause(field, `is ${quoted(annotated)}, but no TCP port has this name; use its number`);
   }
-  const port = Number(stated);
-  if (port > 65_535) return cause(field, `is ${quoted(stated)}; expected a port up to 65535`);
+  const port = Number(annotated);
+  if (port > 65_535) return cause(field, `is ${quoted(annotated)}; expected a port up to 65535`);
   return ownPorts.includes(port) ? cause(field, `is ${port}, but ${keptFree(ownPorts)}`) : port;
 }
 

@@ -133,9 +133,9 @@ it.each([
   ['one annotation of a pair', fixed('1', '1Gi'), { 'cpu-limit': '2', 'memory-request': '1Gi' }, fixed('2', '1Gi')],
   ['a lower request', { ...fixed('1', '1Gi'), requests: { cpu: '100m' } }, {}, options.resources],
   ['no limit on CPU', { limits: { memory: '1Gi' } }, {}, options.resources],
-])('keeps the QoS class of a Pod with %s', (_, resources, stated, expected) => {
+])('keeps the QoS class of a Pod with %s', (_, resources, configured, expected) => {
   const annotations = Object.fromEntries(
-    Object.entries(stated).map(([name, value]) => [annotationPrefix + name, value]),
+    Object.entries(configured).map(([name, value]) => [annotationPrefix + name, value]),
   );
   const pod = patched(podOf({ annotations }, { containers: [{ name: 'app', resources }], initContainers: [] }));
   expect(pod.spec?.initContainers?.map((container) => container.resources)).toEqual([expected, expected]);

@@ -36,8 +36,8 @@ export function forwardProbes(
       for (const [field, handler] of Object.entries(handlersOf(container))) {
         const { httpGet, tcpSocket, grpc, ...rest } = mappingOf(handler);
         const [type, action] = Object.entries({ httpGet, tcpSocket, grpc }).find(([, one]) => one != null) ?? [];
-        const { host = '', port: stated, ...details } = mappingOf(action);
-        const port = container.ports?.find(({ name }) => name === stated)?.containerPort ?? Number(stated);
+        const { host = '', port: configured, ...details } = mappingOf(action);
+        const port = container.ports?.find(({ name }) => name === configured)?.containerPort ?? Number(configured);
         const timeoutSeconds = field.startsWith('lifecycle') ? 0 : (rest['timeoutSeconds'] ?? 1);
         const probe = forwardedProbes.valueType.safeParse({ ...details, type, port, timeoutSeconds }).data;
         if (type === undefined || host !== '' || port === probePort || !Number.isInteger(port)) continue;

@@ -39,7 +39,7 @@ export function sidecarContainer(
 ) {
   const probe = (path: string) => ({ httpGet: { path, port: sidecarPorts.admin }, timeoutSeconds: 5 });
   const { intercepts } = injectionOptions;
-  const host = injectionOptions.stated['application-host'];
+  const host = injectionOptions.annotated['application-host'];
   return {
     name: sidecarName,
     image: options.image,
@@ -58,7 +58,7 @@ export function sidecarContainer(
       // The application has exited by then, so there is no reason to keep accepting connections.
       '--grace=0s',
       '--deadline=5s',
-      `--log-level=${injectionOptions.stated['log-level'] ?? options.logLevel}`,
+      `--log-level=${injectionOptions.annotated['log-level'] ?? options.logLevel}`,
       ...options.args,
     ],
     env: [
@@ -88,9 +88,9 @@ export function sidecarContainer(
 
 /** Runs before all other containers. If it fails, the Pod does not start, and its status has the reason. */
 export function setupContainer(injectionOptions: InjectionOptions, options: SidecarOptions) {
-  const { service, stated } = injectionOptions;
+  const { service, annotated } = injectionOptions;
   const flags = setupAnnotations.flatMap((name) =>
-    stated[name] === undefined ? [] : `--${name}=${stated[name].replaceAll(' ', '')}`,
+    annotated[name] === undefined ? [] : `--${name}=${annotated[name].replaceAll(' ', '')}`,
   );
   if (options.networks.length > 0) flags.push(`--networks=${options.networks.join(',')}`);
   return {
@@ -120,7 +120,7 @@ function podField(name: string, fieldPath: string) {
  * that budget. A Guaranteed Pod only stays so if the sidecar's requests equal its limits.
  */
 function resourcesOf(
-  { stated, shared, isGuaranteed }: InjectionOptions,
+  { annotated, shared, isGuaranteed }: InjectionOptions,
   { resources, guaranteedResources }: SidecarOptions,
 ) {
   const unshared = (amounts: typeof resources.limits) =>
@@ -128,7 +128,7 @@ function resourcesOf(
   const requests = unshared(resources.requests);
   const limits = unshared(resources.limits);
   for (const name of ['cpu', 'memory'] as const) {
-    const [request, limit] = [stated[`${name}-request`], stated[`${name}-limit`]];
+    const [request, limit] = [annotated[`${name}-request`], annotated[`${name}-limit`]];
     const fixed = limit ?? request ?? (isFixed(resources) ? limits[name] : guaranteedResources[name]);
     if (isGuaranteed && fixed !== undefined) requests[name] = limits[name] = fixed;
     if (request !== undefined) requests[name] = request;

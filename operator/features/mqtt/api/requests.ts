@@ -82,9 +82,9 @@ export function publishAction(body: string): MqttAction {
 
 export function listAction(query: Call['query']): MqttAction {
   const whole = (name: string, usual: number, limit: number): number => {
-    const stated = query[name] || String(usual);
-    if (/^[1-9]\d*$/.test(stated) && Number(stated) <= limit) return Number(stated);
-    throw new Refusal(400, `${name}: found ${shown(stated)}; expected a whole number from 1 to ${limit}`);
+    const sent = query[name] || String(usual);
+    if (/^[1-9]\d*$/.test(sent) && Number(sent) <= limit) return Number(sent);
+    throw new Refusal(400, `${name}: found ${shown(sent)}; expected a whole number from 1 to ${limit}`);
   };
   const limit = whole('page_size', limits.sessions, limits.sessions);
   const offset = (whole('page', 1, 1_000_000) - 1) * limit;

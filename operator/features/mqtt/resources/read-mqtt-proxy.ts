@@ -36,16 +36,16 @@ function portFaults(fields: MqttProxyFields, raw: Readonly<Record<string, unknow
   if (port !== undefined) {
     return useTLS
       ? []
-      : stated(ofTls).map((field) => wrong([field], `\`${field}\` requires TLS; set \`useTLS: true\``));
+      : setFields(ofTls).map((field) => wrong([field], `\`${field}\` requires TLS; set \`useTLS: true\``));
   }
   const { address, proxyProtocolFrom, limits } = fields;
   const ofPort = { address: address !== '', proxyProtocolFrom: proxyProtocolFrom !== undefined, useTLS };
-  return stated({ ...ofPort, limits: limits !== undefined, ...ofTls }).map((field) =>
+  return setFields({ ...ofPort, limits: limits !== undefined, ...ofTls }).map((field) =>
     wrong([field], `\`${field}\` is a setting of the port; set \`port\`, or configure the HTTPServer for WebSocket`),
   );
 }
 
-function stated(fields: Readonly<Record<string, boolean>>): string[] {
+function setFields(fields: Readonly<Record<string, boolean>>): string[] {
   return Object.keys(fields).filter((field) => fields[field]);
 }
 

@@ -6,7 +6,7 @@ import { listOf, type Mapping, mappingOf, memberOf, textOf } from '#proxy/common
 import type { ApiDocument } from './document.ts';
 
 /** The schemas as the document states them, each with its place. */
-export type StatedSchemas = ReadonlyMap<SchemaId, { readonly schema: Mapping; readonly at: string }>;
+export type SourceSchemas = ReadonlyMap<SchemaId, { readonly schema: Mapping; readonly at: string }>;
 
 interface Alternative {
   readonly id: SchemaId;
@@ -14,10 +14,10 @@ interface Alternative {
 }
 
 /** Adds `discriminator` to the rules, once all schemas are read. */
-export function addDiscriminators(schemas: readonly SchemaRules[], stated: StatedSchemas, document: ApiDocument): void {
-  const discriminatorOf = (id: SchemaId): unknown => stated.get(id)?.schema['discriminator'];
+export function addDiscriminators(schemas: readonly SchemaRules[], source: SourceSchemas, document: ApiDocument): void {
+  const discriminatorOf = (id: SchemaId): unknown => source.get(id)?.schema['discriminator'];
   const applied = new Set<unknown>();
-  for (const [id, { schema }] of stated) {
+  for (const [id, { schema }] of source) {
     const rules = schemas[id];
     const ids = rules?.oneOf ?? rules?.anyOf;
     if (rules === undefined || ids === undefined) continue;
@@ -36,7 +36,7 @@ export function addDiscriminators(schemas: readonly SchemaRules[], stated: State
     if (property !== '')
       rules.discriminator = document.counted({ property, mapping: mappingFor(discriminator, alternatives) });
   }
-  for (const [id, { at }] of stated)
+  for (const [id, { at }] of source)
     if (discriminatorOf(id) !== undefined && !applied.has(discriminatorOf(id)))
       document.noteUnchecked(
         `${at}/discriminator`,

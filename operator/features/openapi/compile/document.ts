@@ -75,8 +75,8 @@ export class ApiDocument {
   }
 
   /** Follows `$ref` outside of schemas. Returns the object and its place. */
-  resolve(stated: unknown, from: string): readonly [Mapping, string] {
-    let [value, at] = [stated, from];
+  resolve(source: unknown, from: string): readonly [Mapping, string] {
+    let [value, at] = [source, from];
     for (let step = 0; step < maxReferenceChain; step++) {
       if (!isMapping(value)) throw new DocumentError(at, 'expected a mapping');
       this.used.add(value);

@@ -63,9 +63,9 @@ it('matches patterns as JavaScript does', () => {
     maxLength: 2,
   });
   fc.assert(
-    fc.property(pattern, text, (stated, one) => {
+    fc.property(pattern, text, (configured, one) => {
       beginEffort();
-      expect(compile(toRe2(stated)).test(one)).toBe(new RegExp(stated, 'u').test(one));
+      expect(compile(toRe2(configured)).test(one)).toBe(new RegExp(configured, 'u').test(one));
     }),
   );
 });

@@ -94,9 +94,9 @@ class RulesReader {
     const { document } = this;
     this.noteMisspellings(document.root, '#');
     const operations = new Map<string, OperationRules>();
-    for (const [path, stated] of Object.entries(mappingOf(document.root['paths']))) {
+    for (const [path, configured] of Object.entries(mappingOf(document.root['paths']))) {
       if (path.startsWith('x-')) continue;
-      const [item, at] = document.resolve(stated ?? {}, `#/paths${pointerStep(path)}`);
+      const [item, at] = document.resolve(configured ?? {}, `#/paths${pointerStep(path)}`);
       if (!path.startsWith('/') || path.length > maxPathLength)
         throw new DocumentError(
           at,
@@ -125,12 +125,12 @@ class RulesReader {
     const { document } = this;
     const [operation, at] = document.resolve(item[method] ?? {}, `${itemAt}/${method}`);
     this.noteMisspellings(operation, at);
-    const stated = [...this.parameters(item, itemAt), ...this.parameters(operation, at)];
-    const marked = stated.filter((one) => this.markedMultiSegment.has(one)).map(({ name }) => name);
+    const configured = [...this.parameters(item, itemAt), ...this.parameters(operation, at)];
+    const marked = configured.filter((one) => this.markedMultiSegment.has(one)).map(({ name }) => name);
     const {
       template,
       multiSegment: [multiSegment, second],
-    } = readTemplate(path.replace(/[?#].*/s, ''), stated, {
+    } = readTemplate(path.replace(/[?#].*/s, ''), configured, {
       named: [...marked, ...(this.options.multiSegmentParameters ?? [])],
       schemas: this.table.schemas,
     });
@@ -139,7 +139,7 @@ class RulesReader {
         at,
         'several parameters of the path can hold slashes; clients must escape them in all but the first',
       );
-    const parameters = [...new Map(stated.map((one) => [`${one.in} ${one.name}`, one])).values()].filter((one) => {
+    const parameters = [...new Map(configured.map((one) => [`${one.in} ${one.name}`, one])).values()].filter((one) => {
       const isStray = one.in === 'path' && ![path, template].some((text) => text.includes(`{${one.name}}`));
       if (isStray) document.noteUnchecked(at, 'a path parameter that is not in the path is ignored; correct its name');
       return !isStray && !(one.in === 'header' && describedElsewhere.has(one.name));
@@ -183,8 +183,8 @@ class RulesReader {
   private parameters(holder: Mapping, holderAt: string): ParameterRules[] {
     const list = holder['parameters'] ?? [];
     if (!Array.isArray(list)) throw new DocumentError(`${holderAt}/parameters`, 'expected a list');
-    return list.map((stated, index) => {
-      const [parameter, at] = this.document.resolve(stated, `${holderAt}/parameters/${index}`);
+    return list.map((configured, index) => {
+      const [parameter, at] = this.document.resolve(configured, `${holderAt}/parameters/${index}`);
       const name = textOf(parameter['name']);
       const location = locations.find((one) => one === parameter['in']);
       if (name === '' || location === undefined)
@@ -234,16 +234,16 @@ class RulesReader {
     );
   }
 
-  private body(stated: unknown, from: string): NonNullable<OperationRules['body']> {
-    const [body, at] = this.document.resolve(stated, from);
+  private body(configured: unknown, from: string): NonNullable<OperationRules['body']> {
+    const [body, at] = this.document.resolve(configured, from);
     const content = this.content(body, at);
     return { required: body['required'] === true, content: content.length === 0 ? [['*/*', anything]] : content };
   }
 
   private content(holder: Mapping, holderAt: string): (readonly [string, SchemaId])[] {
-    return Object.entries(mappingOf(holder['content'])).map(([stated, value]) => {
-      const [{ schema }, at] = this.document.resolve(value ?? {}, `${holderAt}/content${pointerStep(stated)}`);
-      const type = this.document.counted(mediaTypeOf(stated));
+    return Object.entries(mappingOf(holder['content'])).map(([configured, value]) => {
+      const [{ schema }, at] = this.document.resolve(value ?? {}, `${holderAt}/content${pointerStep(configured)}`);
+      const type = this.document.counted(mediaTypeOf(configured));
       if (!isJsonType(type) && schema !== undefined && memberOf(schema, 'format') !== 'binary')
         this.document.noteUnchecked(
           at,
@@ -253,11 +253,11 @@ class RulesReader {
     });
   }
 
-  private security(stated: unknown, at: string): OperationRules['security'] {
-    if (!Array.isArray(stated) || !stated.every(isMapping))
+  private security(configured: unknown, at: string): OperationRules['security'] {
+    if (!Array.isArray(configured) || !configured.every(isMapping))
       throw new DocumentError(at, '`security` must be a list of mappings, such as `[{ apiKey: [] }]`');
-    if (stated.some((schemes) => Object.keys(schemes).length === 0)) return [];
-    return stated.map((schemes) =>
+    if (configured.some((schemes) => Object.keys(schemes).length === 0)) return [];
+    return configured.map((schemes) =>
       Object.fromEntries(Object.entries(schemes).map(([name, scopes]) => [name, listOf(scopes).map(String)])),
     );
   }

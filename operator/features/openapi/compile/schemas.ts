@@ -64,7 +64,7 @@ export class SchemaTable {
     [undefined, anything],
     [false, nothing],
   ]);
-  private readonly stated = new Map<SchemaId, { readonly schema: Mapping; readonly at: string }>();
+  private readonly sources = new Map<SchemaId, { readonly schema: Mapping; readonly at: string }>();
   /** A queue instead of recursion, because chains of references can be thousands long. */
   private readonly unread: (readonly [schema: Mapping, at: string, rules: SchemaRules])[] = [];
   private readonly patterns = new Map<string, string | RegexpError>();
@@ -86,7 +86,7 @@ export class SchemaTable {
 
   /** Returns the table, after the last call of add(). */
   finish(): readonly SchemaRules[] {
-    addDiscriminators(this.schemas, this.stated, this.document);
+    addDiscriminators(this.schemas, this.sources, this.document);
     return this.schemas;
   }
 
@@ -96,7 +96,7 @@ export class SchemaTable {
       const rules: SchemaRules = {};
       this.document.used.add(schema);
       this.unread.push([schema, at, rules]);
-      this.stated.set(this.schemas.length, { schema, at });
+      this.sources.set(this.schemas.length, { schema, at });
       return this.schemas.push(rules) - 1;
     });
   }
@@ -201,9 +201,9 @@ export class SchemaTable {
   }
 
   /** A skipped pattern allows every name, because no name is known to be additional then. */
-  private readPatternProperties(stated: Mapping, at: string): SchemaRules {
+  private readPatternProperties(configured: Mapping, at: string): SchemaRules {
     return {
-      patternProperties: Object.entries(stated).map(([text, schema]) => {
+      patternProperties: Object.entries(configured).map(([text, schema]) => {
         const pattern = this.patternOf(text, at);
         return pattern === null ? ['', anything] : [pattern, this.idOf(schema, at + pointerStep(text))];
       }),
@@ -211,22 +211,22 @@ export class SchemaTable {
   }
 
   /** The pattern in the syntax of RE2. Null if `skipUnsupportedPatterns` skips it. */
-  private patternOf(stated: string, at: string): string | null {
-    const pattern = getOrInsert(this.patterns, stated, () => this.translate(stated));
+  private patternOf(configured: string, at: string): string | null {
+    const pattern = getOrInsert(this.patterns, configured, () => this.translate(configured));
     if (typeof pattern === 'string') return pattern;
-    const fault = `the pattern ${quoted(stated)} cannot be run in linear time (${abridged(pattern.message.replace(/^.*regular expression: /s, ''), 100)})`;
+    const fault = `the pattern ${quoted(configured)} cannot be run in linear time (${abridged(pattern.message.replace(/^.*regular expression: /s, ''), 100)})`;
     if (this.options.skipUnsupportedPatterns !== true)
       throw new DocumentError(at, `${fault}; rewrite it, or leave it to the server with \`skipUnsupportedPatterns\``);
     this.document.noteUnchecked(at, `${fault}, and is skipped`);
     return null;
   }
 
-  private translate(stated: string): string | RegexpError {
-    const pattern = stated.length > maxPatternLength ? stated : toRe2(stated);
+  private translate(configured: string): string | RegexpError {
+    const pattern = configured.length > maxPatternLength ? configured : toRe2(configured);
     try {
       if (this.patternSize > maxPatternSize)
         return new RegexpError(pattern, 'the patterns of the document are too large together');
-      this.patternSize += Math.min(stated.length, maxPatternLength);
+      this.patternSize += Math.min(configured.length, maxPatternLength);
       compile(pattern);
       this.patternSize += writtenOut(pattern);
       return pattern;

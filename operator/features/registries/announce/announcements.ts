@@ -136,9 +136,9 @@ export class Announcements implements AsyncDisposable {
     const { store, log, onProblem, onOutcome } = this.deps;
     const { accesses } = this.deps.registries;
     for (const key of new Set([...this.kept.keys(), ...accesses.keys()])) this.track(key);
-    const told = new Set(this.plan.problems.map(formatProblem));
+    const logged = new Set(this.plan.problems.map(formatProblem));
     this.plan = planOf(store, (key) => accesses.get(key)?.spec, this.plan, this.deps.allows);
-    for (const problem of this.plan.problems.filter((each) => !told.has(formatProblem(each)))) {
+    for (const problem of this.plan.problems.filter((each) => !logged.has(formatProblem(each)))) {
       const { service, registry, reason, message: detail } = problem;
       log.warn(
         { object: `Service ${service.namespace}/${service.name}`, registry: nameOf(registry), reason, detail },

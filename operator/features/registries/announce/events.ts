@@ -16,8 +16,8 @@ export async function postProblem(client: ApiClient, { service, reason, message 
     const uid = listSchema.parse(list).items[0]?.metadata.uid;
     if (uid === undefined) return;
     const note = noteOf(`Cannot announce the Service: ${message}`);
-    const told = { about: { apiVersion: 'v1', kind, namespace, name, uid }, reason, action: 'Announce', note };
-    const body = eventBody(eventKey(told), told, { now: client.serverClock.now(), instance: 'operator' });
+    const event = { about: { apiVersion: 'v1', kind, namespace, name, uid }, reason, action: 'Announce', note };
+    const body = eventBody(eventKey(event), event, { now: client.serverClock.now(), instance: 'operator' });
     await client.request({ method: 'POST', path: eventsPath(namespace), body });
   } catch (error) {
     if (!isThere(error) && !isNowhere(error)) throw error;

@@ -142,9 +142,9 @@ interface Share {
 }
 
 function sharesOf(instances: readonly DiscoveredAddress[], common: Pick<Address, 'from' | 'outside'>): Share[] {
-  const stated = instances.filter(({ weight }) => weight > 0);
-  const isEven = stated.every(({ weight }) => weight === stated[0]?.weight);
-  const mean = stated.reduce((sum, { weight }) => sum + weight / stated.length, 0);
+  const configured = instances.filter(({ weight }) => weight > 0);
+  const isEven = configured.every(({ weight }) => weight === configured[0]?.weight);
+  const mean = configured.reduce((sum, { weight }) => sum + weight / configured.length, 0);
   return instances.map(({ ip, host, port, secure, weight }) => ({
     address: {
       ip,

@@ -71,12 +71,12 @@ export function registrySummary({ conditions, fields }: ObjectStatus): string | 
     type === conditionTypes.accepted || type === conditionTypes.resolvedRefs;
   const state = ready.reason === conditionReasons.unused ? 'not in use' : String(fields?.['state']);
   const live = ready.message === '' ? 'live' : `live. ${ready.message}`;
-  const told = [
+  const parts = [
     conditionsSummary(conditions.filter(isOwn)),
     ready.status === 'True' ? live : `${state} (${ready.reason}), ${ready.message}`,
     ...conditions
       .filter((each) => each !== ready && !isOwn(each) && each.status === 'False')
       .map(({ type, reason, message }) => `not ${type.toLowerCase()} (${reason}), ${message}`),
   ];
-  return told.filter((text) => text !== '').join('; ');
+  return parts.filter((text) => text !== '').join('; ');
 }

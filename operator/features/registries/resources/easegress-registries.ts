@@ -46,7 +46,7 @@ export function isEasegressRegistry(kind: string): boolean {
 
 /** Converts the document, or the `spec` of a custom resource, to that of a ServiceRegistry. */
 export function serviceRegistryOf(kind: string, document: Mapping): Mapping {
-  const translate = (fields: Mapping): Mapping => translations[kind]?.(stated(fields)) ?? fields;
+  const translate = (fields: Mapping): Mapping => translations[kind]?.(withoutUnset(fields)) ?? fields;
   const { apiVersion, kind: _kind, metadata, spec, ...fields } = document;
   // EaseMesh writes the fields beside `metadata`.
   if (apiVersion === 'mesh.megaease.com/v1alpha1' && spec === undefined) {
@@ -66,13 +66,13 @@ const spellings: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Go writes absent values as empty ones. */
-function stated(fields: Mapping): Mapping {
+function withoutUnset(fields: Mapping): Mapping {
   const entries = Object.entries(fields).filter(([, value]) => (value ?? '') !== '');
   return Object.fromEntries(entries.map(([name, value]) => [spellings.get(name) ?? name, value]));
 }
 
 function section(name: string, fields: Mapping): Mapping {
-  const kept = stated(fields);
+  const kept = withoutUnset(fields);
   return Object.keys(kept).length === 0 ? {} : { [name]: kept };
 }
 
@@ -83,7 +83,7 @@ function urlOf(scheme: unknown, address: unknown): unknown {
 
 function nacosUrl(server: unknown): unknown {
   if (!isMapping(server)) return server;
-  const { scheme, ipAddr, port = 8848, contextPath = '/nacos' } = stated(server);
+  const { scheme, ipAddr, port = 8848, contextPath = '/nacos' } = withoutUnset(server);
   if (typeof ipAddr !== 'string' || typeof port !== 'number' || typeof contextPath !== 'string') return server;
   return urlOf(scheme, `${joinHostPort(ipAddr, port)}/${contextPath.replace(/^\//, '')}`);
 }

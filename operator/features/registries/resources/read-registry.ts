@@ -2,9 +2,9 @@ import { type Finding, isError, type Reading } from '#operator/resources/validat
 import { readFields } from '#operator/resources/validation/read-fields.ts';
 import { registryTypes, serviceRegistrySchema, type ServiceRegistrySpec } from './service-registry.ts';
 
-export function readRegistry(stated: Readonly<Record<string, unknown>>): Reading<ServiceRegistrySpec> {
-  const { value, findings } = readFields(serviceRegistrySchema, stated, { at: ['spec'] });
-  const all = value === null ? findings : [...findings, ...misfits(value, stated)];
+export function readRegistry(configured: Readonly<Record<string, unknown>>): Reading<ServiceRegistrySpec> {
+  const { value, findings } = readFields(serviceRegistrySchema, configured, { at: ['spec'] });
+  const all = value === null ? findings : [...findings, ...misfits(value, configured)];
   return { value: value === null || all.some(isError) ? null : withNacosDefaults(value), findings: all };
 }
 
@@ -14,13 +14,13 @@ function withNacosDefaults(spec: ServiceRegistrySpec): ServiceRegistrySpec {
   return { ...spec, nacos: { ...spec.nacos, namespace: namespace || 'public', group: group || 'DEFAULT_GROUP' } };
 }
 
-function misfits({ type, auth, tls, endpoints }: ServiceRegistrySpec, stated: Readonly<Record<string, unknown>>) {
+function misfits({ type, auth, tls, endpoints }: ServiceRegistrySpec, configured: Readonly<Record<string, unknown>>) {
   const found: Finding[] = [];
   const add = (message: string, ...path: (string | number)[]): void => {
     found.push({ code: 'InvalidField', path: ['spec', ...path], message });
   };
   for (const other of registryTypes) {
-    if (other === type || (stated[other] ?? null) === null) continue;
+    if (other === type || (configured[other] ?? null) === null) continue;
     add(`\`${other}\` has no effect with \`type: ${type}\`; remove it or correct \`type\``, other);
   }
   if (auth?.token !== undefined && type !== 'consul') {

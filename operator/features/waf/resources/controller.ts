@@ -42,8 +42,8 @@ export const controllerKind = {
  * An invalid controller is kept, without groups, so that its filters answer 503 instead of using another controller's
  * rules.
  */
-export function readController(stated: Mapping): Reading<ControllerSpec> {
-  const { value, findings: found } = readFields(controllerSchema, stated, { at: ['spec'] });
+export function readController(configured: Mapping): Reading<ControllerSpec> {
+  const { value, findings: found } = readFields(controllerSchema, configured, { at: ['spec'] });
   const faults = (value?.ruleGroups ?? []).flatMap(({ name }, index, all) =>
     all.findIndex((group) => group.name === name) < index
       ? invalidField(

@@ -37,7 +37,7 @@ interface World {
   accept: (takes: boolean) => void;
   hello: (digest?: string) => void;
   ack: (rejected?: string[]) => void;
-  heard: () => (readonly string[] | 'all')[];
+  received: () => (readonly string[] | 'all')[];
 }
 
 function world(
@@ -45,8 +45,8 @@ function world(
   renew: (token: string) => Promise<VerifiedIdentity | null> = () => Promise.resolve(who),
 ): World {
   const clock = new FakeClock();
-  const told: (readonly string[] | 'all')[] = [];
-  const onAcks = (_: unknown, units: readonly string[] | 'all'): void => void told.push(units);
+  const reported: (readonly string[] | 'all')[] = [];
+  const onAcks = (_: unknown, units: readonly string[] | 'all'): void => void reported.push(units);
   const sessions = new Sessions({ log: silent, build: 'b', clock, random: () => 0.5, onAcks });
   sessions.publish(delta(web));
   const sent: ToProxy[] = [];
@@ -75,7 +75,7 @@ function world(
       const version = commit?.type === 'commit' ? commit.version : '';
       session.receive({ type: 'ack', version, rejected: rejected.map((unit) => ({ unit, diagnostics: [] })) });
     },
-    heard: () => told.splice(0),
+    received: () => reported.splice(0),
   };
 }
 
@@ -211,21 +211,21 @@ describe('a session', () => {
   });
 
   it('notifies status of the units in an ack, and of all units when it joins, leaves or counts again', () => {
-    const { sessions, session, clock, hello, ack, heard } = world();
+    const { sessions, session, clock, hello, ack, received } = world();
     hello();
-    expect(heard()).toEqual(['all']);
+    expect(received()).toEqual(['all']);
     ack();
-    expect(heard()).toEqual(['all']);
+    expect(received()).toEqual(['all']);
     sessions.publish(delta([ruleUnit('rule/a', [null])]));
     ack(['owner/a']);
-    expect(heard()).toEqual([['owner/a', 'rule/a', 'pipeline/a', 'upstream/a']]);
+    expect(received()).toEqual([['owner/a', 'rule/a', 'pipeline/a', 'upstream/a']]);
     sessions.publish(delta([ruleUnit('rule/a', ['pipeline/a'])]));
     clock.advance(10_000);
-    expect([heard(), session.quarantined]).toEqual([['all'], true]);
+    expect([received(), session.quarantined]).toEqual([['all'], true]);
     ack();
-    expect([heard(), session.quarantined]).toEqual([['all'], false]);
+    expect([received(), session.quarantined]).toEqual([['all'], false]);
     session.closed();
-    expect([heard(), sessions.count, session.view.users]).toEqual([['all'], 0, 0]);
+    expect([received(), sessions.count, session.view.users]).toEqual([['all'], 0, 0]);
   });
 
   it('refuses a unit that is too large even for pieces, and sends the others', () => {

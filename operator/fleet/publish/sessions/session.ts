@@ -104,7 +104,7 @@ export class Session {
   private readonly rejections = new Rejections();
   private readonly outgoing: Outgoing;
   /** The version that the proxy reported. */
-  private told = '';
+  private sentVersion = '';
   private table = new Map<string, string>();
   private tableCharacters = 0;
   private nacksInRow = 0;
@@ -202,14 +202,14 @@ export class Session {
   }
 
   /** Sends the session ticket secret after it has changed. */
-  tellTickets(): void {
+  sendTickets(): void {
     if (this.phase === 'closed' || this.minor < ticketsSince) return;
     const message = this.deps.tickets(this.view);
     if (message !== null) this.outlet.send(message);
   }
 
   /** Sends the merged reports of the proxy's fleet. Skipped while the outlet is full; newer ones follow. */
-  tellFleet(topic: string, { values, proxies }: FleetState): void {
+  sendFleet(topic: string, { values, proxies }: FleetState): void {
     if (this.phase === 'closed' || this.minor < fleetSince || this.outgoing.full) return;
     this.outlet.send({ type: 'fleet', topic, values: { ...values }, proxies });
   }
@@ -261,13 +261,13 @@ export class Session {
     this.minor = minor;
     this.view = this.deps.viewFor(minor);
     if (hello.destinations !== undefined) this.request(hello.destinations);
-    this.tellTickets();
-    this.told = hello.version;
+    this.sendTickets();
+    this.sentVersion = hello.version;
     const step = this.view.stepOf(hello.digest);
     const known = hello.digest === emptyDigest || step !== null;
     this.deps.log.info({ session: this.id, proxy: this.proxy, known }, 'session opened');
-    if (hello.digest === emptyDigest) this.open(() => this.outgoing.startFrom(new Map(), this.told));
-    else if (step !== null) this.open(() => this.outgoing.startAt(step, this.told));
+    if (hello.digest === emptyDigest) this.open(() => this.outgoing.startFrom(new Map(), this.sentVersion));
+    else if (step !== null) this.open(() => this.outgoing.startAt(step, this.sentVersion));
     else this.askTable();
   }
 
@@ -308,7 +308,7 @@ export class Session {
     this.timer('answer', 0, null);
     const table = this.table;
     this.table = new Map();
-    this.open(() => this.outgoing.startFrom(table, this.told));
+    this.open(() => this.outgoing.startFrom(table, this.sentVersion));
   }
 
   private open(start: () => void): void {
@@ -326,7 +326,7 @@ export class Session {
     const units = this.rejections.replace(rejected.filter(({ unit }) => this.view.has(unit)));
     if (expected === 'change') {
       addAll(units, this.outgoing.acked());
-      this.told = version;
+      this.sentVersion = version;
       this.nacksInRow = 0;
       this.timer('ack', 0, null);
     }

@@ -100,7 +100,7 @@ export class Sessions {
     this.unproven = new Unproven(this.options.times.ack, this.options.maxSessions);
     this.reported = new FleetParts(() => this.options.clock.now());
     this.sessionsPerPod = new SessionsPerPod(() => this.options.clock.now());
-    this.sidecars = new SidecarSessions({ ...this.options, acked: (units) => this.tell(units) });
+    this.sidecars = new SidecarSessions({ ...this.options, acked: (units) => this.notify(units) });
   }
 
   get count(): number {
@@ -134,7 +134,7 @@ export class Sessions {
       }
       if (role === 'sidecars') return this.sidecars.changed(session, units);
       // A runner must not be able to make the operator recheck all objects repeatedly.
-      this.tell(role === 'runners' && units === 'all' ? [...session.view.names()] : units);
+      this.notify(role === 'runners' && units === 'all' ? [...session.view.names()] : units);
     };
     const tickets = (of: View): ToProxy | null => (role === 'proxies' ? this.tickets.messageFor(of.audiences) : null);
     const viewFor = (minor: number): View => {
@@ -173,13 +173,13 @@ export class Sessions {
   /** Distributes the secret that lets TLS clients resume a session at any proxy of a fleet. */
   shareTickets(secret: TicketSecret): void {
     this.tickets.secret = secret;
-    for (const session of this.sessions.values()) session.tellTickets();
+    for (const session of this.sessions.values()) session.sendTickets();
   }
 
   /** Sends a fleet's merged reports to all of its proxies. */
   share({ fleet, topic }: FleetPlace, state: FleetState): void {
     for (const session of this.sessions.values()) {
-      if (fleetOf(session.identity.audiences) === fleet) session.tellFleet(topic, state);
+      if (fleetOf(session.identity.audiences) === fleet) session.sendFleet(topic, state);
     }
   }
 
@@ -246,7 +246,7 @@ export class Sessions {
     for (const session of this.sessions.values()) session.end(reason);
   }
 
-  private tell(units: readonly string[] | 'all'): void {
+  private notify(units: readonly string[] | 'all'): void {
     this.observer?.acked();
     this.options.onAcks(this.lazyAcks(), units);
   }
@@ -312,8 +312,8 @@ function row(session: Session): SessionRow {
 
 function countsOf({ sent, counts, reports, questions }: Session): Readonly<Record<string, number>> {
   const { asked, refused, late } = questions;
-  const told = { reports: reports.taken, reportsDropped: reports.dropped };
-  return { ...sent, ...counts, ...told, questions: asked, questionsRefused: refused, questionsLate: late };
+  const reportCounts = { reports: reports.taken, reportsDropped: reports.dropped };
+  return { ...sent, ...counts, ...reportCounts, questions: asked, questionsRefused: refused, questionsLate: late };
 }
 
 function addTo(totals: Record<string, number>, session: Session): void {

@@ -21,12 +21,12 @@ function operator(maxSessions = 100) {
   sessions.publish(delta([listenerUnit('listener/default/*:80'), listener, ownerUnit('owner/foreign', own)]));
   const join = (audience: string) => {
     const identity = { name: audience, audiences: [audience], validForMs: null };
-    const heard: ToProxy[] = [];
-    const outlet = { send: (message: ToProxy) => heard.push(message) > 0, close: () => {} };
+    const received: ToProxy[] = [];
+    const outlet = { send: (message: ToProxy) => received.push(message) > 0, close: () => {} };
     const session = sessions.open(identity, outlet, () => Promise.resolve(identity));
     const self = { build: 'b', proxy: audience, unitKinds: [], filterKinds: [] };
     session?.receive({ type: 'hello', protocol: protocolVersion, ...self, version: '', digest: '0-0' });
-    return { session, heard };
+    return { session, received };
   };
   return { clock, sessions, changes, join };
 }
@@ -34,7 +34,7 @@ function operator(maxSessions = 100) {
 describe('the session of a sidecar', () => {
   it('does not count as a proxy of the gateway, and gets no ticket secret', () => {
     const { sessions, join } = operator();
-    expect(join(orders).heard.map(({ type }) => type)).toEqual(['welcome', 'delta', 'units', 'commit']);
+    expect(join(orders).received.map(({ type }) => type)).toEqual(['welcome', 'delta', 'units', 'commit']);
     expect([sessions.count, sessions.opened(), sessions.opened('sidecars').length]).toEqual([0, [], 1]);
   });
 
@@ -49,15 +49,15 @@ describe('the session of a sidecar', () => {
 
   it('can only report a valid instance of its own service', () => {
     const { sessions, join } = operator();
-    const heard: unknown[] = [];
-    sessions.sidecars.onInstance = (service, { port }) => void heard.push([service, port]);
+    const received: unknown[] = [];
+    sessions.sidecars.onInstance = (service, { port }) => void received.push([service, port]);
     const payload = { ip: '10.0.0.1', port: 13_001, labels: {}, state: 'alive', intervalMs: 5000 };
     const { session } = join(orders);
     session?.receive({ type: 'report', topic: 'requests', payload: { 'listener/default/*:80': 1e9 } });
     session?.receive({ type: 'report', topic: 'instance', payload: { ...payload, port: 0 } });
     session?.receive({ type: 'report', topic: 'instance', payload: { ...payload, service: 'bank' } });
     join('default').session?.receive({ type: 'report', topic: 'instance', payload });
-    expect(heard).toEqual([[{ namespace: 'shop', name: 'orders' }, 13_001]]);
+    expect(received).toEqual([[{ namespace: 'shop', name: 'orders' }, 13_001]]);
     expect([...sessions.reported.merged()]).toEqual([]);
   });
 

@@ -59,7 +59,7 @@ export class SidecarSessions {
     else for (const unit of units) this.units.add(unit);
     if (this.isPending) return;
     this.isPending = true;
-    this.deps.clock.timer(batchMs, () => this.tell());
+    this.deps.clock.timer(batchMs, () => this.notify());
   }
 
   reported(audiences: readonly string[], topic: string, payload: unknown): void {
@@ -77,7 +77,7 @@ export class SidecarSessions {
     else this.perNamespace.set(namespace, own);
   }
 
-  private tell(): void {
+  private notify(): void {
     for (const view of this.views) for (const unit of view.names()) this.units.add(unit);
     const units = [...this.units];
     this.units.clear();

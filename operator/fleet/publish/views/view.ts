@@ -218,11 +218,11 @@ export class View {
   }
 
   /** The unit in the form that this view's proxies get. */
-  private formOf(name: string, stated: CompiledUnit | undefined): CompiledUnit | undefined {
-    const whole = stated ?? (this.requested.get(name) === true ? outsideUnit(name) : undefined);
+  private formOf(name: string, given: CompiledUnit | undefined): CompiledUnit | undefined {
+    const whole = given ?? (this.requested.get(name) === true ? outsideUnit(name) : undefined);
     if (whole === undefined) return undefined;
     const unit = this.fields === null ? whole : reducedUnit(whole, this.fields);
-    if (unit === stated) this.reduced.delete(name);
+    if (unit === given) this.reduced.delete(name);
     else this.reduced.set(name, unit);
     return unit;
   }

@@ -58,8 +58,8 @@ type Budget = {
 /** Converts the field `budget` of a consumer to its limits for each measure. */
 export function budgetLimits(budget: Budget | undefined): Pick<ConsumerContent, 'tokens' | 'usd'> {
   if (budget === undefined) return {};
-  const usd = statedLimits({ month: budget.usdPerMonth, day: budget.usdPerDay }, unitsPerDollar);
-  const tokens = statedLimits({
+  const usd = configuredLimits({ month: budget.usdPerMonth, day: budget.usdPerDay }, unitsPerDollar);
+  const tokens = configuredLimits({
     month: budget.tokensPerMonth,
     day: budget.tokensPerDay,
     minute: budget.tokensPerMinute,
@@ -68,7 +68,7 @@ export function budgetLimits(budget: Budget | undefined): Pick<ConsumerContent, 
 }
 
 /** Leaves out the periods without a limit, because units have no undefined members. */
-export function statedLimits(all: PlanContent['quota'], scale = 1): PlanContent['quota'] {
+export function configuredLimits(all: PlanContent['quota'], scale = 1): PlanContent['quota'] {
   return Object.fromEntries(
     Object.entries(all).flatMap(([period, value]) =>
       value === undefined ? [] : [[period, Math.round(value * scale)]],

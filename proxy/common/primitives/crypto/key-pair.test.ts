@@ -51,8 +51,8 @@ describe('a certificate and its key', () => {
       [certificate, intermediate, shop.certificate],
       [shop.certificate, intermediate, certificate],
     ],
-  ])('are put in the order that TLS requires: %s', (_, stated, ordered) => {
-    expect(readKeyPair(stated.join(''), shop.key)).toMatchObject({ names: ['shop.test'], ordered: ordered.join('') });
+  ])('are put in the order that TLS requires: %s', (_, given, ordered) => {
+    expect(readKeyPair(given.join(''), shop.key)).toMatchObject({ names: ['shop.test'], ordered: ordered.join('') });
     expect(readKeyPair(ordered.join(''), shop.key)).not.toHaveProperty('ordered');
   });
 

@@ -143,9 +143,9 @@ function readKey(text: string): KeyObject | string {
 
 /** The names that the certificate covers. The subject counts only if there are no alternative names (RFC 9525 6.3). */
 function namesOf(certificate: X509Certificate): readonly string[] {
-  const stated = certificate.subjectAltName;
-  if (stated !== undefined) {
-    const names = [...stated.matchAll(/(?:^|, )(?:DNS|IP Address):("(?:[^"\\]|\\.)*"|[^,]*)/g)];
+  const altNames = certificate.subjectAltName;
+  if (altNames !== undefined) {
+    const names = [...altNames.matchAll(/(?:^|, )(?:DNS|IP Address):("(?:[^"\\]|\\.)*"|[^,]*)/g)];
     return [...new Set(names.map(([, name = '']) => name.toLowerCase()).filter(isName))];
   }
   const common = commonName(certificate.subject).toLowerCase();

@@ -134,14 +134,14 @@ class NameResolver implements Resolver {
     if (this.disposed) return;
     const known = this.names.get(name);
     if (known !== undefined) {
-      this.tell(name, found.length > 0 ? null : reason);
+      this.logOutcome(name, found.length > 0 ? null : reason);
       this.learn(name, known, found);
     }
     this.pump();
     this.wake();
   }
 
-  private tell(name: string, reason: string | null): void {
+  private logOutcome(name: string, reason: string | null): void {
     if (this.failed.has(name) === (reason !== null)) return;
     if (reason === null) this.failed.delete(name);
     else this.failed.add(name);

@@ -24,7 +24,7 @@ export interface FieldMeta {
   /** Undefined = inherited from the containing field. */
   readonly restricts: boolean | undefined;
   /** Returns the warning for a mapping without this field, or null. */
-  readonly whenAbsent: ((stated: Readonly<Record<string, unknown>>) => string | null) | undefined;
+  readonly whenAbsent: ((written: Readonly<Record<string, unknown>>) => string | null) | undefined;
   readonly inactive: boolean;
   readonly inactiveValues: readonly unknown[];
   /** For an inactive field: the alternative, as an imperative sentence. `` = none. */

@@ -27,7 +27,7 @@ const openSources = {
 
 function oneOf<T extends z.ZodRawShape>(sources: T) {
   return z.strictObject({
-    valueFrom: z.strictObject(sources).refine((stated) => Object.keys(stated).length === 1, { error: 'one source' }),
+    valueFrom: z.strictObject(sources).refine((written) => Object.keys(written).length === 1, { error: 'one source' }),
   });
 }
 

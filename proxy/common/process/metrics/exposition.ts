@@ -27,8 +27,8 @@ export function toOpenMetrics(text: string): string {
     .replaceAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)$/gm, (_, name: string, help: string, type: string) => {
       const family = type === 'counter' ? name.replace(/_total$/, '') : name;
       // A counter's samples must end in `_total`, and Easegress's counters do not.
-      const stated = type === 'counter' && family === name ? 'unknown' : type;
-      return `# HELP ${family} ${help.replaceAll('"', '\\"')}\n# TYPE ${family} ${stated}`;
+      const declared = type === 'counter' && family === name ? 'unknown' : type;
+      return `# HELP ${family} ${help.replaceAll('"', '\\"')}\n# TYPE ${family} ${declared}`;
     });
 }
 

@@ -281,8 +281,8 @@ describe('the metrics page', () => {
   });
 
   it('omits a metric entirely while it cannot be read, logs that once and counts it', async () => {
-    const told: unknown[] = [];
-    const metrics = createMetrics(logTo((level, { metric }) => void told.push([level, metric])));
+    const reported: unknown[] = [];
+    const metrics = createMetrics(logTo((level, { metric }) => void reported.push([level, metric])));
     let broken = true;
     metrics.gauge({ name: 'easegress_a', help: 'A.' }, () => 1);
     metrics.counter({ name: 'easegress_b_total', help: 'B.' }, function* () {
@@ -297,12 +297,12 @@ describe('the metrics page', () => {
     expect(page).toContain('easegress_c 3\n');
     expect(page).toContain('process_resident_memory_bytes');
     expect(page).toContain('easegress_metrics_failed_total 2\n');
-    expect(told).toEqual([['error', 'easegress_b_total']]);
+    expect(reported).toEqual([['error', 'easegress_b_total']]);
     broken = false;
     expect(await metrics.render()).toContain('easegress_b_total{name="first"} 2\n');
     broken = true;
     await metrics.render();
-    expect(told).toHaveLength(2);
+    expect(reported).toHaveLength(2);
   });
 
   it('shows the registered metrics, escaped and with help and type, and the stats of the process', async () => {

@@ -33,9 +33,9 @@ class IdentityTransformStream extends TransformStream<unknown, Uint8Array> {
 
 /** Declares the length of a stream, and fails if the actual length differs. */
 class FixedLengthStream extends TransformStream<unknown, Uint8Array> {
-  constructor(stated: number | bigint) {
-    const length = Number(stated);
-    if (!Number.isSafeInteger(length) || length < 0) throw new TypeError(`${stated} is not a number of bytes`);
+  constructor(declaredLength: number | bigint) {
+    const length = Number(declaredLength);
+    if (!Number.isSafeInteger(length) || length < 0) throw new TypeError(`${declaredLength} is not a number of bytes`);
     let left = length;
     super({
       transform(chunk, out) {

@@ -246,13 +246,13 @@ export class TLSSocket extends Socket {
 
   /** TCP is established, so the handshake starts. */
   protected override established(): void {
-    const stated = this.#options;
-    const names = [...tlsOptionNames, 'host' as const].filter((name) => stated[name] !== undefined);
-    const options = Object.fromEntries(names.map((name) => [name, stated[name]]));
+    const given = this.#options;
+    const names = [...tlsOptionNames, 'host' as const].filter((name) => given[name] !== undefined);
+    const options = Object.fromEntries(names.map((name) => [name, given[name]]));
     try {
       this.send({
         op: 'secure',
-        options: { ...options, checksName: typeof stated.checkServerIdentity === 'function' },
+        options: { ...options, checksName: typeof given.checkServerIdentity === 'function' },
       });
     } catch (cause) {
       this.destroy(new TypeError('the options of TLS must be text, numbers or buffers', { cause }));
@@ -268,7 +268,7 @@ export function connect(...values: unknown[]): Socket {
 function argumentsOf(values: readonly unknown[]): { options: Options; listener: (() => void) | undefined } {
   const [first, host] = values;
   const place = typeof first === 'string' && !/^\d+$/.test(first) ? { path: first } : { port: Number(first) };
-  const stated = typeof first === 'object' ? {} : { ...place, ...(typeof host === 'string' ? { host } : {}) };
+  const given = typeof first === 'object' ? {} : { ...place, ...(typeof host === 'string' ? { host } : {}) };
   const listener = values.find((value): value is () => void => typeof value === 'function');
-  return { options: { ...stated, ...values.find((value) => typeof value === 'object') }, listener };
+  return { options: { ...given, ...values.find((value) => typeof value === 'object') }, listener };
 }

@@ -109,8 +109,8 @@ class FunctionResponse {
   readonly #fields: string[] = [];
   #built: Response | null = null;
 
-  constructor(stated: BodyInit = null, init?: ResponseInit) {
-    const body = stated === '' && withoutBody.has(init?.status ?? 200) ? null : stated;
+  constructor(given: BodyInit = null, init?: ResponseInit) {
+    const body = given === '' && withoutBody.has(init?.status ?? 200) ? null : given;
     if (typeof body === 'string' || body === null) this.#body = body;
     else if (body instanceof Uint8Array) this.#body = new Uint8Array(body);
     else if (body instanceof ArrayBuffer) this.#body = new Uint8Array(body.slice(0));

@@ -128,7 +128,7 @@ it('never answers a copy of a packet of a live connection, even if its proxy is 
     key,
     { value: `127.0.0.1:${silent.address().port}`, ageMs: 0 },
   ]);
-  other.thread.hear('quic', Object.fromEntries(moved));
+  other.thread.receive('quic', Object.fromEntries(moved));
   await Promise.all([once(silent, 'message'), sendAll([other])]);
   expect(await Promise.all([owner, other, stranger].map((each) => each.stat('resets_total')))).toEqual([0, 0, 0]);
   expect(replies).toEqual([]);

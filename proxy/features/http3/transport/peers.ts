@@ -35,12 +35,12 @@ export class Peers {
   private search: { readonly peers: readonly Peer[]; readonly idKeys: Buffer } | null = null;
   private hasReported = false;
   /** When the operator last named a port of another proxy. Without such news, the known ports are kept. */
-  private heardAt = Number.NEGATIVE_INFINITY;
+  private receivedAt = Number.NEGATIVE_INFINITY;
 
   constructor(thread: DataThread) {
     this.thread = thread;
     // The topic's schema has validated the values.
-    thread.listens('quic', (values) => this.hear(values as QuicPorts));
+    thread.listens('quic', (values) => this.receive(values as QuicPorts));
     this.schedule();
   }
 
@@ -77,7 +77,7 @@ export class Peers {
     if (this.takeSecret(secret, this.thread.deps.now())) this.report();
   }
 
-  private hear(values: QuicPorts): void {
+  private receive(values: QuicPorts): void {
     const now = this.thread.deps.now();
     for (const [key, { value, ageMs }] of Object.entries(values)) {
       const [kind, text = ''] = key.split(' ');
@@ -89,7 +89,7 @@ export class Peers {
       const isValid =
         isIP(address.host) !== 0 && Number.isInteger(address.port) && address.port > 0 && address.port < 65_536;
       if (!isValid) continue;
-      this.heardAt = now;
+      this.receivedAt = now;
       this.take({ keys: bytes, address, secret: null, at: now - ageMs });
     }
   }
@@ -112,7 +112,7 @@ export class Peers {
     this.thread.deps.timer(fleetIntervalMs, () => {
       const now = this.thread.deps.now();
       for (const [name, { at, secret }] of this.byName)
-        if ((secret === null ? this.heardAt : now) - at >= keepPeersMs) this.byName.delete(name);
+        if ((secret === null ? this.receivedAt : now) - at >= keepPeersMs) this.byName.delete(name);
       this.search = null;
       this.report();
       this.schedule();

@@ -90,10 +90,10 @@ export class Outgoing {
 
   private callPod(dialling: Dialling, { service, meshId, ports, otherPorts }: MeshPart<'podAddress'>): void {
     const { host: address, port: dialled } = dialling.to;
-    const stated = ports[dialled] ?? otherPorts;
-    if (stated === 'plain') return this.pass(dialling);
-    const port = stated === 'explicit' ? sidecarPorts.incoming : dialled;
-    detectHttp(dialling.pending, stated === 'explicit' ? 'http' : stated, (http, first) => {
+    const configured = ports[dialled] ?? otherPorts;
+    if (configured === 'plain') return this.pass(dialling);
+    const port = configured === 'explicit' ? sidecarPorts.incoming : dialled;
+    detectHttp(dialling.pending, configured === 'explicit' ? 'http' : configured, (http, first) => {
       const target = { address, port, meshId, ...(http === null ? { isOpaque: true } : { protocol: http }) };
       // If our TLS handshake comes late, the receiver mistakes us for a client that waits for the server. So try twice.
       this.relay(dialling, first, this.planFor(service, [target, target]));

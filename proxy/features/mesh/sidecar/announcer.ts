@@ -29,7 +29,7 @@ export class Announcer implements Disposable {
   private readonly deps: AnnouncerDeps;
   private readonly stopped = new AbortController();
   private state: InstanceReport['state'] | null = null;
-  private isTold = false;
+  private isAnnounced = false;
   private ip: string | null = null;
 
   constructor(settings: SidecarSettings, deps: AnnouncerDeps) {
@@ -39,18 +39,24 @@ export class Announcer implements Disposable {
   }
 
   /** Reports the last result, unless it has already been sent to an operator. */
-  tell(): void {
+  announce(): void {
     const { state, ip } = this;
     const port = this.deps.port();
-    if (this.isTold || state === null || ip === null || port === null) return;
+    if (this.isAnnounced || state === null || ip === null || port === null) return;
     const { labels, heartbeat: intervalMs } = this.settings;
-    this.isTold = this.deps.send({ ip, port, labels, state: this.deps.isWithdrawn() ? 'leaving' : state, intervalMs });
+    this.isAnnounced = this.deps.send({
+      ip,
+      port,
+      labels,
+      state: this.deps.isWithdrawn() ? 'leaving' : state,
+      intervalMs,
+    });
   }
 
   /** Reports at once, without waiting for the next probe. */
   changed(): void {
-    this.isTold = false;
-    this.tell();
+    this.isAnnounced = false;
+    this.announce();
   }
 
   /** Reports that callers should use other instances. */

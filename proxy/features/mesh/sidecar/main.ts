@@ -120,8 +120,8 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
     announcer?.changed();
   };
   let wasReady = false;
-  const tell = (): void => {
-    announcer?.tell();
+  const announce = (): void => {
+    announcer?.announce();
     const isReady = notReady() === null;
     if (isReady && !wasReady) {
       const ports = { outgoing: portOf('outgoing'), incoming: portOf('incoming') };
@@ -129,14 +129,14 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
     }
     wasReady = isReady;
   };
-  void identity.certified.then(tell);
-  let told: string | null = null;
+  void identity.certified.then(announce);
+  let logged: string | null = null;
   sink.onChange(() => {
-    tell();
+    announce();
     registry?.refresh();
     const reason = runtime.notReady() === null ? unserved(runtime, settings) : null;
-    if (reason !== null && reason !== told) log.warn({ reason }, 'the sidecar is not ready');
-    told = reason;
+    if (reason !== null && reason !== logged) log.warn({ reason }, 'the sidecar is not ready');
+    logged = reason;
   });
 
   const parts = run.move();

@@ -146,25 +146,26 @@ export function readSidecarSettings(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): SidecarSettings {
-  const stated = readSettings(sidecarSettingsSchema, argv, env);
+  const configured = readSettings(sidecarSettingsSchema, argv, env);
   const { KUBERNETES_SERVICE_HOST } = env;
-  if (stated.intercept === 'setup') requirePod(env);
+  if (configured.intercept === 'setup') requirePod(env);
   const usual = readProxySettings([], { KUBERNETES_SERVICE_HOST });
   for (const side of ['incoming', 'outgoing', 'admin'] as const) {
-    if (stated.port === 0 || stated.port !== stated[side].port) continue;
-    throw new SettingsError(`--port ${stated.port} is also the port of --${side}; give one of them another port`);
+    if (configured.port === 0 || configured.port !== configured[side].port) continue;
+    throw new SettingsError(`--port ${configured.port} is also the port of --${side}; give one of them another port`);
   }
   // Sidecars outside Kubernetes share their machine's ports, so they only bind these on request.
-  const { registry = KUBERNETES_SERVICE_HOST === undefined ? 'off' : `127.0.0.1:${sidecarPorts.registry}` } = stated;
+  const { registry = KUBERNETES_SERVICE_HOST === undefined ? 'off' : `127.0.0.1:${sidecarPorts.registry}` } =
+    configured;
   const registryPort = registry === 'off' ? null : addressField.parse(registry).port;
-  if (registryPort !== null && registryPort !== 0 && [0, nacosGrpcOffset].includes(stated.port - registryPort)) {
-    throw new SettingsError(`--port ${stated.port} is also a port of --registry; give one of them another port`);
+  if (registryPort !== null && registryPort !== 0 && [0, nacosGrpcOffset].includes(configured.port - registryPort)) {
+    throw new SettingsError(`--port ${configured.port} is also a port of --registry; give one of them another port`);
   }
-  const { tracingServiceName = stated.service } = stated;
-  const resource = { 'service.name': tracingServiceName, 'service.namespace': stated.namespace };
+  const { tracingServiceName = configured.service } = configured;
+  const resource = { 'service.name': tracingServiceName, 'service.namespace': configured.namespace };
   return {
     ...usual,
-    ...stated,
+    ...configured,
     tracingServiceName,
     otel: { resource, unused: [], mistakes: [] },
     inPod: KUBERNETES_SERVICE_HOST !== undefined,
@@ -177,7 +178,10 @@ export function readSidecarSettings(
     // The pipelines of the services that it calls are written by other people.
     isShared: true,
     fileRoots: [],
-    allowUpstreams: [...stated.allowUpstreams, ...(stated.intercept === 'off' ? [stated.applicationHost] : [])],
-    refuseUpstreams: [...stated.refuseUpstreams, ...usual.refuseUpstreams],
+    allowUpstreams: [
+      ...configured.allowUpstreams,
+      ...(configured.intercept === 'off' ? [configured.applicationHost] : []),
+    ],
+    refuseUpstreams: [...configured.refuseUpstreams, ...usual.refuseUpstreams],
   };
 }

@@ -11,7 +11,7 @@ export class SidecarSink {
   readonly fleet: FleetMember = {
     report: null,
     connected: () => this.changed(),
-    hear: () => {},
+    receive: () => {},
     answer: (question) => Promise.reject(new Error(`a sidecar does not answer the question ${question}`)),
   };
   private readonly instance: Instance;

@@ -78,7 +78,7 @@ export class Connection implements Receiver {
     this.#broker = broker;
     this.#stream = stream;
     this.#peer = peer;
-    this.#outbox = new Outbox(stream, broker.fairQueue, this);
+    this.#outbox = new Outbox(stream, broker.scheduler, this);
     const onEnd = (): void => {
       this.#inputEnded = true;
       this.read();
@@ -93,13 +93,13 @@ export class Connection implements Receiver {
   }
 
   send(delivery: Delivery): boolean {
-    const { encoder, counters, fairQueue, settings } = this.#broker;
+    const { encoder, counters, scheduler, settings } = this.#broker;
     const packet = encoder.encode(delivery, this.#version === 5);
     if (packet.size > this.#maxSendBytes) return false;
     this.#outbox.publish(packet, delivery.packetId);
     counters.sent[delivery.qos]++;
     counters.sentBytes += packet.size;
-    fairQueue.spend(packet.size);
+    scheduler.spend(packet.size);
     if (delivery.qos !== 0 && settings.retryIntervalMs > 0 && this.#version !== 5) {
       (this.#retries ??= new Retries()).sent(delivery, performance.now());
     }
@@ -256,7 +256,7 @@ export class Connection implements Receiver {
   /** Returns true if it needs more bytes, and false if it has to wait for something else. */
   #readPackets(): boolean {
     const inbox = this.#inbox;
-    const { fairQueue, settings } = this.#broker;
+    const { scheduler, settings } = this.#broker;
     while (!this.closed && !this.#waiting) {
       const link = this.#link;
       if (!link && (inbox.peek() ?? header.connect) !== header.connect) {
@@ -271,15 +271,15 @@ export class Connection implements Receiver {
       }
       if (this.#version === 3) ignoreFlags(inbox);
       const size = inbox.end - inbox.start;
-      if (fairQueue.exhausted) {
+      if (scheduler.exhausted) {
         this.#waiting = true;
-        fairQueue.readLater(this);
+        scheduler.readLater(this);
       }
       if (this.#waiting || this.#mustWait(size)) {
         inbox.putBack();
         break;
       }
-      fairQueue.spend(size);
+      scheduler.spend(size);
       if (link) this.#handle(link, size);
       else this.#connect(size);
     }
@@ -442,7 +442,7 @@ export class Connection implements Receiver {
 
   #waitFor(work: Promise<void>): void {
     this.#waiting = true;
-    this.#broker.fairQueue.spend(controlPacketCost);
+    this.#broker.scheduler.spend(controlPacketCost);
     work.then(
       () => this.takeTurn(),
       (error: unknown) => this.#fail(error),

@@ -28,7 +28,7 @@ export interface BrokerContext {
   bufferedBytes: number;
   readonly store: Store;
   readonly counters: BrokerCounters;
-  readonly fairQueue: TurnScheduler;
+  readonly scheduler: TurnScheduler;
   readonly encoder: PublishEncoder;
   readonly connectRate: RateWindow;
   /** The admitted connections by client id. */

@@ -27,9 +27,9 @@ export class Outbox {
   #unreadReplies = 0;
   #scheduled = false;
 
-  constructor(stream: Writable, fairQueue: TurnScheduler, owner: { onWritable(): void }) {
+  constructor(stream: Writable, scheduler: TurnScheduler, owner: { onWritable(): void }) {
     this.#stream = stream;
-    this.#turns = fairQueue;
+    this.#turns = scheduler;
     this.#owner = owner;
   }
 

@@ -6,16 +6,16 @@ it('writes briefly in a quiet thread, and for longer when other work takes long'
   let now = 0;
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
   onTestFinished(() => clock.mockRestore());
-  const fairQueue = new TurnScheduler();
+  const scheduler = new TurnScheduler();
   let writes = 0;
   const flush = (): void => {
     writes++;
     now += 1 / 16;
   };
-  for (let count = 0; count < 56; count++) fairQueue.writeLater({ flush });
+  for (let count = 0; count < 56; count++) scheduler.writeLater({ flush });
   const perTurn: number[] = [];
   for (const othersMs of [50, 0, 1, 50]) {
-    fairQueue.readLater({ takeTurn: () => void (now += othersMs) });
+    scheduler.readLater({ takeTurn: () => void (now += othersMs) });
     writes = 0;
     await nextTurn();
     perTurn.push(writes);

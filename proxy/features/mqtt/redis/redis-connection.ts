@@ -200,8 +200,8 @@ export class RedisConnection {
   #fail(cause: unknown): void {
     if (this.#failure) return;
     // The library's errors carry the command with its arguments, which may be a password or a payload.
-    const told = messageOf(cause);
-    const reason = /^(?:Stream isn't writeable|Connection is closed)/.test(told) ? CLOSED : told;
+    const causeText = messageOf(cause);
+    const reason = /^(?:Stream isn't writeable|Connection is closed)/.test(causeText) ? CLOSED : causeText;
     const failure = new Error(`the store at ${this.#options.server.address} is unavailable: ${reason}`);
     this.#failure = failure;
     clearInterval(this.#timer);

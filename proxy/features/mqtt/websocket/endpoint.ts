@@ -30,17 +30,17 @@ function shakeHands(ctx: RequestContext, accept: Accept): '' {
   const tunnel = request?.tunnel ?? null;
   const headers = new HeaderList();
   headers.set('Upgrade', 'websocket');
-  const stated = (name: string): string => request?.headers.getAll(name).join(',') ?? '';
-  if (request?.method !== 'GET' || tunnel === null || stated('upgrade').toLowerCase() !== 'websocket') {
+  const sent = (name: string): string => request?.headers.getAll(name).join(',') ?? '';
+  if (request?.method !== 'GET' || tunnel === null || sent('upgrade').toLowerCase() !== 'websocket') {
     return refuse(ctx, 426, 'This path serves MQTT over WebSocket, with HTTP/1.1.', headers);
   }
-  if (stated('sec-websocket-version') !== '13') {
+  if (sent('sec-websocket-version') !== '13') {
     headers.set('Sec-WebSocket-Version', '13');
     return refuse(ctx, 426, 'Use version 13 of WebSocket.', headers);
   }
-  const key = stated('sec-websocket-key');
+  const key = sent('sec-websocket-key');
   if (!/^[\d+/a-z]{22}==$/i.test(key)) return refuse(ctx, 400, 'Sec-WebSocket-Key is missing or invalid.');
-  const offered = stated('sec-websocket-protocol').split(',');
+  const offered = sent('sec-websocket-protocol').split(',');
   const subprotocol = offered.map((each) => each.trim()).find((each) => subprotocols.has(each));
   if (subprotocol === undefined) return refuse(ctx, 400, 'Offer the WebSocket subprotocol `mqtt`.');
   headers.set('Connection', 'Upgrade');

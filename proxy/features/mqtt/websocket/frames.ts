@@ -66,11 +66,12 @@ export class FrameReader {
     const first = data.readUInt8(0);
     const second = data.readUInt8(1);
     if ((first & 0x70) !== 0 || (second & 0x80) === 0) return this.close(closeCodes.protocolError);
-    const stated = second & 0x7f;
-    const size = stated === 127 ? maxFrameHeaderBytes : stated === 126 ? 8 : 6;
+    const declaredLength = second & 0x7f;
+    const size = declaredLength === 127 ? maxFrameHeaderBytes : declaredLength === 126 ? 8 : 6;
     if (data.length < size) return 0;
-    if (stated === 127 && data.readUInt16BE(2) !== 0) return this.close(closeCodes.protocolError);
-    const length = stated === 127 ? data.readUIntBE(4, 6) : stated === 126 ? data.readUInt16BE(2) : stated;
+    if (declaredLength === 127 && data.readUInt16BE(2) !== 0) return this.close(closeCodes.protocolError);
+    const length =
+      declaredLength === 127 ? data.readUIntBE(4, 6) : declaredLength === 126 ? data.readUInt16BE(2) : declaredLength;
     data.copy(this.mask, 0, size - 4, size);
     this.offset = 0;
     const opcode = first & 0x0f;

@@ -30,7 +30,7 @@ export class BrokerLog {
   private readonly object: string;
   private readonly now: () => number;
   private readonly logged = new Map<string, Set<string>>();
-  private hasToldOfSystemTopics = false;
+  private hasLoggedSystemTopics = false;
   private periodStart = Number.NEGATIVE_INFINITY;
 
   constructor(log: Log, object: string, now: () => number) {
@@ -40,8 +40,8 @@ export class BrokerLog {
   }
 
   incident({ kind, reason, detail, clientId, address, topic }: Incident): void {
-    if (kind === 'systemTopic' && this.hasToldOfSystemTopics) return;
-    this.hasToldOfSystemTopics ||= kind === 'systemTopic';
+    if (kind === 'systemTopic' && this.hasLoggedSystemTopics) return;
+    this.hasLoggedSystemTopics ||= kind === 'systemTopic';
     if (!this.isNew(`${kind} ${reason}`, clientId ?? address)) return;
     const texts = { clientId: clientId?.slice(0, maxTextLength), topic: topic?.slice(0, maxTextLength) };
     this.log.info({ object: this.object, ...texts, address, reason, detail }, messages[kind]);

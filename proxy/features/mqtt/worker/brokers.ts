@@ -117,9 +117,9 @@ export class Brokers {
   }
 }
 
-async function prepareBroker(stated: BrokerService) {
+async function prepareBroker(configured: BrokerService) {
   const { prepareService, starter } = await import('./running-broker.ts');
-  const service = prepareService(stated);
+  const service = prepareService(configured);
   return { service, start: await starter(service) };
 }
 

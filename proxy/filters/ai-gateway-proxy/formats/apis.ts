@@ -46,7 +46,7 @@ export function apiOf(path: string, headers: HeaderList): Api {
  */
 export type Fault = 'client' | 'target' | 'size';
 
-type ErrorDetails = Partial<Pick<ApiError, 'param' | 'retryAfterMs' | 'stated' | 'fault'>>;
+type ErrorDetails = Partial<Pick<ApiError, 'param' | 'retryAfterMs' | 'extraFields' | 'fault'>>;
 
 /** An error for the client. Only `code` is logged, because the message can quote the request. */
 export class ApiError extends Error {
@@ -56,7 +56,7 @@ export class ApiError extends Error {
   readonly param: string | null;
   retryAfterMs: number;
   /** Fields of the error that the client gets in place of ours, such as the provider's own `code`. */
-  readonly stated: Mapping;
+  readonly extraFields: Mapping;
   readonly fault: Fault;
   /** The events that report this error in the stream in which it occurred; `` outside of a stream. */
   events = '';
@@ -67,7 +67,7 @@ export class ApiError extends Error {
     this.code = code;
     this.param = details.param || null;
     this.retryAfterMs = details.retryAfterMs ?? 0;
-    this.stated = details.stated ?? {};
+    this.extraFields = details.extraFields ?? {};
     this.fault = details.fault ?? 'target';
   }
 }
@@ -92,11 +92,12 @@ export function statusOfErrorType(type: unknown): number | undefined {
   return Number(Object.entries(errorTypes).find(([, name]) => name === type)?.[0]) || undefined;
 }
 
-export function errorBody({ format }: Api, { status, code, message, param, stated }: ApiError): object {
+export function errorBody({ format }: Api, { status, code, message, param, extraFields }: ApiError): object {
   const type = errorTypes[status] ?? (status < 500 ? 'invalid_request_error' : 'api_error');
-  if (format === 'openai') return { error: { message, type, param, code, ...stated } };
+  if (format === 'openai') return { error: { message, type, param, code, ...extraFields } };
   const details =
-    stated['details'] ?? (typeof stated['code'] === 'string' ? { error_code: stated['code'] } : undefined);
+    extraFields['details'] ??
+    (typeof extraFields['code'] === 'string' ? { error_code: extraFields['code'] } : undefined);
   return { type: 'error', error: { type, message, details } };
 }
 
@@ -112,8 +113,8 @@ export function errorEvents(api: Api, error: ApiError, { next, response }: Strea
   const body = errorBody(api, error);
   if (api.format === 'anthropic') return eventText('error', body);
   if (api.name !== 'responses') return `data: ${JSON.stringify(body)}\n\n`;
-  const { message, param, stated } = error;
-  const code = stated['code'] ?? error.code;
+  const { message, param, extraFields } = error;
+  const code = extraFields['code'] ?? error.code;
   const failed = { ...response, object: 'response', status: 'failed', output: [], error: { code, message } };
   // The SDKs read the first event, and Codex only the second.
   return (

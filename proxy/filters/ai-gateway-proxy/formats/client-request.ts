@@ -80,8 +80,8 @@ export class ClientRequest {
   maxOutput(): number {
     if (this.api.name === 'embeddings') return 0;
     const count = (name: string): number => Math.max(0, Math.ceil(Number(this.field(name)) || 0));
-    const stated = Math.max(...['max_tokens', 'max_completion_tokens', 'max_output_tokens', 'n_predict'].map(count));
-    return Math.min((stated || defaultOutputTokens) * (count('n') || 1), 10_000_000);
+    const declared = Math.max(...['max_tokens', 'max_completion_tokens', 'max_output_tokens', 'n_predict'].map(count));
+    return Math.min((declared || defaultOutputTokens) * (count('n') || 1), 10_000_000);
   }
 
   /** Whether the request refers to an earlier response or to signed reasoning, which only the issuing provider accepts. */

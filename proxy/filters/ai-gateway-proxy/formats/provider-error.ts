@@ -36,8 +36,8 @@ const maxReasonLength = 4096;
 export function providerError(body: unknown, status?: number): ApiError {
   const outer: unknown = Array.isArray(body) ? body[0] : body;
   const error = memberOf(outer, 'error') ?? outer;
-  const { message = error, ...stated } = mappingOf(error);
-  const { type, code } = stated;
+  const { message = error, ...extraFields } = mappingOf(error);
+  const { type, code } = extraFields;
   const text =
     (reasonIn(error) || reasonIn(outer) || otherTextIn(error)).slice(0, maxReasonLength) || 'the provider failed';
   // Other fields than the message name parts of the request, by which a client could get a provider marked as failing.
@@ -46,7 +46,7 @@ export function providerError(body: unknown, status?: number): ApiError {
   const isStatus = typeof code === 'number' && Number.isInteger(code) && code >= 400 && code < 600;
   const final = status ?? (isStatus ? code : (usualStatus ?? statusOfErrorType(type) ?? 502));
   return new ApiError(final, 'provider_error', text, {
-    stated,
+    extraFields,
     fault: fault ?? (clientStatuses.includes(final) ? 'client' : 'target'),
   });
 }

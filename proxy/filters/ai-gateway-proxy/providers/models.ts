@@ -70,11 +70,11 @@ export class Models {
 
   /** Starts a target's cooldown, for as long as the `headers` of its 429 response ask. */
   startCooldown(target: Target, requestedModel: string, headers: HeaderList): void {
-    const stated = headers.get('retry-after') ?? '';
+    const sent = headers.get('retry-after') ?? '';
     const ms = [
       Number(headers.get('retry-after-ms')),
-      stated === '' ? NaN : Number(stated) * 1000,
-      Date.parse(stated) - Date.now(),
+      sent === '' ? NaN : Number(sent) * 1000,
+      Date.parse(sent) - Date.now(),
     ];
     this.cooldowns.set(
       this.keyOf(target, requestedModel),

@@ -23,8 +23,8 @@ export function chatRequest({ bytes, members, isStream }: ClientRequest, model: 
   const { max_tokens, temperature, top_p, stop_sequences, thinking, output_config, ...rest } = settings;
   if (isMapping(rest['thread'])) {
     // With this code, Anthropic's SDKs repeat the request with its whole history instead of a thread.
-    const stated = { code: 'thread_unsupported_request' };
-    throw new ApiError(400, 'invalid_request', untranslatable('thread').message, { stated });
+    const extraFields = { code: 'thread_unsupported_request' };
+    throw new ApiError(400, 'invalid_request', untranslatable('thread').message, { extraFields });
   }
   refuseUnknownFields(rest, '');
   const { effort, format, ...restOfOutput } = mappingOf(output_config);

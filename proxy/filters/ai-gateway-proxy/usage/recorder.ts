@@ -19,7 +19,7 @@ export function createRecorder(spec: AiGatewaySpec, scope: FilterScope, costOf: 
   if (thread.deps.index === 0) thread.once('ai-checks', () => new ProviderChecks(thread)).add(spec, scope);
   const rows = new Map<string, UsageRow>();
   const report = (): void => {
-    thread.deps.tell?.('aiUsage', [...rows.values()]);
+    thread.deps.sendToMain?.('aiUsage', [...rows.values()]);
     rows.clear();
   };
   return (call) => {

@@ -46,9 +46,9 @@ export function acceptCall(
   { gate, held }: AsyncCallContext,
   request: PipelineRequest,
 ): HandleResult<AsyncResult> {
-  const stated = request.headers.get('x-callback-url');
-  const callback = stated === undefined ? null : allowedCallback(stated, gate.spec.async.callbackUrls);
-  if (stated !== undefined && callback === null) {
+  const sent = request.headers.get('x-callback-url');
+  const callback = sent === undefined ? null : allowedCallback(sent, gate.spec.async.callbackUrls);
+  if (sent !== undefined && callback === null) {
     return refuse(ctx, gate, 400, 'X-Callback-Url is not a URL below one of `async.callbackUrls` of the function');
   }
   const turn = ctx.defer<AsyncResult>();

@@ -54,7 +54,7 @@ export class AsyncQueue implements Line {
   private readonly owner: AsyncOwner;
   private readonly state: FunctionState;
   private readonly running: Slots;
-  private readonly fairQueue: SlotQueue;
+  private readonly scheduler: SlotQueue;
   /** The calls that can still be cancelled. */
   private readonly calls = new Map<string, AsyncCall>();
   private readonly ready = new Set<AsyncCall>();
@@ -71,7 +71,7 @@ export class AsyncQueue implements Line {
     this.state = owner.state;
     this.slots = new Slots(`function ${title} calls`, thread.deps);
     this.running = new Slots(`function ${title} runs`, thread.deps);
-    this.fairQueue = new SlotQueue(`function ${title} async turns`, thread, this);
+    this.scheduler = new SlotQueue(`function ${title} async turns`, thread, this);
   }
 
   /** Returns the reason if there is no room, otherwise null. */
@@ -122,7 +122,7 @@ export class AsyncQueue implements Line {
       if (gate !== null) call.gate = gate;
       else if (call.run === null) this.finish(call, resultOfFailure(failures.removed(call)));
     }
-    this.fairQueue.advanceSoon();
+    this.scheduler.advanceSoon();
   }
 
   /** Calls use their remaining attempts without long pauses, so that receivers learn the outcome. */
@@ -159,7 +159,7 @@ export class AsyncQueue implements Line {
     call.cancelPause = null;
     call.readySince = call.gate.scope.now();
     this.ready.add(call);
-    this.fairQueue.advanceSoon();
+    this.scheduler.advanceSoon();
   }
 
   private start(call: AsyncCall): void {
@@ -221,14 +221,14 @@ export class AsyncQueue implements Line {
     void Promise.all(urls.map((url) => deliver(gate, url, delivery))).finally(() => {
       this.resultBytes -= length;
       this.forget(call);
-      if (this.ready.size > 0) this.fairQueue.advanceSoon();
+      if (this.ready.size > 0) this.scheduler.advanceSoon();
     });
   }
 
   private stop(call: AsyncCall): void {
     const { run } = call;
     this.calls.delete(call.id);
-    if (this.ready.delete(call)) this.fairQueue.advanceSoon();
+    if (this.ready.delete(call)) this.scheduler.advanceSoon();
     call.cancelExpiry();
     call.cancelPause?.();
     if (run === null) return;
@@ -239,7 +239,7 @@ export class AsyncQueue implements Line {
   private endRun(call: AsyncCall): void {
     call.run = null;
     this.running.release();
-    this.fairQueue.freed();
+    this.scheduler.freed();
   }
 
   private forget(call: AsyncCall): void {

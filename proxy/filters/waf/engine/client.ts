@@ -28,14 +28,14 @@ export class EngineClient {
 
   /** Never rejects. */
   run(job: Job): Promise<JobResult> {
-    const { tell } = this.deps;
-    if (tell === undefined) return Promise.resolve({ error: 'this process has no firewall' });
+    const { sendToMain } = this.deps;
+    if (sendToMain === undefined) return Promise.resolve({ error: 'this process has no firewall' });
     // Detection has no back-pressure, so its jobs could pile up in front of a busy main thread.
     if (!job.blocks && this.pending.size > 2 * wafLimits.queuedRequests)
       return Promise.resolve({ error: 'the queue is full' });
     return new Promise((resolve) => {
       this.pending.set(++this.lastId, resolve);
-      tell('wafJob', { job, channel: this.channel.name, id: this.lastId } satisfies JobMessage);
+      sendToMain('wafJob', { job, channel: this.channel.name, id: this.lastId } satisfies JobMessage);
     });
   }
 

@@ -71,9 +71,9 @@ function selectCoreFiles({ loadOwaspCrs = true, owaspRules = [] }: WafSpec, cust
 
 /** A `SecDefaultAction` for each phase for which the user has none. Coraza refuses a second one. */
 function defaultActions({ statements }: CustomRules): string[] {
-  const stated = statements.filter(({ text }) => /^SecDefaultAction/i.test(text));
+  const configured = statements.filter(({ text }) => /^SecDefaultAction/i.test(text));
   return ['phase:1', 'phase:2']
-    .filter((phase) => !stated.some(({ text }) => text.replace('phase:request', 'phase:2').includes(phase)))
+    .filter((phase) => !configured.some(({ text }) => text.replace('phase:request', 'phase:2').includes(phase)))
     .map((phase) => `SecDefaultAction "${phase},log,pass"`);
 }
 

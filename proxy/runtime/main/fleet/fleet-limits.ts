@@ -23,7 +23,7 @@ export function shareLimits(fleet: Fleet, table: FleetCounterTable, { now, name 
     return reporting ? exchange.report(now()) : withdrawal;
   });
   // Fleet has checked the values against the schema of the topic.
-  fleet.listens('limits', ({ values }) => exchange.hear(values as RateUses, now()));
+  fleet.listens('limits', ({ values }) => exchange.receive(values as RateUses, now()));
   // Until the first result, a new limit is divided equally.
   fleet.listens('requests', ({ proxies }) => {
     if (fleet.state('limits') === null) table.proxies = proxies;

@@ -8,13 +8,13 @@ describe('a member of a fleet', () => {
   it('reports as soon as it connects to an operator, and then regularly', () => {
     const clock = new FakeClock();
     const fleet = new Fleet(clock);
-    const told: unknown[] = [];
+    const reported: unknown[] = [];
     let requests = 1;
     fleet.reports('requests', () => ({ web: requests++ }));
-    fleet.report = (topic, payload) => told.push([topic, payload]) > 0;
+    fleet.report = (topic, payload) => reported.push([topic, payload]) > 0;
     fleet.connected();
     clock.advance(2 * fleetIntervalMs);
-    expect(told).toEqual([1, 2, 3].map((web) => ['requests', { web }]));
+    expect(reported).toEqual([1, 2, 3].map((web) => ['requests', { web }]));
     fleet[Symbol.dispose]();
     expect(clock.pending).toBe(0);
   });
@@ -23,10 +23,10 @@ describe('a member of a fleet', () => {
     const clock = new FakeClock();
     const fleet = new Fleet(clock);
     expect(fleet.state('requests')).toBeNull();
-    fleet.hear('requests', { values: { web: 7 }, proxies: 3 });
+    fleet.receive('requests', { values: { web: 7 }, proxies: 3 });
     clock.advance(600_000);
-    fleet.hear('requests', { values: { web: 'broken' }, proxies: 3 });
-    fleet.hear('of a later version', { values: {}, proxies: 3 });
+    fleet.receive('requests', { values: { web: 'broken' }, proxies: 3 });
+    fleet.receive('of a later version', { values: {}, proxies: 3 });
     expect(fleet.states()).toEqual({ requests: { values: { web: 7 }, proxies: 3, ageMs: 600_000 } });
   });
 });

@@ -22,7 +22,7 @@ export interface FleetDeps {
   readonly timer: (ms: number, run: () => void) => () => void;
 }
 
-interface Heard extends FleetState {
+interface ReceivedState extends FleetState {
   readonly at: number;
 }
 
@@ -35,7 +35,7 @@ export class Fleet implements FleetMember, Disposable {
   private readonly deps: FleetDeps;
   private readonly parts = new Map<TopicName, Part>();
   private readonly answers = new Map<string, Answer>();
-  private readonly heard = new Map<TopicName, Heard>();
+  private readonly received = new Map<TopicName, ReceivedState>();
   private readonly listeners = new Map<TopicName, (state: FleetState) => void>();
   private readonly timers = new Map<TopicName, () => void>();
   private localAddress = '';
@@ -62,16 +62,16 @@ export class Fleet implements FleetMember, Disposable {
 
   /** The last result for all proxies, including this one; null = none has arrived since startup. */
   state(topic: TopicName): (FleetState & { readonly ageMs: number }) | null {
-    const heard = this.heard.get(topic);
-    if (heard === undefined) return null;
-    const { values, proxies, at } = heard;
+    const received = this.received.get(topic);
+    if (received === undefined) return null;
+    const { values, proxies, at } = received;
     return { values, proxies, ageMs: this.deps.now() - at };
   }
 
   /** The state of every topic that has a result, for debug pages. */
   states(): Readonly<Record<string, unknown>> {
     return Object.fromEntries(
-      [...this.heard.keys()]
+      [...this.received.keys()]
         .filter((topic) => !('isHidden' in fleetTopics[topic]))
         .map((topic) => [topic, this.state(topic)]),
     );
@@ -80,14 +80,14 @@ export class Fleet implements FleetMember, Disposable {
   /** Reports immediately, so that there is no gap when a proxy moves from another operator. */
   connected(localAddress = ''): void {
     this.localAddress = localAddress;
-    for (const topic of this.parts.keys()) this.tell(topic);
+    for (const topic of this.parts.keys()) this.sendNow(topic);
   }
 
-  hear(name: string, { values, proxies }: FleetState): void {
+  receive(name: string, { values, proxies }: FleetState): void {
     if (!isTopic(name)) return;
     const read = readValues(fleetTopics[name], values);
     if (read === null) return;
-    this.heard.set(name, { values: read, proxies, at: this.deps.now() });
+    this.received.set(name, { values: read, proxies, at: this.deps.now() });
     this.listeners.get(name)?.({ values: read, proxies });
   }
 
@@ -103,13 +103,13 @@ export class Fleet implements FleetMember, Disposable {
 
   private schedule(topic: TopicName): void {
     const cancel = this.deps.timer(isFast(topic) ? fastIntervalMs : fleetIntervalMs, () => {
-      this.tell(topic);
+      this.sendNow(topic);
       this.schedule(topic);
     });
     this.timers.set(topic, cancel);
   }
 
-  tell(topic: TopicName): void {
+  sendNow(topic: TopicName): void {
     const values = this.parts.get(topic)?.() ?? null;
     if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));
     else if (values !== null) this.send(topic, values);

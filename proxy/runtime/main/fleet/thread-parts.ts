@@ -46,7 +46,7 @@ export class ThreadParts {
     this.changed.add(name);
     // The other threads of this proxy do not depend on an operator.
     if (topic.forThreads === true) toThreads(name, values);
-    if (topic.isUrgent?.(values) === true) fleet.tell(name);
+    if (topic.isUrgent?.(values) === true) fleet.sendNow(name);
   }
 
   /** This proxy's part of the topic. */

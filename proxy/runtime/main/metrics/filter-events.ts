@@ -86,7 +86,7 @@ export interface Counters {
   readonly labels: string;
 }
 
-interface StatedFilter {
+interface ConfiguredFilter {
   readonly name?: string;
   readonly kind?: string;
   readonly spec?: Readonly<Record<string, unknown>> | null;
@@ -129,7 +129,7 @@ function countersOf(unit: WireUnit): readonly Counters[] {
   });
 }
 
-function filtersOf({ kind, content }: WireUnit): readonly StatedFilter[] {
+function filtersOf({ kind, content }: WireUnit): readonly ConfiguredFilter[] {
   const { filters } = (content ?? {}) as Readonly<Record<string, unknown>>;
-  return kind === 'pipeline' && Array.isArray(filters) ? (filters as readonly StatedFilter[]) : [];
+  return kind === 'pipeline' && Array.isArray(filters) ? (filters as readonly ConfiguredFilter[]) : [];
 }

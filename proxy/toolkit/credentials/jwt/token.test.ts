@@ -123,8 +123,8 @@ describe('a key set', () => {
   });
 
   it('is used only for algorithms that it states and that the spec allows', async () => {
-    const stated = keysOfSet(await setOf(['RS256', { alg: 'RS256' }]));
-    expect(checkToken(await sign('RS512'), stated, now)).toBe('algorithm');
+    const configured = keysOfSet(await setOf(['RS256', { alg: 'RS256' }]));
+    expect(checkToken(await sign('RS512'), configured, now)).toBe('algorithm');
     const allowed = keysOfSet(await setOf(['RS256', {}], ['ES256', {}]), 'ES256');
     expect(checkToken(await sign('RS256'), allowed, now)).toBe('algorithm');
   });

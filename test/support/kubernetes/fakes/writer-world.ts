@@ -138,7 +138,7 @@ export class WriterWorld implements Disposable {
     if (this.acknowledging) {
       this.applied = new Map([...this.compiler.units().values()].map(({ unit, inputs }) => [unit.name, inputs]));
     }
-    this.tell({ acks: this.acks(), acked: 'all' });
+    this.emit({ acks: this.acks(), acked: 'all' });
   }
 
   lead(leading: boolean): void {
@@ -188,10 +188,10 @@ export class WriterWorld implements Disposable {
     const delta = this.compiler.update(changes);
     // A changed unit is a later step of the view, so its earlier acknowledgement no longer counts.
     for (const { unit } of delta.upserts) this.applied.delete(unit.name);
-    this.tell({ objects: changes, delta });
+    this.emit({ objects: changes, delta });
   }
 
-  private tell(change: StatusChange): void {
+  private emit(change: StatusChange): void {
     this.writer.take(this.statuses.update(change), change);
   }
 

@@ -47,10 +47,10 @@ export function classOf(read: Reader, name: string): ClassState {
     return refused(['spec', 'parametersRef'], message);
   }
   const fleet = object.annotations[fleetAnnotation]?.trim();
-  const stated = object.annotations[placementAnnotation];
-  const placement = stated?.trim().toLowerCase() ?? (fleet === undefined ? 'shared' : 'separate');
+  const configured = object.annotations[placementAnnotation];
+  const placement = configured?.trim().toLowerCase() ?? (fleet === undefined ? 'shared' : 'separate');
   if (placement !== 'shared' && placement !== 'separate') {
-    const message = `${JSON.stringify(stated?.slice(0, 80))} is not a placement; use \`shared\` or \`separate\``;
+    const message = `${JSON.stringify(configured?.slice(0, 80))} is not a placement; use \`shared\` or \`separate\``;
     return refused(['metadata', 'annotations', placementAnnotation], message);
   }
   if (fleet !== undefined && (placement === 'shared' || !/^[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?$/.test(fleet))) {

@@ -41,10 +41,10 @@ function wantedAddress(read: Reader, gateway: string): string | null {
   const found = classOf(read, spec.gatewayClassName);
   if (found.state !== 'ours' || found.placement.kind !== 'shared') return null;
   if (found.wantsOwnAddress === true) return gateway;
-  const stated = Object.entries({
+  const configured = Object.entries({
     ...annotations,
     ...spec.infrastructure?.labels,
     ...spec.infrastructure?.annotations,
   });
-  return canonicalJson([spec.gatewayClassName, Object.fromEntries(stated.filter(([key]) => selectsAddress(key)))]);
+  return canonicalJson([spec.gatewayClassName, Object.fromEntries(configured.filter(([key]) => selectsAddress(key)))]);
 }

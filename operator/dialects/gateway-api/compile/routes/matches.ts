@@ -46,8 +46,8 @@ export function matchesOf(route: RouteObject): RouteMatches {
 function readMatches({ kind, namespace, name, spec }: RouteObject): RouteMatches {
   const matches: Match[] = [];
   const diagnostics: Diagnostic[] = [];
-  for (const [rule, { matches: stated }] of spec.rules.entries()) {
-    for (const [index, match] of stated.entries()) {
+  for (const [rule, { matches: configured }] of spec.rules.entries()) {
+    for (const [index, match] of configured.entries()) {
       const field = `spec.rules[${rule}].matches[${index}]`;
       try {
         matches.push({ rule, field, conditions: 'path' in match ? httpConditions(match) : grpcConditions(match) });
@@ -88,8 +88,8 @@ function grpcConditions({ method, headers }: GrpcMatch): Conditions {
   return { ...grpcPlace(method), methods: [], headers: [isGrpc, ...valueConditions(headers, 'headers')], queries: [] };
 }
 
-function grpcPlace(stated: GrpcMatch['method']): Place {
-  const { type, service = '', method = '' } = stated ?? {};
+function grpcPlace(configured: GrpcMatch['method']): Place {
+  const { type, service = '', method = '' } = configured ?? {};
   if (service === '' && method === '') return { pathPrefix: '/' };
   if (type === 'Exact' && service !== '') {
     return method === '' ? { pathPrefix: `/${service}` } : { path: `/${service}/${method}` };

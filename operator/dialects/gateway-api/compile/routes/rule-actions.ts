@@ -36,7 +36,7 @@ import {
 } from './filter-steps.ts';
 import { limitWarnings } from './limit-warnings.ts';
 import { ruleTargets } from './policy-targets.ts';
-import { limitsOf, type RuleLimits, statedLimits } from './rule-limits.ts';
+import { limitsOf, type RuleLimits, configuredLimits } from './rule-limits.ts';
 import { backendIdOf, type RuleSessions, sessionsOf, withSessions } from './sessions.ts';
 import { type PipelinePlan, RulePipelines } from './rule-pipelines.ts';
 
@@ -264,9 +264,9 @@ export class RuleActions {
     const own = this.stepsOf(use, ref.filters, path);
     const found = this.backend(use, ref, path);
     if (own === null || found.type === 'invalid') return { ...this.failure(own ?? []), isBroken: true };
-    const stated = statedLimits(use.rule);
+    const configured = configuredLimits(use.rule);
     if (found.type === 'pool') {
-      const { pool, policies, defaults } = limitsOf(stated, found.pool['protocol'] === 'http2');
+      const { pool, policies, defaults } = limitsOf(configured, found.pool['protocol'] === 'http2');
       const fields = { ...found.proxy, pools: [{ ...found.pool, ...pool }] };
       const inner = ruleTargets(this.read, this.source.origin, use.rule.name, found.services);
       const scope = { targets: [...(use.place.targets ?? []), ...inner], defaults, persistence };
@@ -274,7 +274,7 @@ export class RuleActions {
     }
     if ('variant' in found) return this.variantPlan(use, found, own, persistence);
     for (const field of ['timeouts', 'retry'] as const) {
-      if (stated[field] === undefined) continue;
+      if (configured[field] === undefined) continue;
       const message = `\`${field}\` has no effect on ${ref.kind} ${ref.name}; set its timeouts and retries in that object`;
       this.report('SuspiciousValue', `${use.path}.${field}`, message);
     }
@@ -296,21 +296,22 @@ export class RuleActions {
     own: readonly Step[],
     persistence?: PersistenceContent,
   ): Plan {
-    const stated = statedLimits(use.rule);
-    const limits = limitsOf(stated, true);
+    const configured = configuredLimits(use.rule);
+    const limits = limitsOf(configured, true);
     const scope = {
       targets: ruleTargets(this.read, this.source.origin, use.rule.name, []),
       defaults: limits.defaults,
       persistence,
     };
     const plan = { policies: [], title: this.title('filters'), scope };
-    const hasSettings = (stated.timeouts ?? stated.retry ?? persistence) !== undefined || scope.targets.length > 0;
+    const hasSettings =
+      (configured.timeouts ?? configured.retry ?? persistence) !== undefined || scope.targets.length > 0;
     if (!hasSettings) return { ...plan, steps: [...own, found.name] };
     const { pipeline, units, overridden } = found.variant({ source: this.source, limits, scope });
     this.pipelines.units.push(...units);
     for (const [field, value] of [
-      ['timeouts', stated.timeouts?.request],
-      ['retry', stated.retry],
+      ['timeouts', configured.timeouts?.request],
+      ['retry', configured.retry],
     ] as const) {
       if (value === undefined || !overridden[field]) continue;
       const message = `the \`resilience\` of the service in its ServiceMesh takes precedence over \`${field}\`; keep only one of them`;

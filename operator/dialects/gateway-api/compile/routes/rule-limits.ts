@@ -27,7 +27,7 @@ const unassignedStatus = 599;
 /** The route asks for retries explicitly, so the retry budget must outlast the first burst of failures. */
 const retryReserve = 100;
 
-export function statedLimits(rule: HttpRule | GrpcRule): Limits {
+export function configuredLimits(rule: HttpRule | GrpcRule): Limits {
   return 'timeouts' in rule || 'retry' in rule ? rule : {};
 }
 
@@ -38,7 +38,7 @@ export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): Ru
   const pool: Record<string, unknown> = { timeout };
   const policies: ResiliencePolicy[] = [];
   const retryCodes = retry === undefined || retry.codes.length === 0 ? [unassignedStatus] : retry.codes;
-  if ([request, backendRequest].some((stated = '0s') => durationMs(stated) > 0)) {
+  if ([request, backendRequest].some((configured = '0s') => durationMs(configured) > 0)) {
     const timeoutDuration = request ?? '0s';
     const policy: LimiterWithBody = { name: 'request', kind: 'TimeLimiter', timeoutDuration, timesBody: true };
     pool['timeLimiterPolicy'] = policy.name;

@@ -38,7 +38,7 @@ interface Where {
 /** Admitted requests continue with the steps named `next`. The caller adds them, starting with the returned actions. */
 export function addAccess(flow: Flow, route: Readonly<Route>, place: Where, next: string): Action[] {
   const { addressRules, authentication, satisfyAny } = route;
-  const stated = authentication.find(isExternal);
+  const configured = authentication.find(isExternal);
   if (authentication.length === 0 || place.access?.isPublic === true) {
     flow.steps('addresses', addressSteps(addressRules, false, refuse));
     // On these paths the backend checks credentials itself, but it may trust the other headers.
@@ -46,7 +46,7 @@ export function addAccess(flow: Flow, route: Readonly<Route>, place: Where, next
     return identity.flatMap((name) => [requestHeader(name, ''), requestHeader(name.replaceAll('-', '_'), '')]);
   }
   const basic = authentication.find((filter) => !isExternal(filter));
-  const external = stated === undefined ? undefined : placed(stated, route, place);
+  const external = configured === undefined ? undefined : placed(configured, route, place);
   const needsUser = basic !== undefined && /\$\{?remote_user/i.test(JSON.stringify(route));
   if (satisfyAny) addAlternatives(flow, addressRules, { basic, external, needsUser }, next);
   else {
@@ -106,9 +106,11 @@ function placed(filter: FilterFields, route: Readonly<Route>, { access, variable
   );
   // ingress-nginx sends the host without its port.
   const host = URL.parse(splitAuthUrl(url)?.origin ?? '')?.hostname ?? '';
-  const stated = Object.entries(filter['headers'] ?? {});
+  const configured = Object.entries(filter['headers'] ?? {});
   // Units do not keep the order of a map, so only the last spelling of a name may remain.
-  const last = new Map([['Host', host] as const, ...certificate, ...stated].map((one) => [one[0].toLowerCase(), one]));
+  const last = new Map(
+    [['Host', host] as const, ...certificate, ...configured].map((one) => [one[0].toLowerCase(), one]),
+  );
   return { ...filter, url, headers: Object.fromEntries(last.values()) };
 }
 

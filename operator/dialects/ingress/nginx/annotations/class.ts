@@ -5,11 +5,11 @@ import { legacyClassAnnotation } from '#operator/dialects/ingress/resources/anno
 import type { RawObject } from '#operator/resources/object.ts';
 
 /** The class in the field, else in the deprecated annotation. */
-export function statedClass({ spec, annotations }: RawObject): string | null {
+export function ingressClassNameOf({ spec, annotations }: RawObject): string | null {
   const named = spec['ingressClassName'];
   return typeof named === 'string' && named !== '' ? named : (annotations[legacyClassAnnotation] ?? null);
 }
 
 export function hasNginxClass(object: RawObject, options: NginxOptions | undefined): boolean {
-  return object.kind === 'Ingress' && options !== undefined && isNginxClass(options, statedClass(object));
+  return object.kind === 'Ingress' && options !== undefined && isNginxClass(options, ingressClassNameOf(object));
 }

@@ -62,26 +62,26 @@ export interface Catalogue {
 
 /** Keys are without their prefix. Getters also take the name of an option of the controller's ConfigMap. */
 export class Keys {
-  readonly stated: Annotations;
+  readonly configured: Annotations;
   readonly context: Context;
   readonly verdicts: Verdict[] = [];
   /** The translation is only complete with a lookup. */
   needsObjects = false;
   private readonly catalogue: Catalogue;
 
-  constructor(stated: Annotations, context: Context, catalogue: Catalogue) {
-    this.stated = stated;
+  constructor(configured: Annotations, context: Context, catalogue: Catalogue) {
+    this.configured = configured;
     this.context = context;
     this.catalogue = catalogue;
   }
 
   /** The Ingress itself has a value for the key. */
   has(key: string): boolean {
-    return this.catalogue.keys.has(key) && (this.stated[key] ?? '').trim() !== '';
+    return this.catalogue.keys.has(key) && (this.configured[key] ?? '').trim() !== '';
   }
 
   text(key: string): string | undefined {
-    if (this.has(key)) return this.stated[key]?.trim();
+    if (this.has(key)) return this.configured[key]?.trim();
     const { keys, options } = this.catalogue;
     if (!this.context.isNginxClass || (keys.get(key)?.global !== true && !options.has(key))) return undefined;
     return (this.context.options.config[key] ?? options.get(key))?.trim() || undefined;
@@ -188,7 +188,7 @@ export class Keys {
     // An option such as `global-auth-url` protects if its annotation does.
     const facts = this.catalogue.keys.get(key) ?? this.catalogue.keys.get(key.replace(/^global-/, ''));
     const closes = failed && (protects ?? facts?.protects ?? false);
-    if (Object.hasOwn(this.stated, key)) this.verdicts.push({ key, verdict, message, closes });
+    if (Object.hasOwn(this.configured, key)) this.verdicts.push({ key, verdict, message, closes });
     else if (failed)
       this.verdicts.push({ key, verdict, message: `the default in \`nginxClass.config\` ${message}`, closes });
   }

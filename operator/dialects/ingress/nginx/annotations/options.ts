@@ -15,7 +15,7 @@ export const configMapOptions: readonly string[] = ['add-headers', 'proxy-set-he
 
 export const noNginxClass: NginxOptions = { className: '', classless: false, snippets: false, config: {} };
 
-/** `stated`: the class in the field, else in the deprecated annotation. */
-export function isNginxClass({ className, classless }: NginxOptions, stated: string | null): boolean {
-  return className !== '' && (stated === null ? classless : className.split(',').includes(stated));
+/** `configured`: the class in the field, else in the deprecated annotation. */
+export function isNginxClass({ className, classless }: NginxOptions, configured: string | null): boolean {
+  return className !== '' && (configured === null ? classless : className.split(',').includes(configured));
 }

@@ -15,13 +15,13 @@ const rows = readFileSync(new URL('testdata/annotation-values.tsv', import.meta.
   .map((line) => line.split('\t', 2) as [string, string]);
 const { ca } = testAuthority('clients');
 
-function read(stated: Annotations) {
+function read(configured: Annotations) {
   const fetched: string[] = [];
   const lookup: Lookup = (kind, { namespace, name }) => {
     fetched.push(namespace === undefined ? name : `${namespace}/${name}`);
     return { entries: kind === 'Secret' ? { auth: 'ann:{PLAIN}a', bob: '{PLAIN}b', 'ca.crt': ca } : { 'X-A': 'a' } };
   };
-  return { ...translate(stated, { options: noNginxClass, isNginxClass: true, lookup }), fetched };
+  return { ...translate(configured, { options: noNginxClass, isNginxClass: true, lookup }), fetched };
 }
 
 const list = (text: string): string[] => text.split(/, */);

@@ -18,12 +18,12 @@ export function readNginx(
   const ofClass = isNginxClass(options, className);
   if (!ofClass && annotations[`${ingressPrefix}ignore-foreign`] === 'true') return null;
   const ignored = ignoredAnnotations(annotations);
-  const stated = Object.keys(annotations)
+  const configured = Object.keys(annotations)
     .filter((name) => name.startsWith(nginxPrefix) && !ignored.has(name) && !isReplaced(name, annotations))
     .toSorted()
     .map((name) => [name.slice(nginxPrefix.length), annotations[name] ?? ''] as const);
-  if (stated.length === 0 && !ofClass) return null;
-  return translate(Object.fromEntries(stated), { options, isNginxClass: ofClass });
+  if (configured.length === 0 && !ofClass) return null;
+  return translate(Object.fromEntries(configured), { options, isNginxClass: ofClass });
 }
 
 /** Our own annotations that take precedence over an ingress-nginx annotation. */

@@ -10,7 +10,7 @@ import { emptyRoute, type Route } from './route.ts';
 
 export interface Translation {
   /** Without the prefix. */
-  readonly stated: Annotations;
+  readonly configured: Annotations;
   readonly isNginxClass: boolean;
   readonly route: Readonly<Route>;
   /** Sorted by key. */
@@ -26,20 +26,20 @@ const recent = new WeakMap<NginxOptions, Map<string, Translation>>();
 const maxRecent = 1000;
 const maxRecentLength = 8192;
 
-export function translate(stated: Annotations, context: Context): Translation {
-  const id = JSON.stringify([context.isNginxClass, context.inherited, stated]);
-  if (context.lookup !== undefined || id.length > maxRecentLength) return translateAnew(stated, context);
+export function translate(configured: Annotations, context: Context): Translation {
+  const id = JSON.stringify([context.isNginxClass, context.inherited, configured]);
+  if (context.lookup !== undefined || id.length > maxRecentLength) return translateAnew(configured, context);
   const known = recent.get(context.options) ?? new Map<string, Translation>();
   recent.set(context.options, known);
-  const translation = known.get(id) ?? translateAnew(stated, context);
+  const translation = known.get(id) ?? translateAnew(configured, context);
   if (known.size >= maxRecent) known.clear();
   known.set(id, translation);
   return translation;
 }
 
-function translateAnew(stated: Annotations, context: Context): Translation {
-  const skipped = isCanary(stated) ? Object.keys(stated).filter((key) => !appliesToCanary(key)) : [];
-  const used = Object.fromEntries(Object.entries(stated).filter(([key]) => !skipped.includes(key)));
+function translateAnew(configured: Annotations, context: Context): Translation {
+  const skipped = isCanary(configured) ? Object.keys(configured).filter((key) => !appliesToCanary(key)) : [];
+  const used = Object.fromEntries(Object.entries(configured).filter(([key]) => !skipped.includes(key)));
   const keys = new Keys(used, context, catalogue);
   const route = emptyRoute();
   for (const feature of features) feature.read?.(keys, route);
@@ -51,7 +51,7 @@ function translateAnew(stated: Annotations, context: Context): Translation {
     ...skipped.map((key): Verdict => ({ key, verdict: 'meaningless', message, closes: false })),
   ].toSorted((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));
   const closed = verdicts.some(({ closes }) => closes);
-  return { stated, isNginxClass: context.isNginxClass, route, verdicts, closed, needsObjects: keys.needsObjects };
+  return { configured, isNginxClass: context.isNginxClass, route, verdicts, closed, needsObjects: keys.needsObjects };
 }
 
 /** Names under which other versions and forks of ingress-nginx restrict access. */
@@ -59,7 +59,7 @@ const restricting = /^(auth-|limit-|global-rate-limit|modsecurity-|waf)|list-sou
 
 function setCatalogueVerdict(keys: Keys, key: string): void {
   const facts = catalogue.keys.get(key);
-  if ((keys.stated[key] ?? '').trim() === '') return keys.setVerdict(key, 'meaningless', 'its value is empty');
+  if ((keys.configured[key] ?? '').trim() === '') return keys.setVerdict(key, 'meaningless', 'its value is empty');
   if (facts !== undefined) return keys.setVerdict(key, facts.support, facts.support === 'works' ? '' : facts.note);
   const near = nearest(key, catalogue.keys.keys());
   // `proxy-set-headers` is similar to `auth-proxy-set-headers`, but is not a misspelling of it.

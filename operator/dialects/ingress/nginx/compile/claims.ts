@@ -33,7 +33,7 @@ export function nginxClaim(
   host: string,
   paths: readonly { readonly path: IngressPath }[],
 ): NginxClaim {
-  const { route, stated } = translation;
+  const { route, configured } = translation;
   const www = wwwCounterpart(route, host);
   return {
     regexp: paths.some(({ path }) => isRegexp(route, path)),
@@ -45,7 +45,7 @@ export function nginxClaim(
     aliases: www === null ? route.aliases : [...route.aliases, www],
     settings: route.hostSettings.map(({ keys, protects }) => ({
       key: keys[0],
-      values: Object.fromEntries(keys.map((key) => [key, stated[key] ?? ''])),
+      values: Object.fromEntries(keys.map((key) => [key, configured[key] ?? ''])),
       protects,
     })),
   };
@@ -56,9 +56,9 @@ export function refusesRequests({ closed, route }: Translation): boolean {
   return closed || restricts(route);
 }
 
-function backendTlsOf({ route, stated, isNginxClass }: Translation): NginxClaim['backendTls'] {
+function backendTlsOf({ route, configured, isNginxClass }: Translation): NginxClaim['backendTls'] {
   if (!isNginxClass) return 'none';
-  if (stated['proxy-ssl-secret']?.trim()) return 'secret';
+  if (configured['proxy-ssl-secret']?.trim()) return 'secret';
   return route.pool['serviceScheme'] === 'https' ? 'bare' : 'none';
 }
 

@@ -87,7 +87,7 @@ function memberOf(read: Reader, host: string, ingress: string): Member {
   let { nginx } = spec;
   if (nginx?.needsObjects === true) {
     const options = read.get(ingressOptions, '').nginx;
-    nginx = translate(nginx.stated, { options, isNginxClass: nginx.isNginxClass, lookup: lookupFor(read, origin) });
+    nginx = translate(nginx.configured, { options, isNginxClass: nginx.isNginxClass, lookup: lookupFor(read, origin) });
   }
   const route = nginx?.route ?? emptyRoute();
   // A protection of another controller may close paths of this host, and passing TLS through would open them again.

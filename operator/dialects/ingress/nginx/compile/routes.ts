@@ -133,15 +133,15 @@ export class NginxRoutes {
     const id = JSON.stringify(inherited);
     const known = this.translations.get(id);
     if (known !== undefined) return known;
-    const stated = { ...own?.stated, ...Object.fromEntries(inherited) };
+    const configured = { ...own?.configured, ...Object.fromEntries(inherited) };
     const context = {
       options: this.read.get(ingressOptions, '').nginx,
       isNginxClass: own?.isNginxClass ?? false,
       inherited: inherited.map(([key]) => key),
     };
-    let made = translate(stated, context);
+    let made = translate(configured, context);
     if (made.needsObjects)
-      made = translate(stated, { ...context, lookup: lookupFor(this.read, this.ingress.source.origin) });
+      made = translate(configured, { ...context, lookup: lookupFor(this.read, this.ingress.source.origin) });
     this.translations.set(id, made);
     // Verdicts that do not depend on other objects were already reported when the Ingress was parsed.
     const reported = new Set(own?.verdicts.map(({ message }) => message));

@@ -10,10 +10,10 @@ import { foreignAnnotations } from '#operator/dialects/ingress/resources/foreign
 import type { CompiledUnit } from '#operator/compile/result.ts';
 
 /** Whether the paths must not be served without their annotations. The nginx class has additional settings. */
-export function needsAnnotations({ route, closed, stated, isNginxClass }: Translation): boolean {
+export function needsAnnotations({ route, closed, configured, isNginxClass }: Translation): boolean {
   if (closed || isNginxClass || route.snippets !== null || restricts(route)) return true;
   if (route.hostSettings.some(({ protects }) => protects)) return true;
-  const annotations = Object.entries(stated).map(([key, value]) => [nginxPrefix + key, value] as const);
+  const annotations = Object.entries(configured).map(([key, value]) => [nginxPrefix + key, value] as const);
   return foreignAnnotations(Object.fromEntries(annotations)).protecting.length > 0;
 }
 

@@ -8,16 +8,16 @@ import type { Directive } from './parser.ts';
 import type { Reader } from './reader.ts';
 
 export function ifConditions(reader: Reader, directive: Directive): Condition[] {
-  const [stated = '', operator, operand, ...rest] = withoutParentheses(directive.args);
+  const [written = '', operator, operand, ...rest] = withoutParentheses(directive.args);
   // No files are served, so none exists.
-  if (/^!?-[fdex]$/.test(stated)) return [{ value: stated.startsWith('!') ? '1' : '0' }];
+  if (/^!?-[fdex]$/.test(written)) return [{ value: written.startsWith('!') ? '1' : '0' }];
   const isComparison = operand !== undefined && /^!?(=|~\*?)$/.test(operator ?? '') && rest.length === 0;
-  if (!/^\$\w+$/.test(stated) || (operator !== undefined && !isComparison)) {
+  if (!/^\$\w+$/.test(written) || (operator !== undefined && !isComparison)) {
     return reader.invalid(directive, 'has no valid condition; expected one such as `($host = example.com)`');
   }
-  reader.knows(directive, stated);
+  reader.knows(directive, written);
   // Otherwise a client could choose the port with its Host header.
-  const value = isPort(stated) ? state('port') : stated;
+  const value = isPort(written) ? state('port') : written;
   if (value.toLowerCase() === '$http_x_forwarded_for') {
     reader.differs(directive, 'sees `X-Forwarded-For` as the gateway sends it on; test `$remote_addr` instead');
   }
@@ -65,8 +65,8 @@ export function hasPrefix(path: string): Condition {
 }
 
 /** The last of the conditions provides the groups. */
-export function matching(reader: Reader, directive: Directive, stated: Condition): Condition[] {
-  const condition = { ...stated, matches: fromPcre(stated.matches ?? '') };
+export function matching(reader: Reader, directive: Directive, written: Condition): Condition[] {
+  const condition = { ...written, matches: fromPcre(written.matches ?? '') };
   const problem = regexpProblem(condition.matches);
   if (problem === '') return [condition];
   const split = condition.not === true ? null : withoutLookAhead(condition);

@@ -34,8 +34,8 @@ export class Backends {
 
   passed(location: Block, directive: Directive, { modifier, path }: Pick<Location, 'modifier' | 'path'>): Step[] {
     const { reader } = location;
-    const [stated = ''] = directive.args;
-    const url = stated.replaceAll(/\$\{?(\w+)\}?/g, (all, name: string) => constantOf(location, `$${name}`) ?? all);
+    const [written = ''] = directive.args;
+    const url = written.replaceAll(/\$\{?(\w+)\}?/g, (all, name: string) => constantOf(location, `$${name}`) ?? all);
     if (url === 'http://upstream_balancer') {
       const unset = refusal(503, 'the location does not set `$proxy_upstream_name`');
       return [...this.balanced(location), { when: [holds('backend', '')], do: [unset] }];
@@ -57,7 +57,7 @@ export class Backends {
     ];
     const isOfServer = location.id.startsWith('server');
     if (isOfServer) actions.push(requestHeader('Host', authority));
-    if (stated.includes('$'))
+    if (written.includes('$'))
       return [{ do: uri !== '' && reader.knows(directive, uri) ? [...actions, { target: uri }] : actions }];
     if (isOfServer && (location.setting('proxy_redirect')?.args[0] ?? 'default') === 'default') {
       actions.push(

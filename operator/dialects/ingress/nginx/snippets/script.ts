@@ -67,9 +67,9 @@ function response(block: Block, directive: Directive, path: string): Action[] {
   if (text === undefined || status === 204 || !reader.knows(directive, text)) return [{ respond }];
   if (/^30[12378]$/.test(code)) return [{ respond: { status, location: text, ...relativity(block) } }];
   // The type decides how variables are escaped.
-  const stated = block.nearest('add_header').find((one) => one.args[0]?.toLowerCase() === 'content-type')?.args[1];
+  const configured = block.nearest('add_header').find((one) => one.args[0]?.toLowerCase() === 'content-type')?.args[1];
   const byPath = types.get(/\.(\w+)\$?$/.exec(path)?.[1] ?? '');
-  const contentType = stated ?? byPath ?? block.setting('default_type')?.args[0] ?? 'text/html';
+  const contentType = configured ?? byPath ?? block.setting('default_type')?.args[0] ?? 'text/html';
   return [{ respond: { ...respond, body: text, contentType } }];
 }
 
@@ -88,11 +88,11 @@ export function isRerouting(
 
 function rewrite(block: Block, directive: Directive): Step[] {
   const { reader } = block;
-  const [stated = '', replacement = '', flag = ''] = directive.args;
+  const [configured = '', replacement = '', flag = ''] = directive.args;
   if (!/^(|last|break|redirect|permanent)$/.test(flag)) {
     return reader.invalid(directive, 'has an unknown flag; expected `last`, `break`, `redirect` or `permanent`');
   }
-  const conditions = matching(reader, directive, { value: '$uri', matches: stated });
+  const conditions = matching(reader, directive, { value: '$uri', matches: configured });
   const matches = conditions.pop()?.matches;
   if (matches === undefined || !reader.knows(directive, replacement)) return [];
   // In nginx, an expression without groups clears the groups of earlier expressions.

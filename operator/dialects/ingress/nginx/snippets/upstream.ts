@@ -40,8 +40,8 @@ function substitution(block: Block): FilterFields[] {
 }
 
 function typesOf(block: Block, name: string): string[] {
-  const stated = block.nearest(name).flatMap(({ args }) => args);
-  return stated.includes('*') ? ['*/*'] : [...new Set(['text/html', ...stated])];
+  const configured = block.nearest(name).flatMap(({ args }) => args);
+  return configured.includes('*') ? ['*/*'] : [...new Set(['text/html', ...configured])];
 }
 
 function compressionOf(block: Block): Fields {

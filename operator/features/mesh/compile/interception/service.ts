@@ -55,8 +55,8 @@ export const serviceCell: CellKind<MeshedService> = {
     if (object.spec.clusterIPs[0] === 'None') return { ...outside, units };
     const compiled = claimed(read, serviceRoutes, service).flatMap((key) => read.get(meshRouteCell, key) ?? []);
     const byCallers = new Map<string, MeshPart<'serviceAddress'>['ports']>();
-    for (const stated of portsWith('TCP', object.spec.ports)) {
-      const { port } = stated;
+    for (const configured of portsWith('TCP', object.spec.ports)) {
+      const { port } = configured;
       const isMeshed = meshedPorts.includes(port);
       const routes = compiled.flatMap(({ byPort, byService }) => {
         if (isIntercepted) return byPort[`${service}/${port}`] ?? [];
@@ -66,7 +66,7 @@ export const serviceCell: CellKind<MeshedService> = {
       for (const [callers, own] of routesByCallers(routes, namespace)) {
         if (!isMeshed && own.length === 0) continue;
         read.hold(membersCell, target);
-        const protocol = own.some(({ needsHttp }) => needsHttp) ? 'http' : protocolOf(stated);
+        const protocol = own.some(({ needsHttp }) => needsHttp) ? 'http' : protocolOf(configured);
         const host = portHost(service, port, callers);
         const route = protocol === 'tcp' ? null : { owner: `owner/mesh/to/${host}`, host };
         if (route !== null) units.push(...routeUnits(read, { ...route, source, target, callers }, own));

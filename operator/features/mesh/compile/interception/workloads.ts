@@ -81,20 +81,20 @@ export interface ExposedPort {
 export function exposedPorts(read: Reader, pod: SidecarPod): ExposedPort[] {
   return servicesOf(read, pod).flatMap((service) => {
     const spec = find(read, 'Service', pod.namespace, service)?.object?.spec;
-    return portsWith('TCP', spec?.ports ?? []).flatMap((stated) => {
-      const { targetPort = stated.port } = stated;
+    return portsWith('TCP', spec?.ports ?? []).flatMap((configured) => {
+      const { targetPort = configured.port } = configured;
       const port =
         typeof targetPort === 'number' ? targetPort : pod.spec.ports.find(({ name }) => name === targetPort)?.port;
       return port === undefined
         ? []
-        : { port, protocol: protocolOf(stated), service, isIpv6: spec?.ipFamilies[0] === 'IPv6' };
+        : { port, protocol: protocolOf(configured), service, isIpv6: spec?.ipFamilies[0] === 'IPv6' };
     });
   });
 }
 
 /** The protocol of each port of the Pod that a Service or a container declares. */
 export function podProtocols(read: Reader, pod: SidecarPod): Map<number, PortProtocol> {
-  const protocols = new Map(pod.spec.ports.map((stated) => [stated.port, protocolOf(stated)]));
+  const protocols = new Map(pod.spec.ports.map((configured) => [configured.port, protocolOf(configured)]));
   for (const [port, uses] of Map.groupBy(exposedPorts(read, pod), (exposed) => exposed.port)) {
     const [only = 'detect', other] = new Set(uses.map(({ protocol }) => protocol));
     protocols.set(port, other === undefined ? only : 'detect');
@@ -109,12 +109,12 @@ function isNamed(text: string, protocols: readonly string[]): boolean {
   return protocols.includes(text.toLowerCase().replace('kubernetes.io/', '').split('-')[0] ?? '');
 }
 
-export function protocolOf(stated: {
+export function protocolOf(configured: {
   readonly port: number;
   readonly name: string;
   readonly appProtocol?: string;
 }): PortProtocol {
-  const { port, name, appProtocol = '' } = stated;
+  const { port, name, appProtocol = '' } = configured;
   if (isNamed(appProtocol || name, ['http', 'http2', 'h2c', 'grpc', 'ws'])) return 'http';
   return appProtocol !== '' || isNamed(name, ['tcp', 'tls', 'https']) || opaquePorts.has(port) ? 'tcp' : 'detect';
 }

@@ -39,9 +39,9 @@ export async function answerConsul(question: Question, catalog: Catalog): Promis
   if (whole === undefined) return notEmulated(question);
   if (!catalog.isKnown) return text(503, notKnownYet);
 
-  const stated = query.get('wait') ?? '';
-  const wait = stated === '' ? 0 : parseDuration(stated);
-  if (wait === null) return text(400, `Invalid wait time ${JSON.stringify(stated)}; write a duration such as 30s.`);
+  const sent = query.get('wait') ?? '';
+  const wait = sent === '' ? 0 : parseDuration(sent);
+  if (wait === null) return text(400, `Invalid wait time ${JSON.stringify(sent)}; write a duration such as 30s.`);
   if (query.get('index') === String(catalog.index)) {
     await nextChange(catalog, wait > 0 ? Math.min(wait, waitMs.maxMs) : waitMs.usual, signal);
   }

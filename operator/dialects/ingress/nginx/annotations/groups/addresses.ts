@@ -27,10 +27,11 @@ export const addresses: Feature = {
     if (key === newer) keys.unused([older], `\`${newer}\` takes precedence`);
     // A template that renders no addresses must not open the paths. ingress-nginx ignores an empty value only under the
     // older name.
-    const isBlank = !keys.has(newer) && !keys.has(older) && (newer in keys.stated || Boolean(keys.stated[older]));
+    const isBlank =
+      !keys.has(newer) && !keys.has(older) && (newer in keys.configured || Boolean(keys.configured[older]));
     if (isBlank)
       keys.setVerdict(
-        newer in keys.stated ? newer : older,
+        newer in keys.configured ? newer : older,
         'invalid',
         'is empty; list the allowed addresses or networks',
       );

@@ -92,14 +92,14 @@ const attemptsLimit = 10;
 
 function readRetries(keys: Keys, route: Route, readMs: number): void {
   const key = 'proxy-next-upstream';
-  const stated = keys.matching(key, retryCases, 'cases such as `error timeout http_502`, or `off`');
+  const configured = keys.matching(key, retryCases, 'cases such as `error timeout http_502`, or `off`');
   const tries = keys.count(`${key}-tries`);
   const limit = timeout(keys, `${key}-timeout`);
-  const cases = (stated ?? 'error timeout').split(/\s+/);
+  const cases = (configured ?? 'error timeout').split(/\s+/);
   // An empty name keeps a BackendPolicy from adding retries.
   if (cases.includes('off') || tries === 1) route.pool['retryPolicy'] = '';
   if (cases.includes('off')) return keys.unused([`${key}-tries`, `${key}-timeout`], `\`${key}\` is \`off\``);
-  if ((stated ?? tries ?? limit) === undefined || tries === 1) return;
+  if ((configured ?? tries ?? limit) === undefined || tries === 1) return;
   const isSelective = !cases.includes('error') || !cases.includes('timeout');
   if (isSelective)
     keys.setVerdict(key, 'differs', 'idempotent requests are retried after both errors and timeouts, and no others');

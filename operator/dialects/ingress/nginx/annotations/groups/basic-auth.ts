@@ -58,13 +58,13 @@ function usableUsers(keys: Keys, lines: readonly string[]): string[] {
 }
 
 function realmOf(keys: Keys): { realm?: string } {
-  const stated = keys.text('auth-realm');
-  if (stated === undefined) return {};
-  const realm = stated
+  const configured = keys.text('auth-realm');
+  if (configured === undefined) return {};
+  const realm = configured
     .replaceAll('"', "'")
     .replaceAll(/[^ -[\]-~]/gu, '?')
     .slice(0, 128);
-  if (realm !== stated) keys.setVerdict('auth-realm', 'differs', `the realm is sent as ${quoted(realm)}`);
+  if (realm !== configured) keys.setVerdict('auth-realm', 'differs', `the realm is sent as ${quoted(realm)}`);
   if (realm === 'off') keys.setVerdict('auth-realm', 'differs', 'a password is still required, unlike in nginx');
   return { realm };
 }

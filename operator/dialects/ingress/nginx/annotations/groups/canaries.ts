@@ -36,8 +36,8 @@ export const canaries: Feature = {
   },
 };
 
-export function isCanary(stated: Annotations): boolean {
-  return parseFlag((stated['canary'] ?? '').trim()) === true;
+export function isCanary(configured: Annotations): boolean {
+  return parseFlag((configured['canary'] ?? '').trim()) === true;
 }
 
 export function appliesToCanary(key: string): boolean {

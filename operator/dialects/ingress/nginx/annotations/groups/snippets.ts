@@ -40,7 +40,7 @@ function serverSnippet(reader: Reader, route: Route): { own: Directive[]; inheri
   const { keys } = reader;
   const { options, isNginxClass, inherited = [] } = keys.context;
   if (!keys.has(serverKey)) return { own: [], inherited: [] };
-  const directives = parseSnippet(keys.stated[serverKey] ?? '', serverKey);
+  const directives = parseSnippet(keys.configured[serverKey] ?? '', serverKey);
   const protects = 'problem' in directives || refusalsOf(directives).length > 0;
   if (!inherited.includes(serverKey)) {
     if (options.snippets || (isNginxClass && protects)) route.hostSettings.push({ keys: [serverKey], protects });
@@ -60,7 +60,7 @@ function serverSnippet(reader: Reader, route: Route): { own: Directive[]; inheri
 function annotated(reader: Reader, key: string): Directive[] {
   const { keys } = reader;
   if (!keys.has(key)) return [];
-  if (keys.context.options.snippets) return parsed(reader, keys.stated[key] ?? '', key);
+  if (keys.context.options.snippets) return parsed(reader, keys.configured[key] ?? '', key);
   reader.setVerdict(key, 'unsupported', 'snippets are off; set `nginxSnippets: true` in the values of the chart', true);
   return [];
 }

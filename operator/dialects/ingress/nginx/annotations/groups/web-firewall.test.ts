@@ -9,8 +9,8 @@ const snippet = (...lines: string[]) => ({ 'modsecurity-snippet': lines.join('\n
 const rule = 'SecRule ARGS "@contains a" \\\n  "id:1,deny"';
 const detects = 'SecRuleEngine DetectionOnly';
 
-function read(stated: Annotations, config: Annotations) {
-  return translate(stated, { options: { ...noNginxClass, className: 'nginx', config }, isNginxClass: true });
+function read(configured: Annotations, config: Annotations) {
+  return translate(configured, { options: { ...noNginxClass, className: 'nginx', config }, isNginxClass: true });
 }
 
 it.each<[string, Annotations, Annotations]>([
@@ -24,8 +24,8 @@ it.each<[string, Annotations, Annotations]>([
     snippet('SecRuleEngine Off'),
     { ...on, ...snippet('SecRuleEngine On') },
   ],
-])('serves ModSecurity %s, with a warning', (_, stated, config) => {
-  const { closed, verdicts } = read(stated, config);
+])('serves ModSecurity %s, with a warning', (_, configured, config) => {
+  const { closed, verdicts } = read(configured, config);
   expect(closed).toBe(false);
   expect(verdicts).toContainEqual(expect.objectContaining({ key: 'enable-modsecurity', verdict: 'unsupported' }));
 });
@@ -43,8 +43,8 @@ it.each<[string, Annotations, Annotations]>([
   ['an unknown file is included', { ...on, ...snippet(detects, 'Include /etc/own.conf') }, {}],
   ['the snippet goes on as configuration of nginx', { ...on, ...snippet(detects, "# '; deny all; #") }, {}],
   ['the value is not understood', { 'enable-modsecurity': 'block' }, {}],
-])('closes the paths if %s', (_, stated, config) => {
-  expect(read(stated, config).closed).toBe(true);
+])('closes the paths if %s', (_, configured, config) => {
+  expect(read(configured, config).closed).toBe(true);
 });
 
 it('closes an Ingress of our own class if the engine is on in the controller', () => {
@@ -72,8 +72,11 @@ it.each<[string, Annotations, Annotations, string]>([
   ['closes for a rule that cannot block', { ...on, ...snippet(blocks, lookAhead) }, {}, 'closed'],
   ['closes for an unknown file', { ...on, ...snippet('Include /etc/own.conf') }, {}, 'closed'],
   ['serves despite a rule that cannot detect', { ...on, ...snippet(detects, lookAhead, rule) }, {}, 'detect'],
-])('with waf.enabled, ModSecurity %s', (_, stated, config, expected) => {
-  const { closed, route } = translate(stated, { options: { ...noNginxClass, waf: true, config }, isNginxClass: true });
+])('with waf.enabled, ModSecurity %s', (_, configured, config, expected) => {
+  const { closed, route } = translate(configured, {
+    options: { ...noNginxClass, waf: true, config },
+    isNginxClass: true,
+  });
   const filters = [...route.entrance, ...route.observers].map(
     ({ mode, loadOwaspCrs }) => `${String(mode)}${loadOwaspCrs === true ? ' with core rules' : ''}`,
   );

@@ -53,15 +53,15 @@ export const webFirewall: Feature = {
 
 function addFirewall(keys: Keys, route: Route, { hasCoreRules, key }: { hasCoreRules: boolean; key: string }): void {
   // nginx reads a snippet as a quoted string.
-  const [global = '', own = ''] = [keys.context.options.config, keys.stated].map((from) =>
+  const [global = '', own = ''] = [keys.context.options.config, keys.configured].map((from) =>
     from[snippet]?.replaceAll(/\\(["'\\])/g, '$1'),
   );
-  const stated = global === '' ? own : `${global}\n${own}`;
-  const setsEngine = /^\s*SecRuleEngine/im.test(stated);
-  const customRules = setsEngine ? stated : `${stated}\nSecRuleEngine DetectionOnly`;
+  const configured = global === '' ? own : `${global}\n${own}`;
+  const setsEngine = /^\s*SecRuleEngine/im.test(configured);
+  const customRules = setsEngine ? configured : `${configured}\nSecRuleEngine DetectionOnly`;
   const rules = readCustomRules(customRules);
   // A file that is not visible here may turn the engine on.
-  const blocks = canRefuse(rules) || (rules.faults.length > 0 && directivesOf(stated).some(isDoubtful));
+  const blocks = canRefuse(rules) || (rules.faults.length > 0 && directivesOf(configured).some(isDoubtful));
   const globalFaults = readCustomRules(global).faults.map((fault) =>
     keys.has(snippet) ? `in \`nginxClass.config\`, ${fault}` : fault,
   );
@@ -90,7 +90,7 @@ function addFirewall(keys: Keys, route: Route, { hasCoreRules, key }: { hasCoreR
 function mayBlock(keys: Keys, hasCoreRules: boolean): boolean {
   // This applies to our own class too, because the Ingress was written for a controller with this configuration.
   const { config } = keys.context.options;
-  const [own, global] = [directivesOf(keys.stated[snippet]), directivesOf(config[snippet])];
+  const [own, global] = [directivesOf(keys.configured[snippet]), directivesOf(config[snippet])];
   const all = [...own, ...global];
   if (all.some(isDoubtful)) return true;
   const engines = [own, global]
