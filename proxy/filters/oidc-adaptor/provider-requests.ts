@@ -40,10 +40,14 @@ export class ProviderRequests {
   private readonly outbound: FilterScope['outbound'];
   private readonly client: OAuthClient;
 
-  constructor(spec: OidcSpec, secret: string, { outbound }: FilterScope) {
+  constructor(
+    spec: OidcSpec,
+    credentials: { readonly id: string; readonly secret: string },
+    { outbound }: FilterScope,
+  ) {
     this.redirectURI = spec.redirectURI;
     this.outbound = outbound;
-    this.client = new OAuthClient({ id: spec.clientId, secret, method: spec.clientAuthMethod }, outbound);
+    this.client = new OAuthClient({ ...credentials, method: spec.clientAuthMethod }, outbound);
   }
 
   async fetch(endpoints: Endpoints, url: string, request: LibraryRequest): Promise<Response> {

@@ -41,7 +41,9 @@ type Tokens = Client.TokenEndpointResponse & Client.TokenEndpointResponseHelpers
 export async function openProvider(spec: OidcSpec, secret: string, scope: FilterScope): Promise<Provider> {
   const metadata = metadataSource(spec, scope);
   const client = await import('openid-client');
-  const requests = new ProviderRequests(spec, secret, scope);
+  // A value from a file or Secret usually ends with a line break.
+  const id = scope.value(spec.clientId).replace(/\r?\n$/, '');
+  const requests = new ProviderRequests(spec, { id, secret }, scope);
   const scopes = spec.scopes ?? (spec.discovery === undefined ? ['user'] : ['openid', 'profile', 'email']);
   const isOpenId = scopes.includes('openid');
   let latest: { readonly metadata: Metadata; readonly configuration: Client.Configuration } | null = null;
@@ -56,7 +58,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     if (value === null) return null;
     if (latest?.metadata === value) return latest.configuration;
     // ProviderRequests adds the secret.
-    const configuration = new client.Configuration(value, spec.clientId, secret, client.None());
+    const configuration = new client.Configuration(value, id, secret, client.None());
     configuration[client.customFetch] = (url, request) => requests.fetch(value, url, request);
     configuration.timeout = timeoutMs / 1000;
     // The configured URL decides whether a provider without TLS is acceptable.
@@ -142,7 +144,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
       if (configuration === null) return null;
       const page = client.buildAuthorizationUrl(configuration, {
         ...spec.authorizationParams,
-        client_id: spec.clientId,
+        client_id: id,
         response_type: 'code',
         redirect_uri: redirectURI,
         scope: scopes.join(' '),

@@ -14,7 +14,7 @@ const spec = z.strictObject({
   cookieName: requiredText('Prefix for the names of the session cookies.', 64)
     .refine((name) => headerToken.test(name), { error: 'a name for a cookie, such as `session`' })
     .default('oidc'),
-  clientId: requiredText('Client ID of the gateway at the provider.'),
+  clientId: sourced(requiredText('Client ID of the gateway at the provider.'), { secrets: true }),
   clientSecret: sourced(
     requiredText('Client secret. Sessions are encrypted with a key derived from it.').meta({
       secret: true,

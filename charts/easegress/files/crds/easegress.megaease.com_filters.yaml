@@ -963,9 +963,8 @@ spec:
                   maxLength: 64
                   description: Prefix for the names of the session cookies.
                 clientId:
-                  type: string
-                  maxLength: 1024
                   description: Client ID of the gateway at the provider.
+                  x-kubernetes-preserve-unknown-fields: true
                 clientSecret:
                   description: Client secret. Sessions are encrypted with a key derived from it.
                   x-kubernetes-preserve-unknown-fields: true
