@@ -160,6 +160,9 @@ gatewayAPI:
   createClasses: auto
   # Also serve the GatewayClasses of Easegress's own controller, megaease.com/gateway-controller. Stop that controller first.
   easegressClasses: false
+  # An ExternalAuth filter without allowedResponseHeaders copies all headers of the server's response, as Gateway API did
+  # before 1.7.1. false: with newer CRDs, such a filter copies none.
+  copyAllAuthHeaders: false
   separate:
     # Offer the class <className>-separate, whose Gateways each get a Service in front of the release's proxies. The operator
     # may then write Services in its own namespace. See docs/guides/gateway-addresses.md.

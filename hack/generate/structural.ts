@@ -180,10 +180,13 @@ function filterFields(path: string): Record<string, Structural> {
   return shallow(merged, filterLevels, protecting(kinds))['properties'] as Record<string, Structural>;
 }
 
-/** The CRD was full with version 1.20 of the push protocol. Later fields are stored as unknown fields, unless they protect. */
+/**
+ * The CRD was full with version 1.20 of the push protocol. Later fields are stored as unknown fields, except the protecting
+ * ones of 1.21. The API server keeps `null` in an unknown field, and compile refuses it if the field protects.
+ */
 function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.ZodType>>): Structural {
   const late = Object.entries(fields).flatMap(([name, field]) =>
-    metaOf(field).since > 20 && !metaOf(field).protects ? [name] : [],
+    metaOf(field).since > (metaOf(field).protects ? 21 : 20) ? [name] : [],
   );
   const listed = Object.entries(node['properties'] ?? {}).filter(([name]) => !late.includes(name));
   return { ...node, properties: Object.fromEntries(listed) };

@@ -61,7 +61,7 @@ export { wafRuleFields } from './waf/fields.ts';
 export { canRefuse, readCustomRules } from './waf/rules/seclang.ts';
 export { ruleFindings } from './waf/schema.ts';
 export { wafSchema };
-export { splitAuthUrl } from './forward-auth/schema.ts';
+export { maxForwardedBody, splitAuthUrl } from './forward-auth/schema.ts';
 export { asyncSchema, coldStartSchema, functionRetrySchema } from './function/fields.ts';
 export { expandedFunctionSchema, functionSchema, tagHeader, type ExpandedFunction } from './function/schema.ts';
 export { type Action, type Condition, fromServer, type Step } from './rewriter/schema.ts';

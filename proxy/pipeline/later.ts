@@ -40,10 +40,14 @@ export type ResultOrToken<R extends string = string> = R | '' | Deferred<R | ''>
 /** On an error `data` is empty, and the message's body stays broken. */
 export type UseBody<R extends string> = (error: ProxyError | null, data: Buffer) => ResultOrToken<R>;
 
-/** Reads the whole body of the active request, at most 4 MiB, and leaves it there for later nodes. */
-export function withRequestBody<R extends string = never>(ctx: RequestContext, use: UseBody<R>): ResultOrToken<R> {
+/** Reads the whole body of the active request, by default at most 4 MiB, and leaves it there for later nodes. */
+export function withRequestBody<R extends string = never>(
+  ctx: RequestContext,
+  use: UseBody<R>,
+  limit?: number,
+): ResultOrToken<R> {
   const { request } = ctx;
-  return request === null ? use(null, empty) : withBody(ctx, use, (done) => wholeRequest(request, done));
+  return request === null ? use(null, empty) : withBody(ctx, use, (done) => wholeRequest(request, done, limit));
 }
 
 /** Like withRequestBody(), for the active response. */

@@ -500,7 +500,7 @@
   verbs: [patch]
 {{- end }}
 {{- if (.Values.gatewayAPI).enabled }}
-# Without this rule, GatewayClasses do not say whether the version of the CRDs is supported.
+# Without this rule, the version of the CRDs is unknown: GatewayClasses do not report it, and ExternalAuth works as before 1.7.1.
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
   verbs: [get]

@@ -35,6 +35,7 @@ export const takenFlags = [
   '--class-name',
   '--config-maps',
   '--consumers',
+  '--copy-all-auth-headers',
   '--custom-filters-from',
   '--default-certificate',
   '--easegress-gateway-classes',

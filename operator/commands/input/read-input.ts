@@ -4,6 +4,7 @@
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
+import { readCrdVersion } from '#operator/dialects/gateway-api/crd-version.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { ClusterError } from '#operator/kubernetes/client/cluster.ts';
 import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
@@ -98,7 +99,7 @@ async function readClusterOrExplain(
   const isTenant = unreadable !== undefined && named.length > 0;
   if (isTenant)
     tell('assuming that ACME, the AI gateway, ConfigMaps, functions, HTTP/3 and the Gateway API are enabled');
-  const adopted = asked.adopt(isTenant ? assumedFlags(named) : flags, place);
+  const adopted = await withCrdVersion(asked.adopt(isTenant ? assumedFlags(named) : flags, place), client);
   const applied = events.flatMap((event) => (event.type === 'upsert' ? [event.object] : []));
   const watched = namespacesIn(flags);
   const isClusterWide = !isTenant && watched.length === 0;
@@ -115,6 +116,17 @@ async function readClusterOrExplain(
     return [];
   });
   return { ...reading, ...adopted, compiler: { ...adopted.compiler, hostRecord } };
+}
+
+/** Some fields of the Gateway API have a meaning that depends on the version of the cluster's CRDs. */
+async function withCrdVersion<T extends { readonly compiler: CompilerOptions }>(
+  input: T,
+  client: ApiClient,
+): Promise<T> {
+  const { compiler } = input;
+  if (compiler.gateways?.enabled !== true) return input;
+  const gateways = { ...compiler.gateways, crdVersion: await readCrdVersion(client) };
+  return { ...input, compiler: { ...compiler, gateways } };
 }
 
 /** Empty = all. */

@@ -1,6 +1,7 @@
 // The Gateway API: classes, Gateways, ListenerSets, routes, and BackendTLSPolicies.
 
-import type { GatewayOptions } from './compile/options.ts';
+import { textOf } from '#proxy/common/primitives/mapping.ts';
+import { crdVersion, crdVersionKind, type GatewayOptions } from './compile/options.ts';
 import type { Extension } from '#operator/extension.ts';
 import type { BackendTlsPolicySpec } from './resources/backend-tls-policy.ts';
 import type { GatewayClassSpec } from './resources/gateway-class.ts';
@@ -41,7 +42,10 @@ export const gatewayApi: Extension = {
   flags: { run: gatewayFolderFields, commands: gatewayFields },
   checkFlags: gatewayServicesFault,
   options: (settings) => ({ gateways: gatewayOptionsOf(settings) }),
-  compile: gatewayCompile,
+  compile: {
+    ...gatewayCompile,
+    inputs: { [crdVersionKind]: (graph, _, spec) => graph.set(crdVersion, '', textOf(spec?.['version'])) },
+  },
   status: () => new FactsIndex(),
   start: async (context) =>
     context.cluster === null ? {} : (await import('./start.ts')).startGateways(context, context.cluster.client),

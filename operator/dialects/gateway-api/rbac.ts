@@ -19,6 +19,6 @@ export const gatewayApiRules: readonly AccessRule[] = [
     resources: ['customresourcedefinitions'],
     verbs: ['get'],
     feature: 'gatewayAPI',
-    why: 'GatewayClasses do not say whether the version of the CRDs is supported',
+    why: 'the version of the CRDs is unknown: GatewayClasses do not report it, and ExternalAuth works as before 1.7.1',
   },
 ];

@@ -16,6 +16,9 @@ export const gatewayFields = {
   gatewayApi: offFlag.describe(
     "read the cluster's Gateways, routes and BackendTLSPolicies; those in files are always read",
   ),
+  copyAllAuthHeaders: offFlag.describe(
+    'an ExternalAuth filter without allowedResponseHeaders copies all headers, also with CRDs of Gateway API 1.7.1 or later',
+  ),
   gatewayServices: jsonField(serviceOptionsSchema, '{"fleets":{"default":{"selector":{"app":"proxy"}}}}').describe(
     'how to create a Service for each Gateway of a separate class, as JSON; default: none is created',
   ),
@@ -41,6 +44,7 @@ export function gatewayOptionsOf(settings: Settings): GatewayOptions {
   return {
     servicesIn: kubernetes && gatewayServices !== null ? podNamespace : null,
     enabled: gatewayApi,
+    copiesAllAuthHeaders: settings.copyAllAuthHeaders,
     adoptsEasegress: !kubernetes || easegressGatewayClasses,
   };
 }

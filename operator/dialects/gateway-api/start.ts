@@ -1,16 +1,20 @@
-// Starts what the Gateway API needs in a cluster: its status writer, and the Services of Gateways with their own addresses.
+// Starts what the Gateway API needs in a cluster: its status writer, the check of the CRDs' version, and the Services of
+// Gateways with their own addresses.
 
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { gatewayFactsIn } from './compile/facts.ts';
 import { adoptedController } from './compile/options.ts';
+import { watchCrdVersion } from './crd-version.ts';
 import { gatewayWriter } from '#operator/dialects/gateway-api/status/writer.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
 import { stateOf } from './services/port-ledger.ts';
 import { GatewayServices } from './services/services.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 
-export function startGateways({ settings, compiling, leadership, log, run }: StartContext, client: ApiClient): Running {
+export async function startGateways(context: StartContext, client: ApiClient): Promise<Running> {
+  const { settings, compiling, leadership, store, log, run } = context;
+  if (settings.gatewayApi) run.use(await watchCrdVersion({ client, clock: systemClock, store, log }));
   const { gatewayServices: options, ingressController: controllerName, podNamespace: namespace, release } = settings;
   const names = { controllerName, adoptedController: adoptedController(compiling.gateways) };
   if (options === null) return { writer: (deps) => gatewayWriter(deps, names) };

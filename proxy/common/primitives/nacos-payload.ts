@@ -5,7 +5,7 @@
 //
 // These few fields do not justify a protobuf library.
 
-import { bytesFields, lastField, wireType } from './protobuf.ts';
+import { bytesFields, encodeField, grpcMessage, grpcPrefixBytes, lastField } from './protobuf.ts';
 
 export interface Payload {
   /** The Java class of the body, such as `SubscribeServiceRequest`. */
@@ -14,16 +14,15 @@ export interface Payload {
   readonly body: unknown;
 }
 
-/** Each gRPC message is prefixed with a compression flag and a length. */
-const prefixBytes = 5;
-
 /** Returns the payload as one gRPC message. */
 export function encodeFrame({ type, headers = {}, body }: Payload): Buffer {
-  const entries = Object.entries(headers).map(([name, value]) => field(7, field(1, name), field(2, value)));
-  const message = Buffer.concat([field(2, field(3, type), ...entries), field(3, field(2, JSON.stringify(body)))]);
-  const prefix = Buffer.alloc(prefixBytes);
-  prefix.writeUInt32BE(message.length, 1);
-  return Buffer.concat([prefix, message]);
+  const entries = Object.entries(headers).map(([name, value]) =>
+    encodeField(7, encodeField(1, name), encodeField(2, value)),
+  );
+  return grpcMessage(
+    encodeField(2, encodeField(3, type), ...entries),
+    encodeField(3, encodeField(2, JSON.stringify(body))),
+  );
 }
 
 /** Collects the chunks of one gRPC stream and returns its payloads. */
@@ -31,7 +30,7 @@ export class FrameReader {
   readonly #maxBytes: number;
   #chunks: Buffer[] = [];
   #size = 0;
-  #needed = prefixBytes;
+  #needed = grpcPrefixBytes;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -45,27 +44,19 @@ export class FrameReader {
 
     const payloads: Payload[] = [];
     let rest = Buffer.concat(this.#chunks);
-    for (this.#needed = prefixBytes; rest.length >= prefixBytes; this.#needed = prefixBytes) {
+    for (this.#needed = grpcPrefixBytes; rest.length >= grpcPrefixBytes; this.#needed = grpcPrefixBytes) {
       if (rest[0] !== 0) throw new Error('the message is compressed or is not gRPC');
       const length = rest.readUInt32BE(1);
       if (length > this.#maxBytes) throw new Error(`the message has ${length} bytes; the limit is ${this.#maxBytes}`);
-      this.#needed = prefixBytes + length;
+      this.#needed = grpcPrefixBytes + length;
       if (rest.length < this.#needed) break;
-      payloads.push(decode(rest.subarray(prefixBytes, this.#needed)));
+      payloads.push(decode(rest.subarray(grpcPrefixBytes, this.#needed)));
       rest = rest.subarray(this.#needed);
     }
     this.#chunks = [rest];
     this.#size = rest.length;
     return payloads;
   }
-}
-
-function field(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
-  const value = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)));
-  const head = [(number << 3) | wireType.bytes];
-  let length = value.length;
-  for (; length > 0x7f; length >>>= 7) head.push((length & 0x7f) | 0x80);
-  return Buffer.concat([Buffer.from([...head, length]), value]);
 }
 
 function decode(message: Buffer): Payload {

@@ -1,7 +1,38 @@
-// Reads single fields of a protobuf message, for callers that need too few of them to justify a library.
-// Each function throws if the message is malformed.
+// Reads and writes single fields of a protobuf message, for callers that need too few of them to justify a library.
+// Each function that reads throws if the message is malformed.
 
 export const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
+
+/** Each gRPC message is prefixed with a compression flag and a length. */
+export const grpcPrefixBytes = 5;
+
+/** Joins encoded fields to one uncompressed gRPC message. */
+export function grpcMessage(...fields: readonly Buffer[]): Buffer {
+  const message = Buffer.concat([Buffer.alloc(grpcPrefixBytes), ...fields]);
+  message.writeUInt32BE(message.length - grpcPrefixBytes, 1);
+  return message;
+}
+
+/** A length-delimited field: a text, bytes, or a message that consists of encoded fields. */
+export function encodeField(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
+  const values = parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part));
+  const length = values.reduce((sum, value) => sum + value.length, 0);
+  return Buffer.concat([Buffer.from([...varintOf(number * 8 + wireType.bytes), ...varintOf(length)]), ...values]);
+}
+
+/** A field of the type `int64` or `uint32`. */
+export function encodeNumber(number: number, value: number): Buffer {
+  return Buffer.from([...varintOf(number * 8 + wireType.varint), ...varintOf(value)]);
+}
+
+function varintOf(value: number): number[] {
+  // A negative number is sent as its two's complement, in groups of seven bits like any other.
+  if (value < 0) {
+    const bits = BigInt.asUintN(64, BigInt(value));
+    return [...Array.from({ length: 9 }, (_, at) => Number((bits >> BigInt(7 * at)) & 0x7fn) | 0x80), 1];
+  }
+  return value < 0x80 ? [value] : [(value % 0x80) | 0x80, ...varintOf(Math.floor(value / 0x80))];
+}
 
 /** The value of a length-delimited field. It is empty if the field is absent. */
 export function lastField(message: Buffer, number: number): Buffer {

@@ -1,6 +1,8 @@
-// Builds the request to the authentication server: the client's headers, a description of its request, and no body.
+// Builds the request to the authentication server: the client's headers, a description of its request, and, with
+// `forwardBody`, its body.
 
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { normalName } from '#proxy/protocols/exchange/copies.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { alignForwarded } from '#proxy/router/clients/forwarded.ts';
@@ -11,8 +13,11 @@ import { compileText, compileUrl, literal } from '#proxy/toolkit/variables/text.
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { type ForwardAuthSpec, splitAuthUrl } from './schema.ts';
 
+/** `body` is null unless it is forwarded. */
+export type BuildRequest = (variables: Variables, body: Buffer | null) => UpstreamRequest;
+
 /** Counts nested authentication requests. If `url` leads back to its own route, they would otherwise never end. */
-const depthHeader = 'easegress-auth-depth';
+export const depthHeader = 'easegress-auth-depth';
 
 /** Servers differ in which of these they read. All are set, so that a client cannot describe another request. */
 const description = {
@@ -42,16 +47,9 @@ const forwardingHeaders = ['x-forwarded-for', 'x-forwarded-proto', 'x-forwarded-
 /** These headers refer to another resource, and would make the server respond with 304, 412 or 416. */
 const conditions = ['if-match', 'if-modified-since', 'if-none-match', 'if-range', 'if-unmodified-since', 'range'];
 
-export function compileAuthRequest(
-  spec: ForwardAuthSpec,
-  scope: FilterScope,
-): (variables: Variables) => UpstreamRequest {
+export function compileAuthRequest(spec: ForwardAuthSpec, scope: FilterScope): BuildRequest {
   const { origin = '', target: path = '' } = splitAuthUrl(spec.url) ?? {};
-  // Values from `valueFrom` are escaped, so that a `$` in a secret is not read as a variable.
-  const own = Object.entries(spec.headers).map(
-    ([name, field]) => [name, typeof field === 'string' ? field : literal(credentialText(scope, field))] as const,
-  );
-  const stated = [...Object.entries(description), ...own];
+  const stated = [...Object.entries(description), ...configuredHeaders(spec, scope)];
   const byName = new Map(stated.map(([name, text]) => [name.toLowerCase(), { name, text }]));
   const added = [...byName]
     .filter(([lower, { text }]) => text !== '' && lower !== depthHeader && !framingHeaders.includes(lower))
@@ -63,7 +61,7 @@ export function compileAuthRequest(
   const method = compileText(spec.method);
   const targetOf = compileUrl(path);
   const scheme = origin.startsWith('https:') ? 'https' : 'http';
-  return (variables) => {
+  return (variables, body) => {
     const { names, values } = variables.request.headers;
     const authority = forUrl(host(variables)) || ownHost;
     const headers = new HeaderList(['Host'], [authority]);
@@ -87,11 +85,19 @@ export function compileAuthRequest(
       authority,
       scheme,
       headers,
-      body: null,
+      body: body === null || body.length === 0 ? null : new BufferBody(body),
       tunnel: null,
       sendsProxyCredentials: true,
     };
   };
+}
+
+/** Values from `valueFrom` are escaped, so that a `$` in a secret is not read as a variable. */
+export function configuredHeaders({ headers }: ForwardAuthSpec, scope: FilterScope): [name: string, text: string][] {
+  return Object.entries(headers).map(([name, field]) => [
+    name,
+    typeof field === 'string' ? field : literal(credentialText(scope, field)),
+  ]);
 }
 
 export function depthOf(headers: HeaderList): number {

@@ -1,13 +1,19 @@
-// ForwardAuth: checks each request with an authentication server. Only a 2xx response admits it. The request body is
-// not read meanwhile.
+// ForwardAuth: checks each request with an authentication server. Only a 2xx response admits it or, with `grpc`,
+// the code OK. Without `forwardBody`, the request body is not read meanwhile.
 
+import { asError } from '#proxy/common/primitives/errors.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { PathError, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { keepHeader, normalName } from '#proxy/protocols/exchange/copies.ts';
-import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import { BrokenBody, maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import {
   defineFilter,
   type FilterInstance,
@@ -24,9 +30,11 @@ import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
 import { unescapeBytes } from '#proxy/toolkit/variables/bytes.ts';
 import { compileText } from '#proxy/toolkit/variables/text.ts';
 import { type Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
-import { compileAuthRequest, depthOf } from './auth-request.ts';
+import { type BuildRequest, compileAuthRequest, depthOf } from './auth-request.ts';
+import { compileCheckRequest } from './check-request.ts';
+import { type CheckVerdict, readCheckResponse } from './check-response.ts';
 import { Outcomes } from './outcomes.ts';
-import { forwardAuthSchema, type ForwardAuthSpec, splitAuthUrl } from './schema.ts';
+import { forwardAuthSchema, type ForwardAuthSpec, splitAuthUrl, timeoutOf } from './schema.ts';
 import { VerdictCache } from './verdict-cache.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 
@@ -42,19 +50,26 @@ export const forwardAuth = defineFilter({
 class ForwardAuth implements FilterInstance<Result> {
   private readonly scope: FilterScope;
   private readonly upstream: Upstream;
-  private readonly requestOf: (variables: Variables) => UpstreamRequest;
+  private readonly requestOf: BuildRequest;
   private readonly removers: readonly CopyRemover[];
   private readonly skipIf: Getter;
   private readonly outcomes: Outcomes;
   private readonly cache: VerdictCache | null;
   private readonly afterRewrites: boolean;
+  private readonly usesGrpc: boolean;
+  /** 0 = the body is not forwarded. */
+  private readonly maxForwardedBody: number;
+  private readonly timeout: number;
   private readonly failureStatus: number;
   private readonly trouble: (error: unknown) => void;
 
   constructor(spec: ForwardAuthSpec, scope: FilterScope) {
     this.scope = scope;
     this.upstream = scope.upstream('url');
-    this.requestOf = compileAuthRequest(spec, scope);
+    this.usesGrpc = spec.protocol === 'grpc';
+    this.requestOf = (this.usesGrpc ? compileCheckRequest : compileAuthRequest)(spec, scope);
+    this.maxForwardedBody = spec.forwardBody?.maxSize ?? 0;
+    this.timeout = timeoutOf(spec);
     this.removers = copyRemovers([spec.url, spec.skipIf, spec.cache?.key, ...Object.values(spec.headers)].map(textOf));
     this.skipIf = compileText(spec.skipIf ?? '');
     this.outcomes = new Outcomes(spec, scope);
@@ -83,12 +98,38 @@ class ForwardAuth implements FilterInstance<Result> {
         ctx,
         'the authentication URL itself requires authentication; give it a route without authentication',
       );
-    const request = this.requestOf(variables);
-    // With variables in the path, a client could otherwise reach an endpoint that always responds with 200.
-    if (hasParentSegment(unescapeBytes(rawPathOf(request.target)))) {
-      reject(ctx, rejection(this.scope, 400, 'the path of the authentication URL would contain `..`'));
-      return 'denied';
+    return this.maxForwardedBody === 0 ? this.check(variables, null) : this.checkWithBody(variables);
+  }
+
+  private checkWithBody(variables: Variables): ResultOrToken<Result> {
+    const { ctx, request } = variables;
+    const turn = ctx.defer<Result>();
+    let isLate = false;
+    let cancelTimer: (() => void) | null = null;
+    // The client of a streaming call waits for a response before it ends its body, so both sides would wait forever.
+    if (isGrpc(request.headers)) {
+      cancelTimer = this.scope.timer(this.timeout, () => {
+        isLate = true;
+        const reason = 'the gRPC request has not ended; `forwardBody` does not work for streaming calls';
+        request.body = new BrokenBody(-1, rejection(this.scope, 408, reason));
+        turn.complete(this.refuse(ctx, 408, reason));
+      });
+      ctx.onDone(cancelTimer);
     }
+    const use = (error: ProxyError | null, body: Buffer): ResultOrToken<Result> => {
+      cancelTimer?.();
+      if (isLate) return turn;
+      return error === null ? this.check(variables, body) : this.refuse(ctx, error.status, error.message);
+    };
+    return withRequestBody(ctx, use, this.maxForwardedBody);
+  }
+
+  private check(variables: Variables, body: Buffer | null): ResultOrToken<Result> {
+    const request = this.requestOf(variables, body);
+    // A client could otherwise reach an endpoint that always responds with 200, or match the rule for another path.
+    if (hasParentSegment(unescapeBytes(rawPathOf(this.usesGrpc ? variables.target : request.target))))
+      return this.refuse(variables.ctx, 400, 'the path for the authentication server would contain `..`');
+    if (this.usesGrpc) return this.askByGrpc(variables, request);
     const key = this.cache?.keyOf(variables, request) ?? null;
     const known = key === null ? null : (this.cache?.get(key, request) ?? null);
     if (known === null) return this.ask(variables, request, key);
@@ -96,7 +137,7 @@ class ForwardAuth implements FilterInstance<Result> {
     return this.outcomes.apply(variables, known, null);
   }
 
-  private ask(variables: Variables, request: UpstreamRequest, key: string | null): HandleResult<Result> {
+  private ask(variables: Variables, request: UpstreamRequest, key: string | null): ResultOrToken<Result> {
     const { ctx } = variables;
     const { outcomes } = this;
     let call: UpstreamCall | null = null;
@@ -109,7 +150,8 @@ class ForwardAuth implements FilterInstance<Result> {
     });
     const resultOf = (head: ResponseHead, body: Body | null): Result => {
       if (outcomes.isRelayed(head.status)) return outcomes.apply(variables, head, body);
-      discardAnswer({ endpoint: '', cancel }, request, body);
+      // A forwarded body is not needed again, so the connection can be kept.
+      discardAnswer({ endpoint: '', cancel }, { ...request, body: null }, body);
       if (!outcomes.isVerdict(head.status))
         return this.fail(ctx, `the authentication server responds with ${head.status}`);
       if (key !== null) this.cache?.set(key, request, head);
@@ -132,6 +174,72 @@ class ForwardAuth implements FilterInstance<Result> {
         turn.complete(this.fail(ctx, `the request to the authentication server failed: ${message}`)),
     });
     return turn;
+  }
+
+  private askByGrpc(variables: Variables, request: UpstreamRequest): ResultOrToken<Result> {
+    const { ctx } = variables;
+    let call: UpstreamCall | null = null;
+    let hasEnded = false;
+    const end = (resultOf: () => Result): void => {
+      if (hasEnded) return;
+      hasEnded = true;
+      cancelTimer();
+      try {
+        turn.complete(resultOf());
+      } catch (error) {
+        turn.fail(error);
+      }
+    };
+    const fail = ({ message }: ProxyError): void =>
+      end(() => this.fail(ctx, `the request to the authentication server failed: ${message}`));
+    const turn = ctx.defer<Result>({
+      aborted(cause) {
+        hasEnded = true;
+        cancelTimer();
+        call?.cancel(cause);
+        return 'failed';
+      },
+    });
+    // The timeout of the upstream ends with the head of the response, which a gRPC server may send before it decides.
+    const cancelTimer = this.scope.timer(this.timeout, () => {
+      const late = new ProxyError('UpstreamTimeout', `no verdict within ${this.timeout} ms`);
+      fail(late);
+      call?.cancel(late);
+    });
+    call = this.upstream.send(request, {
+      account: ctx.peer.memory ?? null,
+      inform() {},
+      head: (head, body) =>
+        void readWhole(body ?? new BufferBody([]), maxWholeBody, (error, data, trailers) =>
+          error === null ? end(() => this.applyCheck(variables, head, { data, trailers })) : fail(error),
+        ),
+      error: fail,
+    });
+    return turn;
+  }
+
+  private applyCheck(
+    variables: Variables,
+    head: ResponseHead,
+    body: { data: Buffer; trailers: HeaderList | null },
+  ): Result {
+    let verdict: CheckVerdict;
+    try {
+      verdict = readCheckResponse(head, body.data, body.trailers);
+    } catch (error) {
+      return this.fail(variables.ctx, `the authentication server gave no verdict: ${asError(error).message}`);
+    }
+    if (verdict.kind === 'admitted') return this.outcomes.applyAdmission(variables, verdict);
+    const { status } = verdict.head;
+    if (status !== 401 && status !== 403 && !this.outcomes.isRelayed(status))
+      return this.fail(variables.ctx, `the authentication server responds with ${status}`);
+    return this.outcomes.deny(variables, verdict.head, verdict.body.length === 0 ? null : new BufferBody(verdict.body));
+  }
+
+  private refuse(ctx: RequestContext, status: number, reason: string): Result {
+    this.scope.count('denied');
+    reject(ctx, rejection(this.scope, status, reason));
+    return 'denied';
   }
 
   private fail(ctx: RequestContext, reason: string): Result {

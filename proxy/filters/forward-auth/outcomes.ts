@@ -10,6 +10,8 @@ import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
 import { compileText, compileUrl } from '#proxy/toolkit/variables/text.ts';
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { framingHeaders } from './auth-request.ts';
+import { addValue, editHeader, editRequest } from './check-edits.ts';
+import type { Admission, HeaderEdit } from './check-response.ts';
 import type { ForwardAuthSpec } from './schema.ts';
 
 export class Outcomes {
@@ -39,20 +41,43 @@ export class Outcomes {
     return admits || status === 401 || status === 403 || this.isRelayed(status);
   }
 
-  /** The client gets such a response with its headers and body. */
+  /** The client gets such a response with its headers and body. A gRPC server may refuse with any status. */
   isRelayed(status: number): boolean {
-    return this.spec.relayRefusals && status >= 300 && status < 500 && (status !== 401 || this.signIn === null);
+    const isRefusal = this.spec.protocol === 'grpc' || (status >= 300 && status < 500);
+    return this.spec.relayRefusals && isRefusal && (status !== 401 || this.signIn === null);
   }
 
   /** Returns the result of the filter. `body` is only used if the response is relayed. */
   apply(variables: Variables, head: ResponseHead, body: Body | null): '' | 'denied' {
+    if (head.status >= 300) return this.deny(variables, head, body);
+    this.assign(variables, head);
+    this.passCookies(variables.ctx, head.headers.getAll('set-cookie'));
+    return this.admit(variables, head.headers);
+  }
+
+  /** For `grpc`, where the server itself says what to change. */
+  applyAdmission(variables: Variables, admission: Admission): '' {
+    const { ctx, request } = variables;
+    const { requestHeaders, responseHeaders } = admission;
+    const headers = HeaderList.of(...requestHeaders.map(({ name, value }) => [name, value] as const));
+    this.assign(variables, { status: 200, reason: '', headers });
+    this.admit(variables, null);
+    editRequest(ctx, request, admission);
+    const isCookie = ({ name }: HeaderEdit): boolean => name.toLowerCase() === 'set-cookie';
+    this.passCookies(
+      ctx,
+      responseHeaders.filter(isCookie).map(({ value }) => value),
+    );
+    const others = responseHeaders.filter((edit) => !isCookie(edit));
+    if (others.length > 0) ctx.onResponse((response) => others.forEach((edit) => editHeader(response.headers, edit)));
+    return '';
+  }
+
+  deny(variables: Variables, head: ResponseHead, body: Body | null): 'denied' {
     const { ctx } = variables;
     const { status, reason, headers } = head;
-    variables.response = head;
-    for (const [name, value] of this.assignments) variables.set(name, value(variables));
-    variables.response = null;
-    if (headers.has('set-cookie')) this.passCookies(ctx, headers.getAll('set-cookie'));
-    if (status < 300) return this.admit(variables, headers);
+    this.assign(variables, head);
+    this.passCookies(ctx, headers.getAll('set-cookie'));
     if (this.isRelayed(status)) {
       headers.delete('set-cookie');
       ctx.response = { status, reason, headers, body };
@@ -66,14 +91,14 @@ export class Outcomes {
   }
 
   /** `identity` is null if the server was not called. */
-  admit({ ctx, request: { headers } }: Variables, identity: HeaderList | null): '' | 'denied' {
+  admit({ ctx, request: { headers } }: Variables, identity: HeaderList | null): '' {
     const copied =
       this.spec.copyAllHeaders === true ? new Map([...copiable(identity?.names ?? []), ...this.copied]) : this.copied;
     if (copied.size > 0) {
       for (const name of headers.names.filter((one) => copied.has(normalName(one)))) headers.delete(name.toLowerCase());
       identity?.names.forEach((name, index) => {
         const value = identity.values[index] ?? '';
-        const stated = copied.get(normalName(name));
+        const stated = (this.spec.removeOnly === true ? this.copied : copied).get(normalName(name));
         if (value !== '' && stated !== undefined) addValue(headers, stated, value);
       });
     }
@@ -83,6 +108,12 @@ export class Outcomes {
       ctx.fail(null);
     }
     return '';
+  }
+
+  private assign(variables: Variables, head: ResponseHead): void {
+    variables.response = head;
+    for (const [name, value] of this.assignments) variables.set(name, value(variables));
+    variables.response = null;
   }
 
   private refuse(variables: Variables, head: ResponseHead): void {
@@ -101,7 +132,7 @@ export class Outcomes {
 
   private passCookies(ctx: RequestContext, cookies: readonly string[]): void {
     const { setCookies } = this.spec;
-    if (setCookies === 'never') return;
+    if (setCookies === 'never' || cookies.length === 0) return;
     ctx.onResponse(({ status, headers }) => {
       if (setCookies === 'success' && status >= 400) return;
       for (const cookie of cookies) headers.append('Set-Cookie', cookie);
@@ -116,12 +147,4 @@ function copiable(names: readonly string[]): [string, string][] {
   return names
     .map((name): [string, string] => [normalName(name), name])
     .filter(([name]) => !framingHeaders.includes(name) && !ofResponse.test(name));
-}
-
-/** Many servers read only the first of several fields with one name. */
-function addValue(headers: HeaderList, name: string, value: string): void {
-  const lower = name.toLowerCase();
-  const earlier = headers.get(lower);
-  if (earlier === undefined) headers.append(name, value);
-  else headers.set(name, earlier + (lower === 'cookie' ? '; ' : ', ') + value);
 }

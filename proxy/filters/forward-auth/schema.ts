@@ -3,9 +3,11 @@
 import { z } from 'zod';
 import {
   each,
+  group,
   harmless,
   noDirection,
   trustedUrl,
+  upperLimit,
   weakerIfRemoved,
   weakerIfSet,
   weakerIfUnset,
@@ -22,6 +24,10 @@ const maxTextLength = 8192;
 const poolDefaults = poolSchema.parse({});
 
 const protects = { protects: true };
+/** An older proxy rejects the filter, instead of asking the server without these fields. */
+const protectsSince22 = { protects: true, since: 22 };
+
+export const maxForwardedBody = 16 * 1024 * 1024;
 
 const cache = z
   .strictObject({
@@ -41,6 +47,19 @@ const spec = z.strictObject({
   service: serviceRefSchema
     .optional()
     .meta({ description: 'Kubernetes Service whose endpoints are asked instead of the host in `url`.', ...protects }),
+  protocol: z
+    .enum(['http', 'grpc'])
+    .meta({ description: "`grpc` is Envoy's external authorization protocol, version 3. Default: `http`." })
+    .optional()
+    .meta(protectsSince22),
+  forwardBody: z
+    .strictObject({ maxSize: integer('Maximum size in bytes. A larger body gets 413.', 1, maxForwardedBody) })
+    .meta({ description: 'Also sends the body of the request to the server.' })
+    .optional()
+    .meta(protectsSince22),
+  contextExtensions: map(text('A text.', maxTextLength), 64, 'With `grpc`: constant values for the server, by name.')
+    .optional()
+    .meta(protectsSince22),
   method: requiredText('Method of that request, or `$request_method`.', 32)
     .refine((method) => /^([A-Z]+|\$request_method)$/.test(method), { error: 'a method, such as `GET`' })
     .default('GET'),
@@ -54,6 +73,10 @@ const spec = z.strictObject({
   copyAllHeaders: flag('Also copies all other headers, except those that describe the response itself.')
     .optional()
     .meta(protects),
+  // An older proxy ignores this field and copies the headers, which also keeps a client from forging them.
+  removeOnly: flag("With `copyAllHeaders`: removes the client's own copies of those other headers, but sets none.")
+    .optional()
+    .meta({ since: 22 }),
   requireOk: flag('Only the status 200 admits a request. Other 2xx responses are failures.').optional().meta(protects),
   variables: map(text('Text with variables.'), 64, 'Variables to set from the response, by name.').default({}),
   signIn: requiredText('URL, with variables, to which a 401 is redirected.', maxTextLength).optional(),
@@ -68,7 +91,7 @@ const spec = z.strictObject({
     .meta({ description: "Which responses get the server's cookies. `success` means a status below 400." })
     .default('always'),
   skipIf: text('Text with variables. Unless it is empty or `0`, the request is admitted without asking.').optional(),
-  timeout: durationField('Timeout until the response starts. 0 means 10s.').default('10s'),
+  timeout: durationField('Timeout until the response starts; with `grpc`, until it ends. 0 means 10s.').default('10s'),
   failureStatus: integer('Status for the client if the server fails.', 400, 599).default(503),
   cache: cache.optional(),
   mtls: mtlsSchema.meta({ description: 'TLS to an `https` server.', protects: true }).optional(),
@@ -84,7 +107,9 @@ export const forwardAuthSchema = defineFilterSchema({
   access: {
     ...harmless('signIn', 'relayRefusals', 'timeout', 'failureStatus'),
     ...each(noDirection, 'service', 'method', 'headers', 'sendHeaders', 'variables', 'afterRewrites', 'setCookies'),
+    ...each(noDirection, 'protocol', 'contextExtensions', 'removeOnly'),
     ...each(weakerIfUnset, 'copyAllHeaders', 'requireOk'),
+    forwardBody: group(weakerIfUnset, { maxSize: upperLimit }),
     url: trustedUrl,
     copyHeaders: weakerIfRemoved,
     skipIf: weakerIfSet,
@@ -97,17 +122,41 @@ export const forwardAuthSchema = defineFilterSchema({
   since: '0.1.0',
   events: ['denied', 'failed', 'cached'],
   spec,
-  pools({ url, service, timeout }) {
+  pools({ url, service, timeout, protocol }) {
     const servers =
       service === undefined
         ? { servers: [{ url: splitAuthUrl(url)?.origin, keepHost: true, tags: [] }] }
         : { service, serviceScheme: url.startsWith('https:') ? 'https' : 'http' };
-    const pool = { ...poolDefaults, ...servers, timeout: durationMs(timeout) > 0 ? timeout : '10s' };
+    const version = protocol === 'grpc' ? { protocol: 'http2' } : {};
+    const pool = { ...poolDefaults, ...servers, ...version, timeout: durationMs(timeout) > 0 ? timeout : '10s' };
     return [{ path: 'url', role: 'main', pool, verifies: true, fromUrl: true }];
   },
   checkValue: (_, field, base64) => (field.startsWith('headers') ? checkOneLine(base64) : []),
-  check: ({ mtls }) => checkMtls(mtls),
+  check: (fields) => [...checkMtls(fields.mtls), ...conflictsIn(fields)],
 });
+
+/** In milliseconds. */
+export function timeoutOf({ timeout }: ForwardAuthSpec): number {
+  return durationMs(timeout) || 10_000;
+}
+
+function conflictsIn(fields: ForwardAuthSpec): [path: string, message: string][] {
+  const found: [string, string][] = [];
+  if (fields.protocol === 'grpc') {
+    const { origin, target = '' } = splitAuthUrl(fields.url) ?? {};
+    if (target !== '' && target !== '/') found.push(['url', `a gRPC server has no path or query; write \`${origin}\``]);
+    const httpOnly = (['cache', 'copyAllHeaders', 'requireOk'] as const).filter((name) => Boolean(fields[name]));
+    for (const name of [...httpOnly, ...(fields.method === 'GET' ? [] : ['method'])])
+      found.push([name, `\`${name}\` does not work with \`protocol: grpc\`; remove \`${name}\``]);
+  } else if (fields.contextExtensions !== undefined) {
+    found.push(['contextExtensions', 'only a gRPC server can receive these values; use `headers` or `protocol: grpc`']);
+  } else if (fields.cache !== undefined && fields.forwardBody !== undefined) {
+    found.push(['cache', 'a verdict that depends on the body (`forwardBody`) cannot be reused; remove `cache`']);
+  }
+  if (fields.removeOnly === true && fields.copyAllHeaders !== true)
+    found.push(['removeOnly', '`removeOnly` applies to the headers of `copyAllHeaders`; set `copyAllHeaders: true`']);
+  return found;
+}
 
 /** Null unless the origin is valid and constant, because a client must not choose the server that authenticates it. */
 export function splitAuthUrl(url: string): { readonly origin: string; readonly target: string } | null {

@@ -62,6 +62,9 @@ spec:
             {{- if .Values.gatewayAPI.easegressClasses }}
             - --easegress-gateway-classes=true
             {{- end }}
+            {{- if .Values.gatewayAPI.copyAllAuthHeaders }}
+            - --copy-all-auth-headers=true
+            {{- end }}
             {{- end }}
             {{- if (.Values.knative).enabled }}
             - --knative=true

@@ -2,7 +2,7 @@
 
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { easegressGatewayController } from '../resources/gateway-class.ts';
-import type { InputKind } from '#operator/compile/engine/graph.ts';
+import type { InputKind, Reader } from '#operator/compile/engine/graph.ts';
 
 export interface GatewayOptions {
   /** The namespace in which the leader creates a Service for each separate Gateway. Null if it creates none. */
@@ -13,6 +13,10 @@ export interface GatewayOptions {
   readonly adoptsEasegress?: boolean;
   /** Files are judged as the chart would serve them: it has the class `-separate`, and such Gateways have own addresses. */
   readonly assumesChart?: boolean;
+  /** An empty `allowedResponseHeaders` of ExternalAuth copies all headers, whatever the version of the CRDs. */
+  readonly copiesAllAuthHeaders?: boolean;
+  /** For commands that read a cluster: the version of its CRDs. The operator uses the input `crdVersion` instead. */
+  readonly crdVersion?: string;
 }
 
 /** For commands that judge files without serving them. A process that serves a folder has only one address. */
@@ -36,3 +40,14 @@ export const gatewayOptions: InputKind<GatewayOptions> = {
   level: 0,
   absent: { servicesIn: null },
 };
+
+/** The internal kind of the object that sets `crdVersion`. */
+export const crdVersionKind = 'GatewayApiVersion';
+
+/** Key: ''. */
+export const crdVersion: InputKind<string> = { name: 'gateway-crd-version', level: 0, absent: '' };
+
+/** The release of the Gateway API that the cluster has, such as `v1.7.1`. Empty if it is unknown, and for folders. */
+export function crdVersionOf(read: Reader): string {
+  return read.get(gatewayOptions, '').crdVersion ?? read.get(crdVersion, '');
+}

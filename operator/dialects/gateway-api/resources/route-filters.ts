@@ -49,7 +49,7 @@ const corsSchema = z.strictObject({
 
 const headerNames = z.array(headerName).max(64).default([]);
 
-const externalAuthSchema = z.strictObject({
+export const externalAuthSchema = z.strictObject({
   protocol: z.enum(['HTTP', 'GRPC']),
   backendRef: backendObjectRefSchema,
   http: z
@@ -63,7 +63,7 @@ const externalAuthSchema = z.strictObject({
       allowedResponseHeaders: headerNames,
     })
     .prefault({}),
-  grpc: z.looseObject({}).optional(),
+  grpc: z.strictObject({ allowedHeaders: headerNames }).prefault({}),
   forwardBody: z.strictObject({ maxSize: z.int().min(0).default(0) }).optional(),
 });
 

@@ -1,7 +1,6 @@
 // Translates the filters of a rule, or of one of its backends, into our own filters. Only fields that are plain text are
 // used, so nothing that a user writes is read as a template.
 
-import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
 import type {
@@ -12,8 +11,6 @@ import type {
   RouteFilter,
 } from '#operator/dialects/gateway-api/resources/route-filters.ts';
 import type { GrpcRule, HttpRule } from '#operator/dialects/gateway-api/resources/routes.ts';
-import { entries } from '#operator/resources/references.ts';
-import type { ExternalAuthFilter } from '../../resources/route-filters.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -67,27 +64,6 @@ export function stepsOf(
   return steps;
 }
 
-/** The fields of a ForwardAuth filter that asks as GEP-1494 describes. `server` is the resolved `backendRef`. */
-export function externalAuthOf({ http }: ExternalAuthFilter, server: { pool: Fields; proxy: Fields }): Fields {
-  const { service, servers, serviceScheme = 'http' } = server.pool;
-  const { mtls } = server.proxy;
-  const stated = entries(servers)[0]?.['url'];
-  const origin =
-    typeof stated === 'string' ? stated : `${String(serviceScheme)}://${String(mappingOf(service)['name'])}`;
-  const prefix = http.path.replace(/^\/?/, '/').replace(/\/$/, '');
-  return {
-    url: `${origin}${prefix}$request_uri`,
-    method: '$request_method',
-    headers: { Host: '$http_host' },
-    sendHeaders: ['Authorization', ...http.allowedHeaders],
-    copyHeaders: http.allowedResponseHeaders,
-    ...(http.allowedResponseHeaders.length === 0 ? { copyAllHeaders: true } : {}),
-    requireOk: true,
-    ...(service === undefined ? {} : { service }),
-    ...(mtls === undefined ? {} : { mtls }),
-  };
-}
-
 /** The prefix that `ReplacePrefixMatch` replaces, or null if the matches of the rule have no single one. */
 export function prefixOf({ matches }: HttpRule | GrpcRule): string | null {
   const prefixes = new Set(
@@ -101,13 +77,8 @@ export function prefixOf({ matches }: HttpRule | GrpcRule): string | null {
 
 /** Checks beyond the schemas. In a cluster the API server performs most of them, but not for a folder. */
 export function faultOf(filters: readonly RouteFilter[], above: string, prefix: string | null): FilterFault | null {
-  for (const [index, { urlRewrite, requestRedirect, requestMirror, externalAuth }] of filters.entries()) {
+  for (const [index, { urlRewrite, requestRedirect, requestMirror }] of filters.entries()) {
     const at = `${above}.filters[${index}]`;
-    if (externalAuth?.protocol === 'GRPC' || (externalAuth?.forwardBody?.maxSize ?? 0) > 0) {
-      const message =
-        'only `protocol: HTTP` without `forwardBody` is supported; use that, or an `ExtensionRef` to a Pipeline';
-      return { reason: 'UnsupportedValue', path: `${at}.externalAuth`, message };
-    }
     if (requestRedirect !== undefined && filters.some(({ type }) => type === 'URLRewrite')) {
       const message = 'RequestRedirect cannot be combined with URLRewrite; set `path` and `hostname` in the redirect';
       return { reason: 'IncompatibleFilters', path: at, message };
@@ -172,7 +143,7 @@ function redirectOf({ scheme, hostname, port, statusCode }: RedirectFilter, list
 /** No site has this origin (RFC 6761 6.4). An empty list would allow all. */
 const noOrigin = 'https://none.invalid';
 
-function corsOf({
+export function corsOf({
   allowOrigins,
   allowCredentials,
   allowMethods,

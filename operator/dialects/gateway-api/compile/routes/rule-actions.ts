@@ -25,15 +25,8 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import type { Parsed } from '#operator/compile/engine/inputs.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { type Backend, backendOf, type BackendReference, sharesOf } from './backends.ts';
-import {
-  faultOf,
-  type FilterFault,
-  type FilterStep,
-  prefixOf,
-  type PublicListener,
-  stepsOf,
-  externalAuthOf,
-} from './filter-steps.ts';
+import { faultOf, type FilterFault, type FilterStep, prefixOf, type PublicListener, stepsOf } from './filter-steps.ts';
+import { externalAuthFault, externalAuthStep } from './external-auth.ts';
 import { limitWarnings } from './limit-warnings.ts';
 import { ruleTargets } from './policy-targets.ts';
 import { limitsOf, type RuleLimits, configuredLimits } from './rule-limits.ts';
@@ -232,8 +225,16 @@ export class RuleActions {
 
   private externalAuth(use: RuleUse, filter: ExternalAuthFilter, path: string): Step | null {
     const found = this.backend(use, filter.backendRef, `${path}.backendRef`);
-    if (found.type === 'pool')
-      return { name: 'external-auth', kind: 'ForwardAuth', fields: externalAuthOf(filter, found), path };
+    const fault = externalAuthFault(this.read, filter, path);
+    if (fault !== null) {
+      this.invalid(use, fault);
+      return null;
+    }
+    if (found.type === 'pool') {
+      const { step, warnings } = externalAuthStep(this.read, filter, found, { origin: this.source.origin, path });
+      this.findings.push(...warnings);
+      return step;
+    }
     if (found.type !== 'invalid') {
       this.wrongKind(
         use,

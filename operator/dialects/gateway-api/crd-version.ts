@@ -1,0 +1,72 @@
+// Reads which release of the Gateway API the cluster's CRDs come from. The meaning of some fields depends on it, so every
+// replica of the operator passes it to compile, as an internal object that users cannot write.
+
+import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Store } from '#operator/control/store.ts';
+import type { StartContext } from '#operator/extension.ts';
+import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
+import { noMetadata } from '#operator/resources/object.ts';
+import { crdVersionKind } from './compile/options.ts';
+import { gatewayGroup } from './resources/shared.ts';
+
+interface WatchDeps {
+  readonly client: Pick<ApiClient, 'request'>;
+  readonly clock: Pick<Clock, 'timer'>;
+  readonly store: Pick<Store, 'apply'>;
+  readonly log: Pick<StartContext['log'], 'warn'>;
+}
+
+/** The operator may only get CRDs, not watch them. */
+const intervalMs = 30_000;
+const timeoutMs = 10_000;
+
+/** The annotation `bundle-version` of a CRD of the Gateway API, such as `httproutes`. */
+export async function readBundleVersion(
+  client: WatchDeps['client'],
+  plural: string,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const crd = await client.request({
+    path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${plural}.${gatewayGroup}`,
+    accept: 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',
+    signal,
+  });
+  return mappingOf(mappingOf(mappingOf(crd)['metadata'])['annotations'])[`${gatewayGroup}/bundle-version`];
+}
+
+/** The version of the CRD of HTTPRoute. Empty if that CRD is missing, has no version, or may not be read. */
+export async function readCrdVersion(client: WatchDeps['client']): Promise<string> {
+  try {
+    const version = await readBundleVersion(client, 'httproutes', AbortSignal.timeout(timeoutMs));
+    return typeof version === 'string' ? version : '';
+  } catch (error) {
+    if (error instanceof ApiError && (error.status === 403 || error.status === 404)) return '';
+    throw error;
+  }
+}
+
+/** Resolves after the first attempt, so that the initial compile has the version. A failure keeps the last version. */
+export async function watchCrdVersion({ client, clock, store, log }: WatchDeps): Promise<Disposable> {
+  let isStopped = false;
+  let hasFailed = false;
+  let cancelTimer: (() => void) | null = null;
+  const read = async (): Promise<void> => {
+    const version = await readCrdVersion(client).catch((err: unknown) => {
+      if (!hasFailed && !isStopped) log.warn({ err }, 'cannot read the version of the Gateway API CRDs; retrying');
+      return null;
+    });
+    if (isStopped) return;
+    hasFailed = version === null;
+    const object = { ...noMetadata, kind: crdVersionKind, namespace: '', name: 'httproutes', spec: { version } };
+    if (!hasFailed) store.apply([{ type: 'upsert', object }]);
+    cancelTimer = clock.timer(intervalMs, () => void read());
+  };
+  await read();
+  return {
+    [Symbol.dispose]() {
+      isStopped = true;
+      cancelTimer?.();
+    },
+  };
+}
