@@ -57,3 +57,25 @@ export interface Finding {
   /** Such as `web.yaml:12`. Absent in a cluster. */
   readonly file?: string;
 }
+
+/** A live state that refuses or diverts requests. */
+export interface Trouble {
+  readonly text: string;
+  readonly object: ObjectRef | null;
+}
+
+/** What only a running proxy knows, such as an open circuit breaker or an ejected server. */
+export interface StateRow {
+  /** Such as `server 10.0.0.3:80`. */
+  readonly subject: string;
+  /** The label of the subject's pool, or empty. */
+  readonly pool: string;
+  /** A word or two, such as `ejected`. */
+  readonly state: string;
+  readonly degraded: boolean;
+  readonly reason: string;
+  /** Null if the end of the state is unknown. */
+  readonly until: number | null;
+  /** Such as `2 of 3 proxies`. Empty if there is one proxy, or the user may not see the proxies. */
+  readonly where: string;
+}

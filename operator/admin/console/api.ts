@@ -10,10 +10,17 @@
 // clients or tenants, so the page must never treat it as markup.
 
 import type { UsageRow } from '#operator/control/usage/usage-rows.ts';
-import type { ProblemGroup } from '#proxy/common/contract/reports/api-problems.ts';
-import type { HitGroup } from '#proxy/common/contract/reports/firewall.ts';
 
 import type { ChangeListing } from './api-changes.ts';
+import type {
+  AiListing,
+  ApiProblemRow,
+  BrokerHistory,
+  BrokerRow,
+  CallGraph,
+  FirewallListing,
+  MeshListing,
+} from './api-features.ts';
 import type {
   Coverage,
   Finding,
@@ -22,20 +29,30 @@ import type {
   ListQuery,
   ObjectRef,
   Rate,
+  StateRow,
   Traffic,
+  Trouble,
   WindowName,
 } from './api-parts.ts';
 
 export type * from './api-changes.ts';
+export type * from './api-features.ts';
 export type * from './api-parts.ts';
 
 /** Responses to GET requests, by path. Query parameters are optional unless stated. */
 export interface ConsoleReads {
   '/api/session': { query: Record<string, never>; response: SessionInfo };
   '/api/overview': { query: Record<string, never>; response: Overview };
-  /** `focus` is the id of a node; the graph then only has the paths to and from that node. */
+  /** `focus` is the id of a node; the graph then only has the paths to and from that node. `q` selects routes. */
   '/api/graph': {
-    query: { window?: WindowName; focus?: string; limit?: number; order?: 'failures' | 'latency'; idle?: IdleRoutes };
+    query: {
+      window?: WindowName;
+      q?: string;
+      focus?: string;
+      limit?: number;
+      order?: 'failures' | 'latency';
+      idle?: IdleRoutes;
+    };
     response: TrafficGraph;
   };
   /** `id` is the id of a node, or `all` for all traffic that the user may see. */
@@ -98,6 +115,7 @@ export interface Overview {
   readonly proxies: number;
   /** Proxies that have disconnected in the last 15 minutes, and when the last one did. Null if there are none. */
   readonly gone: { readonly count: number; readonly time: number } | null;
+  readonly hasCertificates: boolean;
   readonly hasMesh: boolean;
   readonly hasBrokers: boolean;
   readonly hasAi: boolean;
@@ -129,12 +147,6 @@ export interface ProblemRow {
   readonly lastFailure: string;
 }
 
-/** A live state that refuses or diverts requests. */
-export interface Trouble {
-  readonly text: string;
-  readonly object: ObjectRef | null;
-}
-
 /** `folded` leaves out routes without requests, unless no route has any. Default: `shown`. */
 type IdleRoutes = 'shown' | 'folded';
 
@@ -148,6 +160,8 @@ export interface GraphNode {
   readonly object: ObjectRef | null;
   /** A server that had requests in the window, but is no longer in its pool. */
   readonly isRemoved?: true;
+  /** A pipeline that runs before or after the own pipeline of a route. */
+  readonly isAttached?: true;
   /** Null without requests in the window. */
   readonly traffic: Traffic | null;
 }
@@ -155,6 +169,7 @@ export interface GraphNode {
 export interface GraphEdge {
   readonly from: string;
   readonly to: string;
+  /** Null without requests, and between a route and its pipelines if it has several: proxies do not count those pairs. */
   readonly traffic: Traffic | null;
 }
 
@@ -183,7 +198,7 @@ export interface NodeStats {
   readonly errors: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** Response counts by status code for the last one to two minutes. */
+  /** Response counts by status code for the last one to two minutes. An attached pipeline also has `passed`. */
   readonly codes: Readonly<Record<string, number>>;
   /** Oldest first, at equal intervals. */
   readonly history: readonly HistoryPoint[];
@@ -257,8 +272,10 @@ export interface ObjectDetail extends ObjectRef, Pick<ObjectRow, 'health' | 'lab
     readonly message: string;
   }[];
   readonly findings: readonly Finding[];
-  /** The current state in the proxies, such as open circuit breakers and ejected servers. */
-  readonly states: readonly { readonly text: string; readonly degraded: boolean }[];
+  /** Degraded states come first. */
+  readonly states: readonly StateRow[];
+  /** The pools of this object to which BackendPolicies apply or, for a BackendPolicy, the pools that it applies to. */
+  readonly backends: Listing<BackendSettings>;
   /** YAML, with secrets redacted. */
   readonly manifest: string;
   /** Its first 100 routes. */
@@ -267,6 +284,15 @@ export interface ObjectDetail extends ObjectRef, Pick<ObjectRow, 'health' | 'lab
   readonly flows: readonly Flow[];
   readonly uses: readonly ObjectRef[];
   readonly usedBy: readonly ObjectRef[];
+}
+
+/** Pools that have the same effective settings. */
+export interface BackendSettings {
+  readonly pools: readonly GraphNode[];
+  readonly morePools: number;
+  readonly settings: readonly { readonly field: string; readonly value: string; readonly from: ObjectRef }[];
+  /** Settings from objects that the user may not read. */
+  readonly hiddenSettings: number;
 }
 
 /** A pipeline as a directed graph. */
@@ -398,74 +424,6 @@ export interface ProxyList {
   readonly gone: readonly { readonly name: string; readonly time: number }[];
 }
 
-export interface MeshRow {
-  readonly mode: string;
-  /** Which calls from sidecars use mutual TLS. */
-  readonly encrypted: 'all' | 'some' | 'none';
-  /** Names of Pods. */
-  readonly withoutSidecar: readonly string[];
-  /** `namespace/name` of the service. */
-  readonly name: string;
-  readonly object: ObjectRef;
-  /** Ready instances. Null if nothing may call the service. */
-  readonly instances: number | null;
-  readonly sidecars: number;
-  readonly versions: readonly string[];
-  /** Why some sidecars do not have the current configuration. Empty if all have it. */
-  readonly fault: string;
-}
-
-export interface MeshListing extends Listing<MeshRow> {
-  /** An operator replica did not respond, so its sidecars are not counted. */
-  readonly isPartial: boolean;
-}
-
-/** The calls of the last minute, as the caller counted them. */
-export interface CallRow extends Rate {
-  /** `namespace/name` of a service, `gateway`, or `outside` for clients without a sidecar. */
-  readonly from: string;
-  readonly to: string;
-  readonly meanMs: number;
-  /** Some or all of these calls are not in mutual TLS. */
-  readonly isCleartext: boolean;
-}
-
-/** Failing calls come first, then the most frequent. */
-export interface CallGraph extends Listing<CallRow> {
-  /** A proxy or an operator replica did not respond, or left out calls. */
-  readonly isPartial: boolean;
-}
-
-export interface BrokerHistory {
-  /** Oldest first. `received`, `sent` and `dropped` are rates of messages. */
-  readonly points: readonly Readonly<
-    Record<'time' | 'connections' | 'sessions' | 'received' | 'sent' | 'dropped' | 'queued' | 'retained', number>
-  >[];
-  readonly coverage: Coverage;
-}
-
-export interface BrokerRow {
-  readonly id: string;
-  readonly object: ObjectRef | null;
-  readonly listeners: readonly string[];
-  readonly states: ObjectDetail['states'];
-}
-
-type AiCount = 'calls' | 'failed' | 'input' | 'output' | 'cacheRead' | 'cost' | 'priced' | 'unpriced';
-
-/** Totals since the proxies started. `cost` is in US dollars, and only covers the `priced` calls. */
-export interface AiRow extends Readonly<Record<AiCount, number>> {
-  readonly labels: Readonly<Partial<Record<'controller' | 'consumer' | 'model' | 'provider', string>>>;
-  /** Mean time to the first token; null if no call was streamed. */
-  readonly firstTokenMs: number | null;
-}
-
-export interface AiListing extends Listing<AiRow> {
-  /** The sum of all matching rows; null if there are none. */
-  readonly sum: AiRow | null;
-  readonly coverage: Coverage;
-}
-
 /** Ordered by expiry, soonest first. */
 export interface CertificateRow {
   readonly id: string;
@@ -479,15 +437,4 @@ export interface CertificateRow {
   /** For a certificate by ACME. `problem` has the last error and the next attempt. */
   readonly renewal?: { readonly host: string; readonly isLate: boolean; readonly problem: string };
   readonly objects: readonly ObjectRef[];
-}
-
-export type ApiProblemRow = ProblemGroup & { readonly filter: string; readonly object: ObjectRef | null };
-export type FirewallRow = HitGroup & { readonly object: ObjectRef | null };
-
-export interface FirewallListing extends Listing<FirewallRow> {
-  readonly coverage: Coverage;
-  /** The requests that the rules have judged, and those that got no verdict. Null if a proxy is too old to count them. */
-  readonly requests: { readonly inspected: number; readonly skipped: number } | null;
-  /** Which firewalls have recently skipped requests, parts of requests or rules, and why. */
-  readonly gaps: Listing<Trouble>;
 }

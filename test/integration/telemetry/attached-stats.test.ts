@@ -1,12 +1,16 @@
 // Everything that runs for a request has statistics: attached Pipelines and Filters, GlobalFilters and BackendPolicies.
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { allRights, type Rights } from '#operator/admin/console/access/viewer.ts';
+import type { ObjectDetail, TrafficGraph } from '#operator/admin/console/api.ts';
+import { Views } from '#operator/admin/console/views/views.ts';
 import { topPage, type TopPage } from '#operator/admin/traffic/page.ts';
 import { topCommand } from '#operator/commands/top/top.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, mock, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
+import { loadRouter } from '#test/support/harness/router.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 
@@ -39,6 +43,10 @@ const world = await startWorld({
       ),
       object('Filter', 'broken', responding('/broken', 500)),
       object('BackendPolicy', 'patient', { targetRefs: [{ kind: 'Service', name: 'web' }], timeout: '7s' }),
+      object('BackendPolicy', 'retrying', {
+        targetRefs: [{ kind: 'Ingress', name: 'shop' }],
+        retry: { maxAttempts: 2 },
+      }),
       server('site', ownPort, [route('/', 'page')], { globalFilter: 'edge' }),
       object('GlobalFilter', 'edge', {
         beforePipeline: { filters: [stamp, { name: 'ban', ...responding('/banned', 451) }] },
@@ -93,4 +101,36 @@ it.each([
   ['globalfilter/edge', 'site'],
 ])('`top %s` shows the routes that the object applies to', async (selected, owner) => {
   expect((await top(selected)).rows.map((row) => row.object?.name)).toEqual([owner]);
+});
+
+async function consolePage<Page>(target: string, rights: Rights = allRights): Promise<Page> {
+  using views = new Views({ control: world.control, loadRouter, portOffset: 0, now: Date.now }, 'files');
+  const { pathname: path, searchParams: query } = new URL(target, 'http://console');
+  const viewer = { name: 'viewer', rights: () => Promise.resolve(rights) };
+  return JSON.parse(await views.answer({ method: 'GET', path, query, body: null }, viewer)) as Page;
+}
+
+it('draws attached pipelines with their traffic, for the routes that match a search', async () => {
+  const attached = async (query: string) =>
+    (await consolePage<TrafficGraph>(`/api/graph${query}`)).nodes
+      .filter(({ isAttached, traffic }) => isAttached === true && (traffic?.errorRate ?? 0) > 0)
+      .map(({ label }) => label)
+      .toSorted();
+  expect(await attached('')).toEqual(['Filter default/broken', 'doorman', 'edge: before']);
+  expect(await attached('?q=SHOP.test')).toEqual(['Filter default/broken', 'doorman']);
+});
+
+it('shows the routes, pools and effective settings of a BackendPolicy, but no setting of an unreadable policy', async () => {
+  const target = '/api/object?kind=BackendPolicy&namespace=default&name=patient';
+  const timeout = { field: 'timeout', value: '7s', from: { name: 'patient' } };
+  const retry = { field: 'retry.maxAttempts', value: '2', from: { name: 'retrying' } };
+  const pools = [{ label: 'proxy of default/web:http', traffic: { errorRate: 0 } }];
+  expect(await consolePage<ObjectDetail>(target)).toMatchObject({
+    routes: { rows: [{ hosts: ['shop.test'] }] },
+    backends: { rows: [{ pools, settings: [retry, timeout] }] },
+  });
+  const without = (hidden: string) =>
+    consolePage<ObjectDetail>(target, { ...allRights, object: ({ name }) => name !== hidden });
+  expect((await without('retrying')).backends.rows).toMatchObject([{ settings: [timeout], hiddenSettings: 1 }]);
+  expect(await without('shop')).toMatchObject({ routes: { total: 0 }, backends: { total: 0 } });
 });

@@ -32,17 +32,21 @@ test('without objects, every view says what to do next', async () => {
   for (const [tab, text] of [
     ['Traffic', 'Save this as hello.yaml'],
     ['Routes', 'There are no routes yet'],
+    ['Changes', 'No change has been seen'],
     ['Objects', 'There are no objects yet'],
     ['Why', 'Enter a URL'],
     ['Failures', 'No request has failed'],
     ['Requests', 'Waiting for requests'],
     ['Proxies', 'current'],
-    ['Certificates', 'There are no certificates yet'],
   ] as const) {
     await openTab(page, tab);
     await shows(page, text);
     await inspect(page, `0-${tab}`);
   }
+  // Features that are not in use have no link, but their addresses work.
+  expect(await page.getByRole('navigation').innerText()).not.toMatch(/Certificates|Features|MQTT/i);
+  await page.goto(new URL('/#/certificates', link).href);
+  await shows(page, 'There are no certificates yet');
 
   await using stranger = await browser.newPage();
   await stranger.goto(link);
@@ -104,8 +108,8 @@ describe('with 10 objects', () => {
     await expect.poll(() => shop.visit().then(() => problems.innerText())).toMatch(/1 object has errors[^]*is failing/);
     await page.getByRole('button', { name: 'Show less' }).click();
     expect(await page.locator('main').innerText()).not.toContain('is failing');
-    // Five rows of the graph are on the first screen, even if a slow machine adds a second problem.
-    expect((await page.locator('.graph .node').first().boundingBox())?.y).toBeLessThan(900 - 5 * 52);
+    // Six rows of the graph are on the first screen, even if a slow machine adds a second problem.
+    expect((await page.locator('.graph .node').first().boundingBox())?.y).toBeLessThan(768 - 6 * 48);
     const colorOf = (name: string) =>
       page.evaluate(`getComputedStyle(document.querySelector('.legend.${name}'), '::before').backgroundColor`);
     expect(new Set(await Promise.all(['accent', 'refused', 'error'].map(colorOf))).size).toBe(3);
@@ -207,14 +211,15 @@ describe('with 10 objects', () => {
     await page.setViewportSize({ width: 390, height: 800 });
     await openTab(page, 'Traffic');
     await shows(page, 'Percentiles');
-    const failing = await page.locator('.node', { hasText: '/checkout' }).boundingBox();
-    expect((failing?.x ?? Infinity) + (failing?.width ?? 0)).toBeLessThan(390);
+    const rightEdges = `[...document.querySelectorAll('.graph .node')].map((node) => node.getBoundingClientRect().right)`;
+    expect(Math.max(...(await page.evaluate<number[]>(rightEdges)))).toBeLessThan(390);
+    await shows(page, /checkout\*\s+route[^]*pipeline[^]*pool[^]*server/);
     expect(await accessibilityFaults(page)).toEqual([]);
     for (let visits = 0; visits < 4; visits++) await shop.visit();
     await openTab(page, 'Routes');
     await shows(page, /no backend\s+\/reports\*[^]*healthy\s+\/products[^]*Show 1 idle route/);
     await shows(page, /Health\s+Path\s+Rate\s+\d+% failed\s+\/checkout\*\s+shop\.example\s+[\d.]+\/s/);
-    await page.setViewportSize({ width: 1440, height: 900 });
+    await page.setViewportSize({ width: 1366, height: 768 });
   });
 });
 
@@ -326,7 +331,7 @@ test('the mesh is a graph of the calls that its sidecars report', async () => {
     web.call('stock', '/gone'),
     ...['stock', 'mail', 'orders', 'web'].map((name) => orders.call(name)),
   ]);
-  await using page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  await using page = await browser.newPage({ viewport: { width: 1366, height: 768 } });
   await page.goto(mesh.operator.consoleLink ?? '');
   await openTab(page, 'Mesh');
   await shows(page, /no sidecar\s+default\/mail\s+strict\s+ServiceMesh default\/shop/);
@@ -348,7 +353,7 @@ test('each MQTT broker has charts', async () => {
   });
   const { page } = opened;
   await openTab(page, 'MQTT');
-  await shows(page, new RegExp(`serving\\s+MQTTProxy default/devices\\s+:${port}[^]*connections 0`));
+  await shows(page, new RegExp(`serving\\s+MQTTProxy default/devices\\s+:${port}`));
   await using run = new AsyncDisposableStack();
   const device = run.adopt(await connectAsync(`mqtt://127.0.0.1:${port}`), (client) => client.endAsync());
   await device.subscribeAsync('heat');
@@ -356,6 +361,7 @@ test('each MQTT broker has charts', async () => {
   await expect
     .poll(() => publish().then(() => page.locator('.columns').innerText()), { timeout: 40_000 })
     .toMatch(/Connected 1\s+Sessions 1\s+Messages\s+In (?!0\/)\S+\s+Out (?!0\/)[^]*Retained 1/);
+  await shows(page, new RegExp(`:${port}\\s+1\\s+1\\s`));
   await inspect(page, 'mqtt');
   await page.getByLabel('Broker in the charts').selectOption('default/spare');
   await shows(page, 'Connected 0');
@@ -384,6 +390,11 @@ test('consumers have their usage, also as CSV', async () => {
     .poll(() => page.locator('main').innerText(), { timeout: 40_000 })
     .toMatch(/default\/acme\s+trial\s+requests[^]*used up[^]*\$2\.50/);
   await inspect(page, 'usage');
+  await page.setViewportSize({ width: 390, height: 800 });
+  await shows(page, 'used up');
+  expect(await page.evaluate(`getComputedStyle(document.querySelector('td.number'), '::before').content`)).toBe(
+    '"Today"',
+  );
   const [download] = await Promise.all([
     page.waitForEvent('download'),
     page.getByRole('button', { name: 'Download CSV' }).click(),
@@ -431,7 +442,6 @@ test('with 10,000 objects and routes, every view stays small', { timeout: 300_00
     ['Failures', '/missing'],
     ['Requests', 'Waiting for requests'],
     ['Proxies', 'current'],
-    ['Certificates', 'There are no certificates yet'],
   ] as const) {
     await openTab(page, tab);
     await shows(page, text);

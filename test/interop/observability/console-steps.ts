@@ -5,7 +5,11 @@ import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { accessibilityFaults } from '#test/support/clients/console-browser.ts';
 
-export const openTab = (page: Page, name: string) => page.getByRole('navigation').getByRole('link', { name }).click();
+export async function openTab(page: Page, name: string): Promise<void> {
+  if ((page.viewportSize()?.width ?? 0) < 900) await page.getByRole('button', { name: 'Menu' }).click();
+  await page.getByRole('navigation').getByRole('link', { name }).click();
+}
+
 export const shows = (page: Page, text: string | RegExp) =>
   expect.poll(() => page.locator('main').innerText()).toMatch(text);
 
@@ -29,5 +33,5 @@ export async function inspect(
   const tooWide = `[...document.querySelectorAll('html, .scroller:has(table)')].filter((one) => one.scrollWidth > one.clientWidth).length`;
   await expect.poll(() => page.evaluate(tooWide), { message: `${name} and its tables fit a phone` }).toBe(0);
   if (folder !== undefined) await page.screenshot({ path: path.join(folder, `${name}-phone.png`), fullPage: true });
-  await page.setViewportSize({ width: 1440, height: 900 });
+  await page.setViewportSize({ width: 1366, height: 768 });
 }

@@ -25,7 +25,7 @@ export async function openConsole(browser: Browser, files: Readonly<Record<strin
   await using run = new AsyncDisposableStack();
   const gateway = run.use(await GatewayProcess.start(files, ['--console', '127.0.0.1:0']));
   const link = await linkOf(gateway);
-  const context = run.use(await browser.newContext({ viewport: { width: 1440, height: 900 } }));
+  const context = run.use(await browser.newContext({ viewport: { width: 1366, height: 768 } }));
   const page = await context.newPage();
   const faults: string[] = [];
   page.on('pageerror', (error) => faults.push(error.stack ?? error.message));

@@ -69,8 +69,21 @@ export function clock(ms: number): string {
   return time.format(ms);
 }
 
+export function dateAndClock(ms: number): string {
+  return new Date(ms).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'medium', hourCycle: 'h23' });
+}
+
 export function day(ms: number): string {
   return new Date(ms).toISOString().slice(0, 10);
+}
+
+/** The rest of a sentence that begins with the kind and name of its object, for places that show the object anyway. */
+export function afterObject(text: string, object: ObjectRef): string {
+  const prefix = `${object.kind} ${qualifiedName(object)}`;
+  const [, pool, rest] =
+    /^(?: \((.+?)\))?: (.*)$/s.exec(text.startsWith(prefix) ? text.slice(prefix.length) : '') ?? [];
+  if (rest === undefined) return text;
+  return pool === undefined ? rest : `in pool ${pool}, ${rest}`;
 }
 
 export function qualifiedName({ namespace, name }: ObjectRef): string {

@@ -32,9 +32,8 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
   const now = context.now();
   const objects = { ok: 0, pending: 0, warning: 0, error: 0 };
   for (const { health } of await objectRows(context)) objects[health]++;
-  const expiring = certificatesOf(context).filter(
-    ({ unit }) => unit.content.certificate !== '' && expiresSoon(unit, now),
-  );
+  const certificates = certificatesOf(context);
+  const expiring = certificates.filter(({ unit }) => unit.content.certificate !== '' && expiresSoon(unit, now));
   // In a cluster these findings belong to no object whose permissions could be checked.
   const places = mode === 'files' ? [...control.store.placeDiagnostics()] : [];
   const fileFindings = places.flatMap(([file, found]) => found.map((one) => ({ ...findingOf(one), file })));
@@ -46,6 +45,7 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
     routes: visibleRoutes(context).length,
     proxies,
     gone: gone[0] === undefined ? null : { count: gone.length, time: gone[0].time },
+    hasCertificates: certificates.length > 0,
     hasMesh: context.catalogue.objects.some(
       (object) => ['ServiceMesh', 'SidecarPod'].includes(object.kind) && context.rights.object(object),
     ),

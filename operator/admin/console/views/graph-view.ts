@@ -12,7 +12,7 @@ import type { GraphEdge, TrafficGraph, WindowName } from '../api.ts';
 import type { Route } from './catalogue.ts';
 import { serversOf } from './flow.ts';
 import { consoleLimits } from '../limits.ts';
-import { coverageOf } from './listing.ts';
+import { coverageOf, listQuery, matcher } from './listing.ts';
 import { nodeOf, routeNode, seesListeners, trafficOf, visibleRoutes, type PlainNode } from './nodes.ts';
 import type { ViewContext } from './view-context.ts';
 
@@ -20,6 +20,7 @@ export const graphQuery = z.object({
   window: z.enum(['1m', '5m', '15m']).default('1m'),
   order: z.enum(['failures', 'latency']).default('failures'),
   idle: z.enum(['shown', 'folded']).default('shown'),
+  q: listQuery.shape.q,
   focus: z.string().max(2048).default(''),
   limit: z.coerce.number().int().min(1).max(consoleLimits.graphRoutes).default(20),
 });
@@ -46,13 +47,18 @@ export async function showGraph(context: ViewContext, query: z.infer<typeof grap
   const { askFleet } = context.control;
   const { window, focus, limit } = query;
   const visible = visibleRoutes(context);
-  const candidates = focus === '' ? visible : routesAround(context, visible, focus);
+  const matches = matcher(query.q);
+  const candidates = (focus === '' ? visible : routesAround(context, visible, focus)).filter(({ text }) =>
+    matches(text),
+  );
   const unfolded = query.idle === 'folded' ? await byActivity(context, candidates, query) : candidates;
   const routes = await selectRoutes(context, unfolded, query);
   const wholeListeners = seesListeners(context, visible);
-  const shape = shapeOf(context, routes, focus);
-  if (wholeListeners && focus === '') {
-    for (const { name } of context.catalogue.all('listener').slice(0, limit)) shape.add(null, nodeOf(context, name));
+  const shape = shapeOf(context, routes);
+  if (wholeListeners && focus === '' && query.q === '') {
+    // The MQTT view has the statistics of a broker's ports, which would always look idle here.
+    const listeners = context.catalogue.all('listener').filter(({ content }) => content.mqtt === undefined);
+    for (const { name } of listeners.slice(0, limit)) shape.add(null, nodeOf(context, name));
   }
   const pools = shape.ids('pool');
   const [stats, endpoints] = await Promise.all([
@@ -65,6 +71,7 @@ export async function showGraph(context: ViewContext, query: z.infer<typeof grap
 
   const rows = new Map([...stats.rows, ...endpoints.rows].map((row) => [row.id, row]));
   const edges = new Map(edgesOf([...rows.values()]).map((edge) => [linkKey(edge.from, edge.to), edge]));
+  const branching = new Set(routes.filter(({ pipelines }) => pipelines.length > 1).map(({ row }) => row.id));
   const statsOf = ({ id, kind }: PlainNode): TrafficStats | null | undefined =>
     kind !== 'listener' || wholeListeners
       ? rows.get(id)
@@ -73,8 +80,11 @@ export async function showGraph(context: ViewContext, query: z.infer<typeof grap
     now: context.now(),
     window,
     nodes: [...shape.nodes.values()].map((node) => ({ ...node, traffic: trafficOf(statsOf(node), window) })),
-    edges: [...shape.links].map(([key, link]) => ({ ...link, traffic: trafficOf(edges.get(key), window) })),
-    omittedRoutes: visible.length - routes.length,
+    edges: [...shape.links].map(([key, link]) => ({
+      ...link,
+      traffic: branching.has(link.from) ? null : trafficOf(edges.get(key), window),
+    })),
+    omittedRoutes: (query.q === '' ? visible : candidates).length - routes.length,
     folded: candidates.length - unfolded.length,
     coverage: coverageOf(stats, context.rights),
   };
@@ -141,7 +151,7 @@ export function amongRoutes(routes: readonly Route[]): { under?: string[]; limit
   return under.length > maxNames ? { limit: maxRows } : { under, limit: maxRows };
 }
 
-function shapeOf(context: ViewContext, routes: readonly Route[], focus: string): Shape {
+function shapeOf(context: ViewContext, routes: readonly Route[]): Shape {
   const shape = new Shape();
   let pools = 0;
   for (const route of routes) {
@@ -149,11 +159,11 @@ function shapeOf(context: ViewContext, routes: readonly Route[], focus: string):
       shape.add(null, nodeOf(context, listener));
       shape.add(listener, routeNode(route));
     }
-    // A GlobalFilter's pipelines would be linked to every route, so they only appear when they have the focus.
-    const isGlobal = (name: string) => context.catalogue.unit(name, 'pipeline')?.origins[0]?.kind === 'GlobalFilter';
-    for (const name of route.pipelines.filter((one) => !isGlobal(one) || one === focus)) {
+    const own = route.rule.content.paths[route.index]?.pipeline;
+    for (const name of route.pipelines) {
       const isNew = !shape.nodes.has(name);
-      if (!shape.add(route.row.id, nodeOf(context, name)) || !isNew) continue;
+      const node = nodeOf(context, name);
+      if (!shape.add(route.row.id, node && name !== own ? { ...node, isAttached: true } : node) || !isNew) continue;
       const filters = context.catalogue.unit(name, 'pipeline')?.content.filters ?? [];
       for (const pool of filters.flatMap(({ upstreams }) => Object.values(upstreams))) {
         if (pools++ < consoleLimits.graphPools) shape.add(name, nodeOf(context, pool));

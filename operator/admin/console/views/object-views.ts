@@ -12,11 +12,12 @@ import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { conditionReasons, intendedReasons, type Condition } from '#operator/control/status/conditions.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { Health, ObjectDetail, ObjectListing, ObjectRef, ObjectRow, RouteListing } from '../api.ts';
+import { backendSettings, poolsWithPolicies } from './backend-settings-view.ts';
 import { isListable, maySee, type Route } from './catalogue.ts';
 import { routesWithTraffic, stepTraffic } from './stats-views.ts';
 import { flowOf } from './flow.ts';
 import { distinct, findingOf, listQuery, matcher, pageOf } from './listing.ts';
-import { stateText } from './state-text.ts';
+import { stateRow } from './state-text.ts';
 import { readTroubles } from './troubles.ts';
 import type { ViewContext } from './view-context.ts';
 import { byActivity, graphQuery } from './graph-view.ts';
@@ -67,10 +68,16 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
   }
   const units = catalogue.unitsOf(ref).filter((unit) => maySee(rights, unit));
   const pipelines = units.flatMap((unit) => (unit.kind === 'pipeline' ? [unit] : [])).slice(0, maxFlows);
-  const names = new Set(units.map(({ name }) => name));
+  const pools = poolsWithPolicies(context, ref);
+  // A policy has no pipeline, so its routes are those that lead to its pools.
+  const callers = [...units.filter(({ kind }) => kind === 'upstream'), ...pools].flatMap(({ name }) =>
+    catalogue.usersOf(name),
+  );
+  const names = new Set([...units, ...callers].map(({ name }) => name));
   const isOwn = ({ rule, pipelines: used }: Route): boolean =>
     (names.has(rule.name) || used.some((name) => names.has(name))) && maySee(rights, rule);
-  const [states, trafficOf, routes] = await Promise.all([
+  const [backends, states, trafficOf, routes] = await Promise.all([
+    backendSettings(context, pools),
     statesOf(context, units),
     stepTraffic(context, pipelines),
     routesWithTraffic(context, catalogue.routes.filter(isOwn), { offset: 0, limit: 100 }),
@@ -83,7 +90,7 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
     path: '',
     remedy: '',
   } as const;
-  const { health, label } = rowOf(context, object, states.find(({ degraded }) => degraded)?.text);
+  const { health, label } = rowOf(context, object, states.find(({ degraded }) => degraded)?.state);
   return {
     ...ref,
     health,
@@ -95,6 +102,7 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
       ...(foreign === null ? [] : [{ ...notOurs, message: foreign }]),
     ],
     states,
+    backends,
     manifest: manifestOf(object, control.compiling.kinds),
     routes,
     flows: pipelines.map((pipeline) => flowOf(context, pipeline, trafficOf)),
@@ -151,17 +159,18 @@ function rowOf(context: ViewContext, object: RawObject, trouble: string | undefi
   return { ...row('ok', unmet[0]?.message ?? ''), ...(isUnused && { label: 'Unused' }) };
 }
 
-async function statesOf(
-  { catalogue, control, now, rights }: ViewContext,
-  units: readonly AnyUnit[],
-): Promise<ObjectDetail['states']> {
+async function statesOf(context: ViewContext, units: readonly AnyUnit[]): Promise<ObjectDetail['states']> {
+  const { catalogue, control } = context;
   const page = await askStates(control.askFleet);
   const names = new Set(units.map(({ name }) => name));
   const own = page.states.filter(({ unit }) => names.has(unit)).toSorted((a, b) => +b.degraded - +a.degraded);
-  return own.map((state) => ({
-    text: catalogue.withLabels([state.unit], stateText({ rights, now }, state, page.proxies)),
-    degraded: state.degraded,
-  }));
+  // The MQTT view has the numbers of a running broker.
+  return own
+    .filter(({ kind, degraded }) => degraded || kind !== 'broker')
+    .map((state) => {
+      const labelled = (text: string): string => catalogue.withLabels([state.unit], text);
+      return stateRow(context, { ...state, pool: labelled(state.pool), reason: labelled(state.reason) }, page.proxies);
+    });
 }
 
 function manifestOf(object: RawObject, kinds: Kinds): string {

@@ -13,10 +13,13 @@ import { maySee, objectOf } from './catalogue.ts';
 import { consoleLimits } from '../limits.ts';
 import { coverageOf, matcher, pageOf, type listQuery } from './listing.ts';
 import { visibleRoutes } from './nodes.ts';
-import { stateText } from './state-text.ts';
+import { stateRow } from './state-text.ts';
 import type { ViewContext } from './view-context.ts';
 
 type Query = z.infer<typeof listQuery>;
+
+/** The numbers of each broker take one question to the proxies. */
+const maxCounted = 20;
 
 export async function listMesh({ control, rights }: ViewContext, query: Query): Promise<MeshListing> {
   const { services, isPartial } = await readMesh(control.askFleet, control.compiler.units());
@@ -75,18 +78,19 @@ export function visibleBrokers({ catalogue, rights }: ViewContext): Unit<'broker
 export async function listBrokers(context: ViewContext, query: Query): Promise<Listing<BrokerRow>> {
   const { catalogue, control } = context;
   const page = await askStates(control.askFleet);
-  return pageOf(visibleBrokers(context), query, (unit): BrokerRow => {
+  const { total, rows } = pageOf(visibleBrokers(context), query, (unit) => unit);
+  const histories = await Promise.all(rows.slice(0, maxCounted).map(({ name }) => showBroker(context, { id: name })));
+  const rowOf = (unit: Unit<'broker'>, index: number): BrokerRow => {
     const listeners = catalogue.usersOf(unit.name).filter(({ kind }) => kind === 'listener');
-    const own = page.states.filter((state) => state.unit === unit.name).toSorted((a, b) => +b.degraded - +a.degraded);
-    const states = own.map((state) => ({
-      text: stateText(context, { ...state, object: '' }, 1),
-      degraded: state.degraded,
-    }));
+    const own = page.states.filter((state) => state.unit === unit.name);
     return {
       id: unit.name,
       object: objectOf(unit),
       listeners: listeners.map(({ name }) => catalogue.listenerLabel(name)),
-      states,
+      isRunning: own.length > 0,
+      states: own.filter(({ degraded }) => degraded).map((state) => stateRow(context, state, 1)),
+      latest: histories[index]?.points.at(-1) ?? null,
     };
-  });
+  };
+  return { total, rows: rows.map(rowOf) };
 }

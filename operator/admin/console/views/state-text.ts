@@ -1,7 +1,8 @@
-// Describes a live state in a sentence, naming proxies only to viewers who may see them.
+// Describes a live state in a sentence or a row, naming proxies only to viewers who may see them.
 
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
 import type { ReportedState } from '#proxy/common/contract/reports/live-state.ts';
+import type { StateRow } from '../api.ts';
 
 interface Viewing {
   readonly rights: { readonly proxies: boolean };
@@ -10,7 +11,24 @@ interface Viewing {
 
 /** `total` is the number of proxies. If there is only one, the sentence does not list the affected proxies. */
 export function stateText({ rights, now }: Viewing, state: ReportedState, total: number): string {
-  // The subject of a broker names the host of its proxy.
-  const shown = state.kind === 'broker' && !rights.proxies ? { ...state, subject: 'broker' } : state;
+  const shown = { ...state, subject: subjectOf(rights, state) };
   return stateLines({ states: [shown], proxies: rights.proxies ? total : 1, truncated: false }, now()).join('');
+}
+
+export function stateRow({ rights }: Viewing, live: ReportedState, total: number): StateRow {
+  const { pool, state, degraded, reason, until, proxies, hosts } = live;
+  return {
+    subject: subjectOf(rights, live),
+    pool,
+    state,
+    degraded,
+    reason,
+    until: until === null ? null : Date.parse(until),
+    where: rights.proxies && total > 1 ? `${proxies} of ${total} proxies, such as ${hosts[0]}` : '',
+  };
+}
+
+/** The subject of a broker names the host of its proxy. */
+function subjectOf(rights: Viewing['rights'], { kind, subject }: ReportedState): string {
+  return kind === 'broker' && !rights.proxies ? 'broker' : subject;
 }

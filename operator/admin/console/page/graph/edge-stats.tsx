@@ -21,7 +21,7 @@ export function EdgeStats({ traffic, ms, x, y }: Point & { readonly traffic: Rat
   );
 }
 
-export function EdgeLegend({ latency }: { readonly latency: string }) {
+export function StatsLegend({ latency }: { readonly latency: string }) {
   return (
     <>
       Rate and {latency} · <span class="toned error">✕ failed (5xx)</span> ·{' '}

@@ -2,7 +2,7 @@
 
 import { useMemo } from 'preact/hooks';
 import type { Flow, FlowStep, Rate } from '#operator/admin/console/api.ts';
-import { duration, failureShare, rate, toneOf } from '../format.ts';
+import { duration, failureShare, rate, refusalRate, share, toneOf } from '../format.ts';
 import { Scroller } from '../parts/basics.tsx';
 import { arrowAtEnd, curveThrough, layOut, placeAt, type Box } from './layered-layout.ts';
 
@@ -51,7 +51,14 @@ function Step({ step, box, flow }: { readonly step: FlowStep; readonly box: Box;
         <small>{`${rate(outcome.rate)} · ✕ ${failureShare(outcome)} failed`}</small>
       )}
       {traffic !== null && outcome?.failureRate === 0 && (
-        <small>{`${rate(traffic.rate)}${traffic.p99 === null ? '' : ` · P99 ${duration(traffic.p99)}`}`}</small>
+        <small>
+          {rate(traffic.rate)}
+          {refusalRate(traffic) > 0 ? (
+            <span class="toned refused">{` · ⊘ ${share(refusalRate(traffic), traffic.rate)} refused`}</span>
+          ) : (
+            traffic.p99 !== null && ` · P99 ${duration(traffic.p99)}`
+          )}
+        </small>
       )}
       <span class="unseen">{jumps.map((jump) => `On ${jump.label}, jumps to ${labelOf(jump.to)}. `)}</span>
     </div>

@@ -1,13 +1,22 @@
 // Draws traffic from listeners to servers. Nodes are ordinary links above an SVG with the edges.
 
-import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import type { NodeKind, TrafficGraph } from '#operator/admin/console/api.ts';
-import { qualifiedName, toneOf, trafficText } from '../format.ts';
-import { Scroller } from '../parts/basics.tsx';
+import { useMemo, useRef, useState } from 'preact/hooks';
+import type { NodeKind, ObjectRef, Traffic, TrafficGraph } from '#operator/admin/console/api.ts';
+import {
+  duration,
+  failureShare,
+  qualifiedName,
+  rate,
+  refusalRate,
+  share,
+  toneOf,
+  trafficText,
+  type Tone,
+} from '../format.ts';
 import { useWidth } from '../parts/use-width.ts';
 import { linkWith } from '../state/address.ts';
-import { EdgeStats } from './edge-stats.tsx';
-import { columns, layOutTraffic, type PlacedEdge } from './traffic-layout.ts';
+import { placeAt } from './layered-layout.ts';
+import { columns, layOutTraffic, type PlacedEdge, type PlacedNode } from './traffic-layout.ts';
 
 export const kindNames: Readonly<Record<NodeKind, string>> = {
   listener: 'Listener',
@@ -18,13 +27,14 @@ export const kindNames: Readonly<Record<NodeKind, string>> = {
 };
 
 /** Sizes are in pixels. */
-const rowHeight = 52;
-const nodeHeight = 42;
-const headHeight = 30;
-const gap = 124;
-const minWidth = 1180;
+const rowHeight = 48;
+const nodeHeight = 40;
+const headHeight = 24;
+const gap = 40;
+/** A narrower graph is shown as an outline, in which each node stands below the first node that leads to it. */
+const minWidth = 900;
 /** How the columns share the width that the gaps leave. */
-const shares = [0.17, 0.29, 0.19, 0.15, 0.2];
+const shares = [0.16, 0.28, 0.2, 0.17, 0.19];
 
 export function TrafficGraphView(props: {
   readonly graph: TrafficGraph;
@@ -34,21 +44,33 @@ export function TrafficGraphView(props: {
   const { graph, focus, slowFirst } = props;
   const holder = useRef<HTMLDivElement>(null);
   const [pointed, setPointed] = useState('');
-  const width = Math.max(minWidth, useWidth(holder));
+  const width = useWidth(holder);
+  const isOutline = width < minWidth;
   const { nodes, edges, rows } = useMemo(() => layOutTraffic(graph, slowFirst), [graph, slowFirst]);
   const widthOf = (column: number): number => (shares[column] ?? 0) * (width - gap * (columns.length - 1));
   const leftOf = (column: number): number => (column === 0 ? 0 : rightOf(column - 1) + gap);
   const rightOf = (column: number): number => leftOf(column) + widthOf(column);
-  useLayoutEffect(() => {
-    // A phone has room for one column, so it starts at the routes and their stats.
-    if (innerWidth < rightOf(1)) holder.current?.parentElement?.scrollTo(rightOf(0) + 18, 0);
-  }, [width]);
+  const placeOf = ({ column, row }: PlacedNode) =>
+    isOutline
+      ? { marginLeft: `${14 * column}px` }
+      : placeAt({
+          x: leftOf(column) + widthOf(column) / 2,
+          y: middleOf(row),
+          width: widthOf(column),
+          height: nodeHeight,
+        });
   const busiest = Math.max(...edges.map(({ edge }) => edge.traffic?.rate ?? 0));
   const lit = pathThrough(pointed, edges);
   const height = headHeight + rows * rowHeight;
   return (
-    <Scroller title="Traffic graph">
-      <div class="graph" ref={holder} style={{ height: `${height}px` }}>
+    <div
+      class={`graph ${isOutline ? 'outline' : ''}`}
+      role="group"
+      aria-label="Traffic graph"
+      ref={holder}
+      style={{ height: isOutline ? 'auto' : `${height}px` }}
+    >
+      {!isOutline && (
         <svg width={width} height={height} aria-hidden="true">
           {columns.map((kind, column) => (
             <text class="column-name" x={leftOf(column)} y={14}>
@@ -56,53 +78,69 @@ export function TrafficGraphView(props: {
             </text>
           ))}
           {edges.toSorted(failingLast).map((placed) => {
-            const { edge, from, to, labelRow } = placed;
-            const [start, end] = [rightOf(from.column), leftOf(to.column)];
-            // The edge bends at the end that has no label.
-            const bend = labelRow === null ? start + 11 : labelRow === to.row ? start + 18 : end - 18;
-            const [y1, y2] = [middleOf(from.row), middleOf(to.row)];
+            const { edge, from, to } = placed;
+            const [x1, y1, x2, y2] = [rightOf(from.column), middleOf(from.row), leftOf(to.column), middleOf(to.row)];
+            const bend = (x1 + x2) / 2;
             const weight = busiest > 0 ? (edge.traffic?.rate ?? 0) / busiest : 0;
+            const isFaded = lit.size > 0 ? !lit.has(placed) : to.node.isAttached === true;
             return (
-              <g class={`edge ${toneOf(edge.traffic)} ${lit.size > 0 && !lit.has(placed) ? 'faded' : ''}`}>
-                <title>{`${from.node.label} → ${to.node.label}: ${trafficText(edge.traffic)}`}</title>
-                <path d={elbow([start, y1], bend, [end, y2])} stroke-width={1.25 + 2.25 * Math.sqrt(weight)} />
-                {labelRow !== null && edge.traffic !== null && (
-                  <EdgeStats
-                    traffic={edge.traffic}
-                    ms={edge.traffic.p99}
-                    x={labelRow === to.row ? end - 52 : start + 46}
-                    y={middleOf(labelRow)}
-                  />
+              <g class={`edge ${edgeTone(placed)} ${isFaded ? 'faded' : ''}`}>
+                {edge.traffic !== null && (
+                  <title>{`${from.node.label} → ${to.node.label}: ${trafficText(edge.traffic)}`}</title>
                 )}
+                <path
+                  d={`M${x1} ${y1}C${bend} ${y1} ${bend} ${y2} ${x2} ${y2}`}
+                  stroke-width={1.25 + 1.75 * Math.sqrt(weight)}
+                />
               </g>
             );
           })}
         </svg>
-        {nodes.map(({ node: { id, kind, label, object, traffic, isRemoved }, column, row }) => (
+      )}
+      {nodes.map((placed) => {
+        const { id, kind, label, object, traffic, isRemoved, isAttached } = placed.node;
+        const owner = object === null ? '' : ` of ${object.kind} ${qualifiedName(object)}`;
+        return (
           <a
             key={id}
             class={`node ${isRemoved === true ? 'idle removed' : toneOf(traffic)}`}
-            href={linkWith({ focus: id })}
+            href={linkWith({ focus: id, q: '' })}
             aria-current={id === focus}
-            title={`${kindNames[kind]} ${label}\n${trafficText(traffic)}`}
-            style={{
-              left: `${leftOf(column)}px`,
-              top: `${middleOf(row) - nodeHeight / 2}px`,
-              width: `${widthOf(column)}px`,
-              height: `${nodeHeight}px`,
-            }}
+            title={`${kindNames[kind]} ${label}${owner}\n${trafficText(traffic)}`}
+            style={placeOf(placed)}
             onMouseEnter={() => setPointed(id)}
             onMouseLeave={() => setPointed('')}
             onFocus={() => setPointed(id)}
             onBlur={() => setPointed('')}
           >
-            <strong>{label}</strong>
+            <span class="name">
+              <strong>{label}</strong>
+              {isAttached === true && (
+                <span class="tag">{object?.kind === 'GlobalFilter' ? 'global' : 'attached'}</span>
+              )}
+              {isOutline && isAttached !== true && <span class="tag">{kindNames[kind].toLowerCase()}</span>}
+            </span>
             {isRemoved === true && <small>removed</small>}
-            {object !== null && kind === 'route' && <small>{`${object.kind} ${qualifiedName(object)}`}</small>}
+            {isRemoved !== true && traffic !== null && !placed.repeatsParent && (
+              <NodeStats traffic={traffic} owner={kind === 'route' ? object : null} />
+            )}
           </a>
-        ))}
-      </div>
-    </Scroller>
+        );
+      })}
+    </div>
+  );
+}
+
+function NodeStats({ traffic, owner }: { readonly traffic: Traffic; readonly owner: ObjectRef | null }) {
+  const refused = refusalRate(traffic);
+  return (
+    <small>
+      {rate(traffic.rate)}
+      {traffic.failureRate > 0 && <span class="toned error">{` ✕ ${failureShare(traffic)}`}</span>}
+      {refused > 0 && <span class="toned refused">{` ⊘ ${share(refused, traffic.rate)}`}</span>}
+      {traffic.p99 !== null && ` · ${duration(traffic.p99)}`}
+      {owner !== null && ` · ${owner.kind} ${owner.name}`}
+    </small>
   );
 }
 
@@ -110,19 +148,16 @@ function middleOf(row: number): number {
   return headHeight + row * rowHeight + nodeHeight / 2;
 }
 
-type Point = readonly [x: number, y: number];
-
-/** A line that changes its row at `x`, with round corners. */
-function elbow([x1, y1]: Point, x: number, [x2, y2]: Point): string {
-  if (y1 === y2) return `M${x1} ${y1}H${x2}`;
-  const turn = 10 * Math.sign(y2 - y1);
-  return `M${x1} ${y1}H${x - 10}q10 0 10 ${turn}V${y2 - turn}q0 ${turn} 10 ${turn}H${x2}`;
+/** The edges from a busy route to its several pipelines have no statistics, so each takes the color of its pipeline. */
+function edgeTone({ edge, from, to }: PlacedEdge): Tone {
+  const isUncounted = from.node.kind === 'route' && from.node.traffic !== null;
+  return toneOf(edge.traffic ?? (isUncounted ? to.node.traffic : null));
 }
 
 /** Edges partly overlap, and only the edge drawn last is visible there. */
 function failingLast(a: PlacedEdge, b: PlacedEdge): number {
   const order = ['idle', 'ok', 'warning', 'error'];
-  return order.indexOf(toneOf(a.edge.traffic)) - order.indexOf(toneOf(b.edge.traffic));
+  return order.indexOf(edgeTone(a)) - order.indexOf(edgeTone(b));
 }
 
 /** The edges that lead to a node or away from it, over any distance. */

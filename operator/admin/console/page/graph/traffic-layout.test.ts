@@ -40,3 +40,14 @@ test('keeps a second listener for the same routes next to the first', () => {
   const layout = layOutTraffic({ nodes, edges: [...edges, { from: 'tls', to: 'a', traffic: null }] });
   expect(layout.nodes.find((placed) => placed.node.id === 'tls')?.row).toBe(1);
 });
+
+test('shows a rate once along a path, and again where requests split, merge or fare differently', () => {
+  const nodes = [node('route', 'a', 2), node('route', 'b'), node('pipeline', 'own', 2), node('pipeline', 'shared')];
+  const pools = [node('pool', 'same', 2), node('pool', 'half'), node('pool', 'failing', 2, 1)];
+  const links = ['a own', 'a shared', 'b shared', 'own same', 'own half', 'own failing'].map((pair) => {
+    const [from = '', to = ''] = pair.split(' ');
+    return { from, to, traffic: null };
+  });
+  const layout = layOutTraffic({ nodes: [...nodes, ...pools], edges: links });
+  expect(layout.nodes.filter(({ repeatsParent }) => repeatsParent).map((one) => one.node.id)).toEqual(['own', 'same']);
+});

@@ -2,7 +2,7 @@
 // node that leads to it. Most edges are then straight. Rates do not affect the order, so nodes stay in place while
 // their stats change. A general-purpose layout would move them with every new route.
 
-import type { GraphEdge, GraphNode, NodeKind, TrafficGraph } from '#operator/admin/console/api.ts';
+import type { GraphEdge, GraphNode, NodeKind, Traffic, TrafficGraph } from '#operator/admin/console/api.ts';
 import { toneOf } from '../format.ts';
 
 export const columns: readonly NodeKind[] = ['listener', 'route', 'pipeline', 'pool', 'endpoint'];
@@ -11,14 +11,14 @@ export interface PlacedNode {
   readonly node: GraphNode;
   readonly column: number;
   readonly row: number;
+  /** Only one node leads to it, and that node has about the same statistics. */
+  readonly repeatsParent: boolean;
 }
 
 export interface PlacedEdge {
   readonly edge: GraphEdge;
   readonly from: PlacedNode;
   readonly to: PlacedNode;
-  /** The row that has room for the edge's label, or null if there is none. */
-  readonly labelRow: number | null;
 }
 
 export interface TrafficLayout {
@@ -35,23 +35,25 @@ export function layOutTraffic(graph: Pick<TrafficGraph, 'nodes' | 'edges'>, slow
   const sorted = graph.nodes.toSorted(
     (a, b) =>
       columns.indexOf(a.kind) - columns.indexOf(b.kind) ||
+      Number(a.isAttached ?? false) - Number(b.isAttached ?? false) ||
       (slowFirst ? slowness(b) - slowness(a) : 0) ||
       byUrgency(a, b),
   );
   const leaving = Map.groupBy(graph.edges, ({ from }) => from);
   const placed = new Map<string, PlacedNode>();
-  const parents = new Map<string, string>();
+  const entering = Map.groupBy(graph.edges, ({ to }) => to);
   let rows = 0;
-  const place = (node: GraphNode, row: number): void => {
+  const place = (node: GraphNode, row: number, parent: GraphNode | null = null): void => {
     const column = columns.indexOf(node.kind);
-    placed.set(node.id, { node, column, row });
+    const repeatsParent =
+      column > 1 && entering.get(node.id)?.length === 1 && looksSame(node.traffic, parent?.traffic ?? null);
+    placed.set(node.id, { node, column, row, repeatsParent });
     rows = Math.max(rows, row + 1);
     const targets = new Set(leaving.get(node.id)?.map(({ to }) => to));
     let isFirst = true;
     for (const child of sorted) {
       if (!targets.has(child.id) || placed.has(child.id) || columns.indexOf(child.kind) <= column) continue;
-      parents.set(child.id, node.id);
-      place(child, isFirst ? row : rows);
+      place(child, isFirst ? row : rows, node);
       isFirst = false;
     }
   };
@@ -68,11 +70,19 @@ export function layOutTraffic(graph: Pick<TrafficGraph, 'nodes' | 'edges'>, slow
 
   const edges = graph.edges.flatMap((edge) => {
     const [from, to] = [placed.get(edge.from), placed.get(edge.to)];
-    if (from === undefined || to === undefined) return [];
-    const isOnlyExit = from.column > 0 && leaving.get(edge.from)?.length === 1;
-    return [{ edge, from, to, labelRow: parents.get(edge.to) === edge.from ? to.row : isOnlyExit ? from.row : null }];
+    return from === undefined || to === undefined ? [] : [{ edge, from, to }];
   });
   return { nodes: [...placed.values()], edges, rows };
+}
+
+/** Rates are measured at slightly different moments, so they are compared with a tolerance. */
+function looksSame(a: Traffic | null, b: Traffic | null): boolean {
+  if (a === null || b === null) return false;
+  const isNear = (x: number, y: number, tolerance: number): boolean => Math.abs(x - y) <= tolerance * Math.max(x, y);
+  return (
+    (['rate', 'errorRate', 'failureRate'] as const).every((field) => isNear(a[field], b[field], 0.05)) &&
+    (isNear(a.p99 ?? 0, b.p99 ?? 0, 0.5) || Math.abs((a.p99 ?? 0) - (b.p99 ?? 0)) < 10)
+  );
 }
 
 function slowness({ traffic }: GraphNode): number {

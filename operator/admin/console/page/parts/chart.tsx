@@ -14,16 +14,28 @@ export interface Line<Point> {
   readonly of: (point: Point) => number | null;
 }
 
+/** An event, drawn as a vertical line with a link at its top. */
+export interface Mark {
+  readonly time: number;
+  readonly tone: string;
+  readonly text: string;
+  readonly link: string;
+}
+
 interface ChartProps<Point> {
   readonly title: string;
   readonly lines: readonly Line<Point>[];
   readonly format: (value: number) => string;
   readonly history: readonly Point[];
+  readonly marks?: readonly Mark[];
   /** Covers the chart while it has nothing to show. */
   readonly note: string | false;
 }
 
-const height = 132;
+/** Sizes are in pixels. */
+const height = 112;
+const axisWidth = 64;
+const rightPadding = 24;
 const wholeSteps = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
 
 export function Chart<Point extends { readonly time: number }>({
@@ -31,6 +43,7 @@ export function Chart<Point extends { readonly time: number }>({
   lines,
   format,
   history,
+  marks = [],
   note,
 }: ChartProps<Point>) {
   const holder = useRef<HTMLDivElement>(null);
@@ -53,6 +66,9 @@ export function Chart<Point extends { readonly time: number }>({
     plot.current?.setData([history.map(({ time }) => time), ...series]);
   }, [history, width, dark]);
   const point = history.at(pointed ?? -1);
+  const [start, end] = timeRange(history[0]?.time ?? 0, history.at(-1)?.time ?? 0);
+  const leftOf = (time: number): number =>
+    axisWidth + Math.min(1, (time - start) / (end - start)) * (width - axisWidth - rightPadding);
   return (
     <section class="card">
       <header>
@@ -68,9 +84,28 @@ export function Chart<Point extends { readonly time: number }>({
       <div class="chart-area">
         <div class="chart" ref={holder} role="img" aria-label={`${title} over time`} />
         {note !== false && <p class="chart-note">{note}</p>}
+        {note === false &&
+          marks
+            .filter(({ time }) => time >= start)
+            .toReversed()
+            .map(({ time, tone, text, link }) => (
+              <a
+                key={link}
+                class={`mark ${tone}`}
+                href={link}
+                title={text}
+                aria-label={text}
+                style={{ left: `${leftOf(time)}px` }}
+              />
+            ))}
       </div>
     </section>
   );
+}
+
+/** A single point stands at the end of a minute. */
+function timeRange(first: number, last: number): [number, number] {
+  return [first === last ? last - 60_000 : first, last];
 }
 
 function optionsOf(
@@ -83,10 +118,13 @@ function optionsOf(
   const axis = { stroke: colorOf('muted'), font: `11px ${style.fontFamily}`, ticks: { show: false } };
   return {
     ms: 1,
-    padding: [8, 24, 0, 0],
+    padding: [10, rightPadding, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
-    scales: { y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.1 : 1] } },
+    scales: {
+      x: { range: (_plot, first, last) => timeRange(first, last) },
+      y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.1 : 1] },
+    },
     axes: [
       {
         ...axis,
@@ -98,7 +136,7 @@ function optionsOf(
       },
       {
         ...axis,
-        size: 64,
+        size: axisWidth,
         space: 28,
         ...(format === count && { incrs: wholeSteps }),
         grid: { stroke: colorOf('line'), width: 1 },

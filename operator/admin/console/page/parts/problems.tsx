@@ -1,8 +1,8 @@
 // The top of the start page: what is failing or has slowed down, since when, and why.
 
 import { useState } from 'preact/hooks';
-import type { Overview, ProblemRow, Trouble } from '#operator/admin/console/api.ts';
-import { clock, plural } from '../format.ts';
+import type { ChangeRow, Overview, ProblemRow, Trouble } from '#operator/admin/console/api.ts';
+import { afterObject, clock, plural } from '../format.ts';
 import { linkTo, linkWith, objectLink } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 import { Badge, Card, ObjectLink, Prose } from './basics.tsx';
@@ -11,7 +11,13 @@ const tones = { failing: 'error', slower: 'warning', refusing: 'refused', slow: 
 /** How many problems the collapsed list shows. More would push the graph off the screen. */
 const maxOpen = 2;
 
-export function Problems({ overview }: { readonly overview: Overview | null }) {
+export function Problems({
+  overview,
+  changes,
+}: {
+  readonly overview: Overview | null;
+  readonly changes: readonly ChangeRow[];
+}) {
   const [isOpen, setOpen] = useState(false);
   const { value, fault } = useRead('/api/problems', {}, 5000);
   const problems = value ?? [];
@@ -22,6 +28,7 @@ export function Problems({ overview }: { readonly overview: Overview | null }) {
   const isNew = ({ object }: Trouble): boolean => object === null || !causes.has(objectLink(object));
   const entry = (row: ProblemRow) => <Problem key={`${row.kind} ${row.id}`} problem={row} isOpen={isOpen} />;
   const entries = [
+    ...changes.filter(({ isProblem }) => isProblem).map((change) => <BadChange key={change.id} change={change} />),
     ...current.map(entry),
     ...states.filter((state) => isOpen || isNew(state)).map((state) => <State {...state} />),
     ...problems.filter(({ until }) => until !== null).map(entry),
@@ -70,12 +77,25 @@ function warningsOf({ gone, objects: { error }, fileFindings: { length } }: Over
   ].filter((warning) => warning !== false);
 }
 
+function BadChange({ change: { id, text } }: { readonly change: ChangeRow }) {
+  return (
+    <li>
+      <Badge tone="error">change</Badge>
+      <p>
+        <Prose text={text} /> <a href={linkTo('changes', { id })}>See the change</a>
+      </p>
+    </li>
+  );
+}
+
 function State({ text, object }: Trouble) {
   return (
     <li>
       <Badge tone="warning">state</Badge>
       <p>
-        <Prose text={text} />. {object !== null && <ObjectLink object={object} />}
+        {object !== null && <ObjectLink object={object} />}
+        {object !== null && ': '}
+        <Prose text={object === null ? text : afterObject(text, object)} />.
       </p>
     </li>
   );

@@ -1,7 +1,7 @@
 import type { RouteListing, RouteRow } from '#operator/admin/console/api.ts';
 import { duration, failureShare, rate, refusalRate, share, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
-import { Badge, ObjectLink, Prose } from './basics.tsx';
+import { Badge, ObjectLink } from './basics.tsx';
 import { Table, type Column } from './table.tsx';
 
 const columns: readonly Column<RouteRow>[] = [
@@ -26,11 +26,10 @@ const columns: readonly Column<RouteRow>[] = [
   {
     title: 'Backend and filters',
     phone: 'hidden',
-    cell: ({ backend, filters, caveat }) => (
+    cell: ({ backend, filters }) => (
       <>
         {backend ?? <span class="muted">none: responds with 503</span>}
         <div class="muted">{filters.join(' → ')}</div>
-        {caveat !== '' && <Prose text={caveat} />}
       </>
     ),
   },
@@ -46,6 +45,7 @@ export function RouteTable({ listing: { rows, coverage } }: { readonly listing: 
       title="Routes"
       columns={[health, ...columns]}
       rows={rows}
+      noteOf={({ caveat }) => caveat}
       keyOf={({ id, listener }) => `${listener} ${id}`}
     />
   );

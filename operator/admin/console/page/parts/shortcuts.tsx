@@ -42,7 +42,8 @@ function focusSearch(): void {
 function moveInTable(from: HTMLElement, key: 'ArrowDown' | 'ArrowUp'): boolean {
   const row = from.closest('tbody tr');
   const first = from === searchField() && key === 'ArrowDown' ? document.querySelector('tbody tr') : null;
-  const next = first ?? (key === 'ArrowDown' ? row?.nextElementSibling : row?.previousElementSibling);
+  const rows = [...(row?.parentElement?.querySelectorAll('tr:not(.note)') ?? [])];
+  const next = first ?? rows[rows.findIndex((one) => one === row) + (key === 'ArrowDown' ? 1 : -1)];
   const above = row !== null && key === 'ArrowUp' ? searchField() : null;
   const target = next?.querySelector<HTMLElement>('a, button') ?? above;
   target?.focus();

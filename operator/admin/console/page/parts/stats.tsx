@@ -4,7 +4,7 @@ import type { HistoryPoint, NodeStats, Percentile, WindowName } from '#operator/
 import { bytes, clock, count, duration, failureShare, rate, refusalRate, toneOf } from '../format.ts';
 import { linkTo } from '../state/address.ts';
 import { Card, Facts } from './basics.tsx';
-import { Chart, type Line } from './chart.tsx';
+import { Chart, type Line, type Mark } from './chart.tsx';
 
 const rateLines: readonly Line<HistoryPoint>[] = [
   { label: 'All', color: 'accent', of: (point) => point.rate },
@@ -20,7 +20,15 @@ const percentileLines: readonly Line<NodeStats['percentiles'][number]>[] = [
 
 const leastPoints = 9;
 
-export function StatsSummary({ stats, window }: { readonly stats: NodeStats; readonly window: WindowName }) {
+export function StatsSummary({
+  stats,
+  window,
+  marks,
+}: {
+  readonly stats: NodeStats;
+  readonly window: WindowName;
+  readonly marks: readonly Mark[];
+}) {
   const { windows, latency, requests } = stats;
   // The charts begin with the first request, so that new traffic does not end up in a corner.
   const first = stats.history.findIndex((point) => point.rate > 0);
@@ -40,11 +48,11 @@ export function StatsSummary({ stats, window }: { readonly stats: NodeStats; rea
         <Tile name="Median" value={duration(latency?.p50 ?? null)} note={`P75 ${duration(latency?.p75 ?? null)}`} />
         <Tile name="P99" value={duration(latency?.p99 ?? null)} note={`P99.9 ${duration(latency?.p999 ?? null)}`} />
       </dl>
-      <Chart title="Rate" lines={rateLines} format={rate} history={history} note={note} />
+      <Chart title="Rate" lines={rateLines} format={rate} history={history} marks={marks} note={note} />
       {minutes.length > 0 ? (
-        <Chart title="Latency" lines={percentileLines} format={duration} history={minutes} note={note} />
+        <Chart title="Latency" lines={percentileLines} format={duration} history={minutes} marks={marks} note={note} />
       ) : (
-        <Chart title="Latency" lines={meanLines} format={duration} history={history} note={note} />
+        <Chart title="Latency" lines={meanLines} format={duration} history={history} marks={marks} note={note} />
       )}
     </div>
   );
@@ -95,7 +103,7 @@ export function StatsDetails({ stats }: { readonly stats: NodeStats }) {
     name,
     value,
     tone: Number(name) >= 500 ? 'error' : Number(name) >= 400 ? 'refused' : 'ok',
-    link: linkTo('live', { filter: `status == ${name}` }),
+    ...(name !== 'passed' && { link: linkTo('live', { filter: `status == ${name}` }) }),
   }));
   return (
     <div class="columns">

@@ -1,12 +1,12 @@
-import type { ComponentChildren } from 'preact';
-import { Scroller } from './basics.tsx';
+import { Fragment, type ComponentChildren } from 'preact';
+import { Prose, Scroller } from './basics.tsx';
 
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
   /** `number` is aligned to the right, and `narrow` is as wide as its content. */
   readonly shape?: 'number' | 'narrow';
-  /** On a narrow screen, the column is left out, or gets a line of its own below the others. */
+  /** On a narrow screen, the column is left out, or gets a line of its own below the others. Such a table has no header there, so its numbers get their titles. */
   readonly phone?: 'hidden' | 'below';
 }
 
@@ -16,6 +16,8 @@ export function Table<Row>(props: {
   readonly rows: readonly Row[];
   /** Lets a row keep the focus when others appear before it. */
   readonly keyOf: (row: Row) => string;
+  /** A text that is too long for a cell, and gets the whole width below its row. Empty for none. */
+  readonly noteOf?: (row: Row) => string;
 }) {
   return (
     <Scroller title={props.title}>
@@ -31,13 +33,22 @@ export function Table<Row>(props: {
         </thead>
         <tbody>
           {props.rows.map((row) => (
-            <tr key={props.keyOf(row)}>
-              {props.columns.map(({ cell, shape, phone }) => (
-                <td class={shape} data-phone={phone}>
-                  {cell(row)}
-                </td>
-              ))}
-            </tr>
+            <Fragment key={props.keyOf(row)}>
+              <tr>
+                {props.columns.map(({ title, cell, shape, phone }) => (
+                  <td class={shape} data-phone={phone} data-title={title}>
+                    {cell(row)}
+                  </td>
+                ))}
+              </tr>
+              {(props.noteOf?.(row) ?? '') !== '' && (
+                <tr class="note">
+                  <td colSpan={props.columns.length}>
+                    <Prose text={props.noteOf?.(row) ?? ''} />
+                  </td>
+                </tr>
+              )}
+            </Fragment>
           ))}
         </tbody>
       </table>

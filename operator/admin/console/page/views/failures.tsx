@@ -56,7 +56,7 @@ export function FailuresView() {
 const maxGroups = 8;
 
 const groupColumns: readonly Column<FailureGroup>[] = [
-  { title: 'Count', shape: 'narrow', cell: ({ rows }) => rows.length },
+  { title: 'Count', shape: 'narrow', cell: ({ rows }) => `${rows.length}×` },
   { title: 'Status', shape: 'narrow', cell: ({ newest }) => <StatusCode status={newest.status} /> },
   {
     title: 'Path',

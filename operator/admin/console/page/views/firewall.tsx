@@ -86,7 +86,7 @@ function ExclusionChoice(props: {
       value={selected === undefined ? '' : selected.isFreeText ? 'field' : 'rule'}
       onChange={({ currentTarget }) => props.onSelect(currentTarget.value)}
     >
-      <option value="">Nothing</option>
+      <option value="">No exclusion</option>
       <option value="rule">This rule</option>
       {fieldExclusion !== undefined && <option value="field">All rules for this field</option>}
     </select>

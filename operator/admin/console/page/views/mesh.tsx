@@ -1,14 +1,13 @@
-import type { MeshRow } from '#operator/admin/console/api.ts';
-import { count } from '../format.ts';
+import type { CallGraph, CallRow, MeshRow } from '#operator/admin/console/api.ts';
+import { count, failureShare, toneOf } from '../format.ts';
 import { CallGraphView } from '../graph/call-graph.tsx';
-import { EdgeLegend } from '../graph/edge-stats.tsx';
+import { StatsLegend } from '../graph/edge-stats.tsx';
 import { Badge, Card, Empty, Heading, Loaded, Notice, ObjectLink } from '../parts/basics.tsx';
 import { Pager, Search, useListQuery } from '../parts/controls.tsx';
 import { Table, type Column } from '../parts/table.tsx';
-import { useRead } from '../state/use-read.ts';
+import { useRead, type Reading } from '../state/use-read.ts';
 
 const columns: readonly Column<MeshRow>[] = [
-  { title: 'State', shape: 'narrow', cell: State },
   {
     title: 'Service',
     cell: ({ name, fault, withoutSidecar: [lacking, ...others] }) => (
@@ -31,6 +30,12 @@ const columns: readonly Column<MeshRow>[] = [
 export function MeshView() {
   const query = useListQuery();
   const services = useRead('/api/mesh', query, 3000);
+  const calls = useRead('/api/calls', { q: query.q }, 3000);
+  const state: Column<MeshRow> = {
+    title: 'State',
+    shape: 'narrow',
+    cell: (row) => stateOf(row, calls.value?.rows ?? []),
+  };
   return (
     <>
       <Heading title="Mesh" about="Which services call each other, and the state of their sidecars.">
@@ -45,9 +50,9 @@ export function MeshView() {
                   A replica of the operator did not answer, so its sidecars are not counted.
                 </Notice>
               )}
-              <Calls q={query.q} />
+              <Calls reading={calls} />
               <div class="card">
-                <Table title="Services" columns={columns} rows={listing.rows} keyOf={({ name }) => name} />
+                <Table title="Services" columns={[state, ...columns]} rows={listing.rows} keyOf={({ name }) => name} />
                 <Pager listing={listing} />
               </div>
             </>
@@ -62,11 +67,11 @@ export function MeshView() {
   );
 }
 
-function Calls({ q }: { readonly q: string }) {
+function Calls({ reading }: { readonly reading: Reading<CallGraph> }) {
   return (
-    <Loaded reading={useRead('/api/calls', { q }, 3000)}>
+    <Loaded reading={reading}>
       {({ rows, total, isPartial }) => (
-        <Card title="Calls in the last minute" aside={<EdgeLegend latency="mean latency" />}>
+        <Card title="Calls in the last minute" aside={<StatsLegend latency="mean latency" />}>
           {total > 0 ? <CallGraphView rows={rows} /> : <p class="padded muted">No calls were reported.</p>}
           {total > 0 && (
             <p class="pager">Solid calls use mutual TLS. Dashed ones are in cleartext, wholly or in part.</p>
@@ -81,11 +86,16 @@ function Calls({ q }: { readonly q: string }) {
   );
 }
 
-function State({ fault, instances, sidecars }: MeshRow) {
+function stateOf({ name, fault, instances, sidecars }: MeshRow, calls: readonly CallRow[]) {
   if (fault !== '') return <Badge tone="error">out of date</Badge>;
   if (sidecars === 0) return <Badge tone="warning">no sidecar</Badge>;
   if (instances === 0) return <Badge tone="warning">no ready instance</Badge>;
-  // Not green, because this says nothing about whether the calls succeed.
+  const incoming = calls.filter(({ to }) => to === name);
+  const sum = (field: 'rate' | 'failureRate'): number => incoming.reduce((all, call) => all + call[field], 0);
+  const traffic = { rate: sum('rate'), errorRate: 0, failureRate: sum('failureRate') };
+  if (!['ok', 'idle'].includes(toneOf(traffic)))
+    return <Badge tone={toneOf(traffic)}>{failureShare(traffic)} failed</Badge>;
+  // Not green, because the graph may lack some of the calls.
   return <Badge tone="idle">configured</Badge>;
 }
 

@@ -1,19 +1,31 @@
 import type { BrokerHistory, BrokerRow } from '#operator/admin/console/api.ts';
 import { count, qualifiedName, rate } from '../format.ts';
-import { Badge, CoverageNotice, Empty, Heading, Loaded, ObjectLink, Prose } from '../parts/basics.tsx';
+import { Badge, CoverageNotice, Empty, Heading, Loaded, ObjectLink } from '../parts/basics.tsx';
 import { Chart, type Line } from '../parts/chart.tsx';
+import { StateList } from '../parts/states.tsx';
 import { Table, type Column } from '../parts/table.tsx';
 import { linkWith, replaceAddress, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 
+type Point = BrokerHistory['points'][number];
+
+function numberColumn(title: string, field: keyof Point, format: (value: number) => string): Column<BrokerRow> {
+  return { title, shape: 'number', cell: ({ latest }) => (latest === null ? '–' : format(latest[field])) };
+}
+
 const columns: readonly Column<BrokerRow>[] = [
   { title: 'State', shape: 'narrow', cell: State },
-  { title: 'Object', cell: ({ object }) => <ObjectLink object={object} /> },
+  { title: 'Object', phone: 'below', cell: Broker },
   { title: 'Listeners', phone: 'hidden', shape: 'narrow', cell: ({ listeners }) => listeners.join(', ') },
-  { title: 'On each proxy', phone: 'below', cell: Reports },
+  numberColumn('Connected', 'connections', count),
+  numberColumn('Sessions', 'sessions', count),
+  numberColumn('In', 'received', rate),
+  numberColumn('Out', 'sent', rate),
+  numberColumn('Queued', 'queued', count),
+  numberColumn('Retained', 'retained', count),
 ];
 
-type Lines = readonly Line<BrokerHistory['points'][number]>[];
+type Lines = readonly Line<Point>[];
 
 const clientLines: Lines = [
   { label: 'Connected', color: 'accent', of: ({ connections }) => connections },
@@ -36,10 +48,7 @@ export function MqttView() {
   const chosen = (all.find(({ id }) => id === wanted) ?? all[0])?.id;
   return (
     <>
-      <Heading
-        title="MQTT"
-        about="The brokers with their clients and messages. Totals are counted since each broker started."
-      >
+      <Heading title="MQTT" about="The brokers with their clients and messages.">
         {all.length > 1 && (
           <select
             aria-label="Broker in the charts"
@@ -90,26 +99,17 @@ function Charts({ id }: { readonly id: string }) {
   );
 }
 
-function State({ states }: BrokerRow) {
-  if (states.length === 0) return <Badge tone="warning">no report</Badge>;
-  return states.some(({ degraded }) => degraded) ? (
-    <Badge tone="error">degraded</Badge>
-  ) : (
-    <Badge tone="ok">serving</Badge>
-  );
+function State({ isRunning, states }: BrokerRow) {
+  if (!isRunning) return <Badge tone="warning">no report</Badge>;
+  return states.length > 0 ? <Badge tone="error">degraded</Badge> : <Badge tone="ok">serving</Badge>;
 }
 
-function Reports({ states }: BrokerRow) {
-  if (states.length === 0) return <>No proxy reports this broker. The object's conditions say why.</>;
-  return states.map(({ text, degraded }) => (
-    <p>
-      {degraded ? (
-        <strong>
-          <Prose text={text} />
-        </strong>
-      ) : (
-        <Prose text={text} />
-      )}
-    </p>
-  ));
+function Broker({ object, isRunning, states }: BrokerRow) {
+  return (
+    <>
+      <ObjectLink object={object} />
+      {!isRunning && <p class="muted">No proxy reports this broker. The object's conditions say why.</p>}
+      {states.length > 0 && <StateList states={states} />}
+    </>
+  );
 }

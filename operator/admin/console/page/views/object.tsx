@@ -3,10 +3,13 @@
 import type { Flow, ObjectDetail, ObjectRef } from '#operator/admin/console/api.ts';
 import { count, qualifiedName } from '../format.ts';
 import { FlowGraph } from '../graph/flow-graph.tsx';
-import { Card, Facts, Heading, HealthBadge, Loaded, Notice, ObjectLink, Prose, Scroller } from '../parts/basics.tsx';
+import { Card, Facts, Heading, HealthBadge, Loaded, ObjectLink, Prose, Scroller } from '../parts/basics.tsx';
+import { EffectiveSettings } from '../parts/backend-settings.tsx';
+import { ChangeList, useRecentChanges } from '../parts/changes.tsx';
 import { Findings } from '../parts/findings.tsx';
 import { Names, RouteTable } from '../parts/route-table.tsx';
-import { linkTo, useParam } from '../state/address.ts';
+import { StateList } from '../parts/states.tsx';
+import { linkTo, objectLink, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 
 export function ObjectView() {
@@ -17,6 +20,9 @@ export function ObjectView() {
     <span class="row">
       <a href={linkTo('objects')}>← All objects</a>
       {value !== null && <HealthBadge {...value} />}
+      {object.kind === 'MQTTProxy' && (
+        <a href={linkTo('mqtt', { broker: `broker/${qualifiedName(object)}` })}>Clients and messages</a>
+      )}
       {value !== null && value.location !== '' && <code>{value.location}</code>}
     </span>
   );
@@ -30,15 +36,24 @@ export function ObjectView() {
 
 function Detail({ detail }: { readonly detail: ObjectDetail }) {
   const { states, findings, flows, routes, conditions, uses, usedBy, manifest } = detail;
+  const changes = useRecentChanges(detail.name).filter(({ objects }) =>
+    objects.map(objectLink).includes(objectLink(detail)),
+  );
   const allRoutes = <a href={linkTo('routes', { q: detail.name })}>Search all {count(routes.total)}</a>;
   return (
     <>
-      {states.map(({ text, degraded }) => (
-        <Notice tone={degraded ? 'warning' : 'info'}>
-          <Prose text={text} />
-        </Notice>
-      ))}
       <Findings title="Findings" findings={findings} />
+      {states.length > 0 && (
+        <Card title="Live state">
+          <StateList states={states} />
+        </Card>
+      )}
+      {changes.length > 0 && (
+        <Card title="Recent changes" aside={<a href={linkTo('changes', { q: detail.name })}>See all</a>}>
+          <ChangeList rows={changes.slice(0, 3)} />
+        </Card>
+      )}
+      <EffectiveSettings listing={detail.backends} object={detail} />
       {routes.total > 0 && (
         <Card title="Routes" aside={routes.total > routes.rows.length && allRoutes}>
           <RouteTable listing={routes} />

@@ -1,5 +1,5 @@
 import type { Health, ObjectRow, Overview } from '#operator/admin/console/api.ts';
-import { count } from '../format.ts';
+import { afterObject, count } from '../format.ts';
 import { Empty, HealthBadge, Heading, healthNames, Loaded, Prose } from '../parts/basics.tsx';
 import { Choices, Pager, Search, useListQuery } from '../parts/controls.tsx';
 import { Findings } from '../parts/findings.tsx';
@@ -17,9 +17,10 @@ const columns: readonly Column<ObjectRow>[] = [
   {
     title: 'Findings',
     phone: 'below',
-    cell: ({ summary, findings }) => (
+    cell: ({ summary, findings, ...object }) => (
       <>
-        <Prose text={summary} /> {findings > 1 && <span class="muted">(+{findings - 1} more)</span>}
+        <Prose text={afterObject(summary, object)} />{' '}
+        {findings > 1 && <span class="muted">(+{findings - 1} more)</span>}
       </>
     ),
   },

@@ -1,14 +1,15 @@
 // The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
 
-import type { GraphNode, Overview, WindowName } from '#operator/admin/console/api.ts';
+import type { ChangeRow, GraphNode, Overview, WindowName } from '#operator/admin/console/api.ts';
 import { plural } from '../format.ts';
-import { EdgeLegend } from '../graph/edge-stats.tsx';
+import { StatsLegend } from '../graph/edge-stats.tsx';
 import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
 import { Card, CoverageNotice, Empty, Heading, Loaded, ObjectLink } from '../parts/basics.tsx';
-import { Choices, IdleRoutes, useIdleRoutes } from '../parts/controls.tsx';
+import { markOf, useRecentChanges } from '../parts/changes.tsx';
+import { Choices, IdleRoutes, Search, useIdleRoutes } from '../parts/controls.tsx';
 import { StatsDetails, StatsSummary } from '../parts/stats.tsx';
 import { Problems } from '../parts/problems.tsx';
-import { linkTo, linkWith, useParam } from '../state/address.ts';
+import { linkTo, linkWith, objectLink, useParam } from '../state/address.ts';
 import { useRead } from '../state/use-read.ts';
 
 const orders = [
@@ -28,9 +29,12 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
   const window: WindowName = chosen === '5m' || chosen === '15m' ? chosen : '1m';
   const limit = useParam('routes') === 'more' ? 100 : 20;
   const order = useParam('order') === 'latency' ? 'latency' : 'failures';
-  const graph = useRead('/api/graph', { window, focus, limit, order, idle: useIdleRoutes() });
+  const q = useParam('q');
+  const graph = useRead('/api/graph', { window, focus, limit, order, q, idle: useIdleRoutes() });
+  const changes = useRecentChanges();
+  const marks = changes.filter((change) => focus === '' || concerns(change, graph.value?.nodes ?? [])).map(markOf);
   const stats = useRead('/api/figures', { id: focus === '' ? 'all' : focus }).value;
-  const node = focus === '' ? undefined : stats?.node;
+  const node = focus === '' ? undefined : (graph.value?.nodes.find(({ id }) => id === focus) ?? stats?.node);
   return (
     <>
       <Heading
@@ -42,18 +46,31 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
       </Heading>
       <Loaded reading={graph}>
         {(value) =>
-          value.nodes.length === 0 && focus === '' ? (
+          value.nodes.length === 0 && focus === '' && q === '' && (overview?.routes ?? 0) === 0 ? (
             <>
-              <Problems overview={overview} />
+              <Problems overview={overview} changes={changes} />
               <NoRoutes overview={overview} />
             </>
           ) : (
             <>
               <CoverageNotice coverage={value.coverage} />
-              {focus === '' && <Problems overview={overview} />}
-              {stats !== null && <StatsSummary stats={stats} window={window} />}
-              <Card title="From listener to server" aside={<EdgeLegend latency="P99" />}>
-                <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
+              {focus === '' && <Problems overview={overview} changes={changes} />}
+              {stats !== null && <StatsSummary stats={stats} window={window} marks={marks} />}
+              <Card
+                title="From listener to server"
+                aside={
+                  <div class="row">
+                    <span>
+                      <StatsLegend latency="P99" />
+                    </span>
+                    <Search label="Search routes" />
+                  </div>
+                }
+              >
+                {value.nodes.length === 0 && <p class="padded muted">No route matches.</p>}
+                {value.nodes.length > 0 && (
+                  <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
+                )}
                 <IdleRoutes folded={value.folded} />
                 {value.omittedRoutes > value.folded &&
                   value.nodes.filter(({ kind }) => kind === 'route').length >= limit && (
@@ -79,23 +96,37 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
   );
 }
 
+/** Whether a change has edited the object of one of these nodes, or may concern the host of one of the routes. */
+function concerns({ objects, hosts }: ChangeRow, nodes: readonly GraphNode[]): boolean {
+  const edited = new Set(objects.map(objectLink));
+  // The label of a listener ends with its port, and that of a route contains its host.
+  const names = hosts.map((host) => host.replace(/^\*/, ''));
+  return nodes.some(
+    ({ kind, object, label }) =>
+      (object !== null && edited.has(objectLink(object))) ||
+      ((kind === 'route' || kind === 'listener') && names.some((name) => label.includes(name))),
+  );
+}
+
 function Scope({ overview }: { readonly overview: Overview | null }) {
   if (overview === null) return <>All routes</>;
   return <>{`${plural(overview.routes, 'route')} on ${plural(overview.proxies, 'proxy', 'proxies')}`}</>;
 }
 
-/** The filter expression for the requests of a node. Empty if expressions have no field for its kind. */
-function sampleFilter({ id, kind, label }: GraphNode): string {
+/** The filter expression for the requests of a node. Empty if expressions have no field for it. */
+function sampleFilter({ id, kind, label, isAttached }: GraphNode): string {
   if (kind === 'endpoint') return `server == ${JSON.stringify(label)}`;
   // The label lacks the namespace, which the expression needs.
-  return kind === 'pipeline' ? `pipeline == ${JSON.stringify(id.replace(/^pipeline\//, ''))}` : '';
+  return kind === 'pipeline' && isAttached !== true
+    ? `pipeline == ${JSON.stringify(id.replace(/^pipeline\//, ''))}`
+    : '';
 }
 
 function Origin({ node }: { readonly node: GraphNode | undefined }) {
   const filter = node === undefined ? '' : sampleFilter(node);
   return (
     <span class="row">
-      <a href={linkWith({ focus: '' })}>← All traffic</a>
+      <a href={linkWith({ focus: '', q: '' })}>← All traffic</a>
       {node?.object && <ObjectLink object={node.object} />}
       {filter !== '' && <a href={linkTo('live', { filter })}>Watch its requests</a>}
     </span>

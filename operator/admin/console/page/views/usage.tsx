@@ -8,16 +8,15 @@ import { read } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
 const dollars = new Intl.NumberFormat('en', { style: 'currency', currency: 'USD', maximumFractionDigits: 4 });
-const detail = { shape: 'number', phone: 'hidden' } as const;
 
 const columns: readonly Column<UsageRow>[] = [
   { title: 'Consumer', cell: Name },
   { title: 'Plan', phone: 'hidden', cell: ({ plan }) => plan || '–' },
   { title: 'Measure', phone: 'below', cell: ({ measure }) => (measure === 'usd' ? 'cost' : measure) },
-  { title: 'Today', ...detail, cell: (row) => formatAmount(row, row.today) },
-  { title: 'Left today', ...detail, cell: (row) => remainder(row, row.leftToday) },
+  { title: 'Today', shape: 'number', cell: (row) => formatAmount(row, row.today) },
+  { title: 'Left today', shape: 'number', cell: (row) => remainder(row, row.leftToday) },
   { title: 'This month', shape: 'number', cell: (row) => formatAmount(row, row.thisMonth) },
-  { title: 'Left this month', ...detail, cell: (row) => remainder(row, row.leftThisMonth) },
+  { title: 'Left this month', shape: 'number', cell: (row) => remainder(row, row.leftThisMonth) },
   { title: 'Last month', shape: 'number', cell: (row) => formatAmount(row, row.lastMonth) },
 ];
 
