@@ -14,7 +14,7 @@ import { readSettings, SettingsError } from '#proxy/common/process/flags.ts';
 import { callPort } from './call-port.ts';
 import { commandFields } from './input/arguments.ts';
 import { readOperatorFlags } from './input/operator-flags.ts';
-import { forwardPort, type Forward } from './port-forward.ts';
+import { forwardPort, type PortForward } from './port-forward.ts';
 import type { Terminal } from './terminal.ts';
 
 export const consoleSettings = z.strictObject({
@@ -84,7 +84,11 @@ export function exposedUrl(text: string): URL {
   throw new SettingsError(`--url ${text} is invalid; use an https URL such as https://console.example.com`);
 }
 
-export async function forwardConsole(cluster: Cluster, settings: ConsoleSettings, { env }: Terminal): Promise<Forward> {
+export async function forwardConsole(
+  cluster: Cluster,
+  settings: ConsoleSettings,
+  { env }: Terminal,
+): Promise<PortForward> {
   using client = createApiClient(cluster);
   const { deployment, note } = await readOperatorFlags(client, settings.release);
   if (deployment === undefined) {

@@ -16,7 +16,7 @@ export interface ForwardTarget {
   readonly signal?: AbortSignal;
 }
 
-export interface Forward extends Disposable {
+export interface PortForward extends Disposable {
   /** On this machine, such as `127.0.0.1:40123`. */
   readonly address: string;
 }
@@ -24,7 +24,7 @@ export interface Forward extends Disposable {
 const startMs = 30_000;
 const maxComplaint = 2_000;
 
-export async function forwardPort(target: ForwardTarget, env: Terminal['env']): Promise<Forward> {
+export async function forwardPort(target: ForwardTarget, env: Terminal['env']): Promise<PortForward> {
   const { namespace, name, port, kubeconfig, context, signal } = target;
   const cluster = Object.entries({ kubeconfig, context }).filter(([, value]) => value !== '');
   const flags = [...cluster, ['namespace', namespace], ['address', '127.0.0.1']].map((flag) => `--${flag.join('=')}`);

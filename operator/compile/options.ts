@@ -5,14 +5,14 @@ import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { ParseResult } from '#operator/resources/validation/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Source, Output } from './engine/emit.ts';
-import type { Fleet } from './listeners/fleet.ts';
+import type { FleetSettings } from './listeners/fleet.ts';
 import { type Provided, type InputKind, Graph, type CellKind } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
 import type { Tenancy } from './tenancy/options.ts';
 import type { RecordShard } from './tenancy/record.ts';
 
 /** Where settings of ports come from: the fleet or, for files, the first HTTPServer by namespace/name. */
-type PortMode = { readonly portMode: 'files' } | { readonly portMode: 'fleet'; readonly fleet: Fleet };
+type PortMode = { readonly portMode: 'files' } | { readonly portMode: 'fleet'; readonly fleet: FleetSettings };
 
 export type CompilerOptions = ReadOptions &
   PortMode & {

@@ -1,4 +1,4 @@
-// Tells the objects of other programs by their API group. The kind says nothing: Tekton has a Pipeline, Knative a
+// Recognises the objects of other programs by their API group. The kind says nothing: Tekton has a Pipeline, Knative a
 // Service, and Istio a Gateway and a ServiceEntry.
 
 import { editDistance } from '#proxy/common/primitives/text/nearest.ts';
@@ -7,7 +7,10 @@ import type { Kinds } from './kind.ts';
 /** `networking.gke.io` is three edits away from `networking.k8s.io`. */
 const maxSlips = 2;
 
-/** False for a group that the gateway serves, a misspelling of one, and the former group of Ingresses. */
+/**
+ * Whether the API group belongs to another program.
+ * False for a group that the gateway serves, a misspelling of one, and the former group of Ingresses.
+ */
 export function isOtherGroup(apiVersion: unknown, kinds: Kinds): boolean {
   if (typeof apiVersion !== 'string' || /easegress|megaease/i.test(apiVersion)) return false;
   const group = /^([^/]{1,253})\//.exec(apiVersion)?.[1]?.toLowerCase();

@@ -16,7 +16,7 @@ export function hasClass(kind: ResourceKind | undefined): boolean {
   return kind !== undefined && 'className' in kind.schema.shape;
 }
 
-/** True for kinds without a class. */
+/** Whether the object has the class that this gateway serves. True for kinds without a class. */
 export function isOurs(object: Pick<RawObject, 'kind' | 'spec' | 'annotations'>, options: ReadOptions): boolean {
   const kind = options.kinds.get(object.kind);
   if (kind?.isOurs !== undefined) return kind.isOurs(object, options);

@@ -47,7 +47,10 @@ export function readDocument(value: unknown, location: string, kinds: Kinds): Do
   return about('kind', unknownKind(kind, value['apiVersion'], kinds));
 }
 
-/** Undefined if the kind is unknown, or if the document lacks the label that the kind requires. */
+/**
+ * The kind of a manifest.
+ * Undefined if the kind is unknown, or if the document lacks the label that the kind requires.
+ */
 export function kindOfDocument(document: Mapping, kinds: Kinds): ResourceKind | undefined {
   const known = findKind(kinds, String(document['kind']), document['apiVersion']);
   return known !== undefined && isSelected(known, document) ? known : undefined;

@@ -81,7 +81,7 @@ export function kindTable(
   return { all, documentReaders, get: (kind) => byName.get(kind) };
 }
 
-/** The kind of an object that states these two fields. Undefined for an object of another program. */
+/** The kind of an object with this `kind` and `apiVersion`. Undefined for an object of another program. */
 export function findKind(kinds: Kinds, kind: string, apiVersion: unknown): ResourceKind | undefined {
   const [group] = String(apiVersion).split('/');
   const candidates = getOrInsert(byApiKind, kinds, () => Map.groupBy(kinds.all, ({ apiKind }) => apiKind)).get(kind);

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
-import { anyService } from '#proxy/common/contract/sidecar.ts';
+import { anyServiceAudience } from '#proxy/common/contract/sidecar.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { openAuthority } from '#operator/fleet/identity/authority.ts';
 import { openClusterIdentity } from '#operator/fleet/identity/cluster-identity.ts';
@@ -28,7 +28,13 @@ export async function openIdentity(settings: OperatorSettings, deps: IdentityDep
   const tokenFile = settings.tokenFile === '' ? join(settings.stateDir, 'token') : settings.tokenFile;
   const verifier = await tokenFileVerifier(tokenFile);
   deps.log.info({ ca: authority.path, tokenFile }, 'proxies need these two files to connect');
-  return { authority, verifier, sidecars: await tokenFileVerifier(tokenFile, anyService), cluster: null, names };
+  return {
+    authority,
+    verifier,
+    sidecars: await tokenFileVerifier(tokenFile, anyServiceAudience),
+    cluster: null,
+    names,
+  };
 }
 
 /** Keeps certificates and the session ticket secret in sync with the API server. */

@@ -4,7 +4,7 @@
 //           ├─ acknowledge     one per proxy, from the push to its ack
 //           └─ write status    one per request to the API server
 //
-// Nothing tells that a change needs no further write, so a trace stays open for a while and then ends with its last span.
+// Nothing signals that a change needs no further write, so a trace stays open for a while and then ends with its last span.
 
 import { type Attributes, ROOT_CONTEXT, type Span, SpanStatusCode, trace, type Tracer } from '@opentelemetry/api';
 import type { CompiledUnit } from '#operator/compile/result.ts';

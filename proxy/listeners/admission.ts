@@ -20,7 +20,7 @@ import { releaseSlot, takeSlot } from './connection-slots.ts';
 import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
 import { PendingConnection, type PendingConnectionOwner } from './pending-connection.ts';
 import type { ListenerOptions } from './listener-options.ts';
-import type { Relayed } from './proxy-header.ts';
+import type { ProxyHeaderAddresses } from './proxy-header.ts';
 
 /** Connections of this thread. `open` includes `waiting`. */
 export interface ListenerCounters {
@@ -174,7 +174,7 @@ export class Admission implements AddressLimiterOwner {
     }
   }
 
-  onRelayed(pending: PendingConnection, relayed: Relayed | null, rest: Buffer): void {
+  onRelayed(pending: PendingConnection, relayed: ProxyHeaderAddresses | null, rest: Buffer): void {
     if (relayed !== null) setClientAddress(pending.socket, relayed);
     // Health checks of a load balancer do not count as a client.
     if (relayed === null) this.begin(pending, rest);

@@ -21,7 +21,7 @@ import { StreamConnection, type StreamRoute } from './stream-connection.ts';
 import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
 import { protocolOf, type ProtocolName, protocols } from './protocols.ts';
-import type { Relayed } from './proxy-header.ts';
+import type { ProxyHeaderAddresses } from './proxy-header.ts';
 import { RawConnection, type RawService } from './raw-connection.ts';
 import { type DispatcherOwner, TlsDispatcher } from './tls/tls-dispatcher.ts';
 import type { Transport, TransportOwner } from './transport.ts';
@@ -283,7 +283,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     return connection;
   }
 
-  onRelayed(pending: PendingConnection, relayed: Relayed | null, rest: Buffer): void {
+  onRelayed(pending: PendingConnection, relayed: ProxyHeaderAddresses | null, rest: Buffer): void {
     this.admission.onRelayed(pending, relayed, rest);
   }
 

@@ -7,11 +7,11 @@ import type { ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import { ownSocket, resetSocket, type SocketOwner } from '#proxy/protocols/http/socket-events.ts';
 import { preface } from '#proxy/protocols/http2/frames.ts';
 import type { ProtocolName } from './protocols.ts';
-import { readProxyHeader, type Relayed } from './proxy-header.ts';
+import { readProxyHeader, type ProxyHeaderAddresses } from './proxy-header.ts';
 
 export interface PendingConnectionOwner {
   /** The PROXY header was read. `rest` is the data after it. The client is null if the peer itself is the client. */
-  onRelayed(pending: PendingConnection, relayed: Relayed | null, rest: Buffer): void;
+  onRelayed(pending: PendingConnection, relayed: ProxyHeaderAddresses | null, rest: Buffer): void;
   /** The PROXY header is missing or invalid; the connection is closed. */
   onUnrelayed(): void;
   /** The protocol is known. `first` is the data read so far. */
@@ -153,7 +153,7 @@ const handshakeRecord = 0x16;
 const SP = 32;
 const CR = 13;
 
-/** Tells HTTP/1.1 from the HTTP/2 preface (RFC 9113 3.3). Null if more data is needed. `first` is not empty. */
+/** Distinguishes HTTP/1.1 from the HTTP/2 preface (RFC 9113 3.3). Null if more data is needed. `first` is not empty. */
 function sniff(first: Buffer): ProtocolName | 'tls' | 'unknown' | null {
   if (first[0] === handshakeRecord) return 'tls';
   if (first[0] !== preface[0]) return foreign(first) ? 'unknown' : 'http1';

@@ -4,7 +4,7 @@
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { unmapped } from '#proxy/common/primitives/net/ip.ts';
 
-export interface Relayed {
+export interface ProxyHeaderAddresses {
   readonly address: string;
   readonly port: number;
   /** The port of the load balancer that the client has connected to. */
@@ -15,7 +15,7 @@ export interface ProxyHeader {
   /** Length of the header in bytes. */
   readonly size: number;
   /** Null if the peer itself is the client (LOCAL) or the client is unknown. */
-  readonly relayed: Relayed | null;
+  readonly relayed: ProxyHeaderAddresses | null;
 }
 
 const maxLine = 107;

@@ -19,7 +19,7 @@ export interface ProxyFeature {
 export type ServiceContext = Omit<MainContext, 'serving'>;
 
 export interface MainService {
-  /** Handlers for the messages that filters send to the main thread with `tell`, by subject. */
+  /** Handlers for the messages that filters send to the main thread with `sendToMain`, by subject. */
   readonly listeners: Readonly<Record<string, (value: never) => void>>;
   /** Handlers for the operator's questions, by the name of the question. */
   readonly answers: Readonly<Record<string, (input: unknown) => Promise<unknown>>>;

@@ -39,7 +39,7 @@ import { registerDemandMetrics } from '#proxy/runtime/main/fleet/thread-parts.ts
 import { answerAboutRequests } from '#proxy/telemetry/samples/questions.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
 import { fileSource } from '#proxy/runtime/sources/file.ts';
-import { type Freshness, openFreshness } from '#proxy/runtime/sources/freshness.ts';
+import { type ConfigFreshness, openFreshness } from '#proxy/runtime/sources/freshness.ts';
 import type { UnitSink, UnitSource } from '#proxy/runtime/sources/source.ts';
 import type { ProxySelf } from '#proxy/runtime/sources/stream-conversation.ts';
 import { StreamSource } from '#proxy/runtime/sources/stream.ts';
@@ -183,7 +183,7 @@ async function followOperator(
   source: StreamSource,
   { stateDir: dir }: ProxySettings,
   { log, metrics, admin }: Pick<Proxy, 'log' | 'metrics' | 'admin'>,
-): Promise<Freshness> {
+): Promise<ConfigFreshness> {
   const timer = (ms: number, fn: () => void): (() => void) => {
     const running = setTimeout(fn, ms).unref();
     return () => clearTimeout(running);

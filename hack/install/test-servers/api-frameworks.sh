@@ -21,18 +21,7 @@ case "${1:-}" in
   spring)
     source="$(cd "$(dirname "$0")/springdoc" && pwd)"
     cache="$root/springdoc-$(cat "$source"/* | cksum | cut -d ' ' -f 1)"
-    if ! [ -e "$cache/complete" ]; then
-      for command in javac mvn; do
-        command -v "$command" >/dev/null || { echo "Spring needs $command, which is not installed" >&2; exit 1; }
-      done
-      mkdir -p "$cache"
-      cp "$source/pom.xml" "$cache/pom.xml"
-      MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC" \
-        mvn -q -B -f "$cache/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/jars" >&2
-      javac -J-XX:TieredStopAtLevel=1 -proc:none -parameters -cp "$cache/jars/*" -d "$cache/classes" "$source/DocumentedApi.java" >&2
-      touch "$cache/complete"
-    fi
-    echo "$cache/classes:$cache/jars/*"
+    "$source/../build-java.sh" "$cache" "$source/DocumentedApi.java"
     ;;
   *) echo 'usage: api-frameworks.sh python|spring' >&2; exit 2 ;;
 esac

@@ -17,15 +17,4 @@ esac
 source="$(cd "$(dirname "$0")/spring" && pwd)"
 digest="$(cat "$source/pom.xml" "$source/$main.java" | cksum | cut -d ' ' -f 1)"
 cache="${EASEGRESS_CACHE:-$HOME/.cache/easegress}/spring-$1-$digest"
-if ! [ -e "$cache/complete" ]; then
-  for command in javac mvn; do
-    command -v "$command" >/dev/null || { echo "Spring needs $command, which is not installed" >&2; exit 1; }
-  done
-  mkdir -p "$cache"
-  cp "$source/pom.xml" "$cache/pom.xml"
-  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC" \
-    mvn -q -B -f "$cache/pom.xml" -P "$1" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$cache/jars" >&2
-  javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$cache/jars/*" -d "$cache/classes" "$source/$main.java" >&2
-  touch "$cache/complete"
-fi
-echo "$cache/classes:$cache/jars/*"
+"$source/../build-java.sh" "$cache" "$source/$main.java" -P "$1"

@@ -73,7 +73,7 @@ export async function objectStatuses(
   return result;
 }
 
-/** Null if the object does not exist. */
+/** The status of one object, in the format of Easegress. Null if the object does not exist. */
 export async function objectStatus(
   sources: StatusSources,
   key: ObjectKey,

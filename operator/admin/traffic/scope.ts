@@ -17,7 +17,7 @@ export interface Scope {
   readonly hasRoute: (route: TrafficStats) => boolean;
 }
 
-/** Null if the query selects everything. */
+/** A test for the objects that the query selects. Null if the query selects everything. */
 export function matcherOf({ kind, namespace, name }: TopQuery): ((object: Origin) => boolean) | null {
   if (kind === '' && namespace === '' && name === '') return null;
   const typed = kind.toLowerCase();

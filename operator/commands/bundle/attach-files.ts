@@ -27,7 +27,7 @@ interface Attached {
   readonly findings: readonly PlacedFinding[];
 }
 
-/** Null if the object names no file. */
+/** Attaches the contents of the files that an object names. Null if the object names no file. */
 export function attachFiles(object: RawObject, store: Pick<Store, 'get'>, namespaces: Namespaces): Attached | null {
   const uses = kinds.get(object.kind)?.sources?.(object.spec) ?? [];
   const spec = structuredClone(object.spec);

@@ -26,7 +26,7 @@ const formats = [
   /"(?<method>[A-Z]+) (?<target>\/\S*) HTTP\/[\d.]+"(?: \d+ \d+ "[^"]*" "[^"]*" \d+ [\d.]+ \[(?<upstream>[\w.-]*)\])?/,
 ];
 
-/** Null for other lines, such as those of the controller itself. */
+/** Parses a line that describes a request. Null for other lines, such as those of the controller itself. */
 export function readRequestLine(line: string): LoggedRequest | null {
   if (line === '' || line.length > maxLineLength) return null;
   const parts = partsOf(line);

@@ -18,7 +18,7 @@ export interface Change {
 
 export type ChangePlace = Pick<Change, 'example'> & Partial<Pick<Change, 'before' | 'after' | 'objects'>>;
 
-/** Null without differences. */
+/** Combines the differences at one place into a change. Null without differences. */
 export function changeOf(differences: readonly Difference[], place: ChangePlace): Change | null {
   const { example, before = '', after = '', objects = [] } = place;
   const kinds = changeKinds.filter((wanted) => differences.some(({ kind }) => kind === wanted));

@@ -114,18 +114,18 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
   }));
   const where = `${place.scheme === null ? '' : ` for ${place.scheme}`}${place.port === null ? '' : ` on port ${place.port}`}`;
   const none = `nothing listens${where}; no object defines a listener for it`;
-  const stated =
+  const namingObjects =
     from !== '' || shown.some(({ owner }) => owner !== null) ? [] : claimsOf(hostOf(request), input, checked);
   const text = (): string => {
     const said =
       shown.length === 0
         ? `${none}\n`
         : shown.map((one) => formatAnswer(withConsoleLabels(one, all), method, terminal.now())).join('\n');
-    return stated.length === 0
+    return namingObjects.length === 0
       ? said
-      : `${said}\n${lines(['objects that name the host', ...stated.map((line) => `  ${line}`)])}`;
+      : `${said}\n${lines(['objects that name the host', ...namingObjects.map((line) => `  ${line}`)])}`;
   };
-  terminal.out(printed(output, { method, answers: shown, stated }, text));
+  terminal.out(printed(output, { method, answers: shown, stated: namingObjects }, text));
   return (
     from === ''
       ? isSuccess(shown)
@@ -272,8 +272,8 @@ function claimsOf(host: string, input: Input, { findings, units, statuses }: Che
   return claimsByObject(host, { ...input, units, statuses }).flatMap(({ object, reason }) => {
     const title = `${object.kind} ${object.namespace}/${object.name}`;
     if (reason !== null) return [`${title}: ${reason}`];
-    const told = findings.filter((found) => keyOf(found.object) === keyOf(object));
-    return told.length > 0 ? findingLines(told) : [`${title}: produces no routes`];
+    const ownFindings = findings.filter((found) => keyOf(found.object) === keyOf(object));
+    return ownFindings.length > 0 ? findingLines(ownFindings) : [`${title}: produces no routes`];
   });
 }
 

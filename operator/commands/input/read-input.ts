@@ -52,11 +52,11 @@ export async function readInput(asked: CommandArguments, terminal: Terminal): Pr
   store.apply((known?.objects ?? []).map((object) => ({ type: 'upsert', object })));
   store.takeChanges();
   const before = store.list();
-  const stated = events.flatMap((event) => (event.type === 'upsert' && !isFile(event) ? [keyOf(event.object)] : []));
+  const inputKeys = events.flatMap((event) => (event.type === 'upsert' && !isFile(event) ? [keyOf(event.object)] : []));
   const applied = (event: ObjectEvent): ObjectEvent => asApplied(event, store, terminal.now());
   // With a cluster, the objects are treated as if applied there, where file paths cannot be resolved.
   store.apply(cluster ? events.filter((event) => !isFile(event)).map(applied) : events);
-  const checked = files.length === 0 ? before.map(keyOf) : stated.filter((key) => store.get(key) !== undefined);
+  const checked = files.length === 0 ? before.map(keyOf) : inputKeys.filter((key) => store.get(key) !== undefined);
   store.apply(await compilePolicies(store.list(), cluster));
   const objects = store.list();
   return {
@@ -93,12 +93,12 @@ async function readClusterOrExplain(
 ): Promise<Known> {
   using client = await openClientOrExplain(asked, terminal);
   const { flags, note, place, unreadable } = await readOperatorFlags(client, asked.settings.release);
-  const tell = (text: string): void => terminal.err(lines([`note: ${text}`]));
-  if (note !== '') tell(note);
+  const printNote = (text: string): void => terminal.err(lines([`note: ${text}`]));
+  if (note !== '') printNote(note);
   const { namespace: named } = asked.settings;
   const isTenant = unreadable !== undefined && named.length > 0;
   if (isTenant)
-    tell('assuming that ACME, the AI gateway, ConfigMaps, functions, HTTP/3 and the Gateway API are enabled');
+    printNote('assuming that ACME, the AI gateway, ConfigMaps, functions, HTTP/3 and the Gateway API are enabled');
   const adopted = await withCrdVersion(asked.adopt(isTenant ? assumedFlags(named) : flags, place), client);
   const applied = events.flatMap((event) => (event.type === 'upsert' ? [event.object] : []));
   const watched = namespacesIn(flags);
@@ -106,13 +106,13 @@ async function readClusterOrExplain(
   const reading = await readCluster(client, adopted.compiler, { named, applied, isClusterWide });
   const unread = named.filter((name) => watched.length > 0 && !watched.includes(name));
   if (unread.length > 0)
-    tell(`the operator only reads ${watched.join(', ')}, so it serves nothing in ${unread.join(', ')}`);
-  reading.notes.forEach(tell);
+    printNote(`the operator only reads ${watched.join(', ')}, so it serves nothing in ${unread.join(', ')}`);
+  reading.notes.forEach(printNote);
   if (place !== undefined && named.length > 0 && !named.includes(place.podNamespace))
-    (await unreadClassFilters(client, place.podNamespace)).forEach(tell);
+    (await unreadClassFilters(client, place.podNamespace)).forEach(printNote);
   if (place === undefined || adopted.compiler.tenancy !== 'strict') return { ...reading, ...adopted };
   const hostRecord = await readShards(client, place).catch((error: unknown) => {
-    tell(`the record of host holders cannot be read, so the oldest claim counts: ${troubleOf(error).message}`);
+    printNote(`the record of host holders cannot be read, so the oldest claim counts: ${troubleOf(error).message}`);
     return [];
   });
   return { ...reading, ...adopted, compiler: { ...adopted.compiler, hostRecord } };

@@ -21,7 +21,7 @@ const dataKind = z.object({
 });
 type DataKind = z.infer<typeof dataKind>;
 
-/** Null if the word names a kind of object instead. */
+/** The custom data resource that a word of the command line names. Null if the word names a kind of object instead. */
 export function dataResourceOf(word = ''): DataResource | null {
   if (/^(?:customdatakinds?|cdk)$/i.test(word)) return 'CustomDataKind';
   return /^(?:customdatas?|cd)$/i.test(word) ? 'CustomData' : null;

@@ -101,7 +101,7 @@ function urlOf(text: string): URL {
   throw new Error('the request needs a URL such as https://shop.example/cart; set a user with -u');
 }
 
-/** As in curl, a stated header replaces the usual one, and removes it if it is empty. */
+/** As in curl, a given header replaces the usual one, and removes it if it is empty. */
 function headersOf(lines: readonly string[], usual: Record<string, string | undefined>): TestRequest['headers'] {
   const written = lines.map((line) => {
     const [, name, value = ''] = /^([^:]+):\s*(.*)$/.exec(line) ?? [];

@@ -6,7 +6,7 @@ import { topPage, type TopPage, type TopQuery } from '#operator/admin/traffic/pa
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { debugUrl } from '../call-port.ts';
 import { readOperatorFlags } from '../input/operator-flags.ts';
-import { forwardPort, type Forward, type ForwardTarget } from '../port-forward.ts';
+import { forwardPort, type PortForward, type ForwardTarget } from '../port-forward.ts';
 import { openClient } from '../input/read-cluster.ts';
 import { readPage } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
@@ -27,7 +27,7 @@ export class TopSource implements Disposable {
   private readonly terminal: Terminal;
   private readonly ended = new AbortController();
   private target: ForwardTarget | null = null;
-  private forward: Forward | null = null;
+  private forward: PortForward | null = null;
 
   constructor(settings: SourceSettings, terminal: Terminal) {
     this.settings = settings;

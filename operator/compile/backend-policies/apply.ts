@@ -18,7 +18,7 @@ export interface BackendScope {
   /** The result of targetsWithPolicies(), weakest first. */
   readonly targets: readonly string[];
   /**
-   * Fields of the pool that the dialect has filled in although no user stated them, so that policies override them. If
+   * Fields of the pool that the dialect has filled in although no user set them, so that policies override them. If
    * `failureCodes` is among them, the pool's codes only concern its own retries.
    */
   readonly defaults?: readonly SettingName[];

@@ -2,7 +2,7 @@
 
 import { noCertificate } from './certificates.ts';
 import { emit, type Output, sameOutput } from '../engine/emit.ts';
-import { type Fleet, fleetInput, fleetPort, selfMadeSecret } from './fleet.ts';
+import { type FleetSettings, fleetInput, fleetPort, selfMadeSecret } from './fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { listenerContent, listenerOf, portSettingsOf } from './port-settings.ts';
 import { secretPair, certificateCell } from './secret-pairs.ts';
@@ -28,7 +28,7 @@ export const fleetListenerCell: CellKind<Output> = {
 
 const selfMadeName = 'certificate/Fleet/default/self-made';
 
-function defaultCertificate(read: Reader, { defaultCertificate: secret, selfMade }: Fleet): string | null {
+function defaultCertificate(read: Reader, { defaultCertificate: secret, selfMade }: FleetSettings): string | null {
   if (secret !== null) {
     read.hold(certificateCell, secret);
     read.hold(absentCell, secret);

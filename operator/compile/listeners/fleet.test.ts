@@ -3,7 +3,7 @@ import { readFleetPorts } from '#operator/resources/http-server/fleet-port.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { rawObject } from '#test/support/fixtures/objects.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
-import { type Fleet, selfMadeSecret } from './fleet.ts';
+import { type FleetSettings, selfMadeSecret } from './fleet.ts';
 import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { createCompiler } from '#test/support/extensions.ts';
 
@@ -12,7 +12,7 @@ const https = { name: 'https', port: 443, https: true };
 const pair = testAuthority('fleet').server('self.test');
 const encoded = (pem: string): string => Buffer.from(pem).toString('base64');
 
-function world(ports: readonly object[] = [http, https], change: Partial<Fleet> = {}) {
+function world(ports: readonly object[] = [http, https], change: Partial<FleetSettings> = {}) {
   const read = readFleetPorts(JSON.stringify(ports));
   if ('faults' in read) throw new Error(read.faults.join('\n'));
   const compiler = createCompiler({

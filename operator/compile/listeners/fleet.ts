@@ -7,7 +7,7 @@ import { type FleetPort, isHttpPort } from '#operator/resources/http-server/flee
 import type { InputKind, Reader } from '../engine/graph.ts';
 
 /** Constant for the lifetime of a compiler. */
-export interface Fleet {
+export interface FleetSettings {
   readonly ports: readonly FleetPort[];
   /** `namespace/name` of the Secret with the default certificate, for hosts that have none. */
   readonly defaultCertificate: string | null;
@@ -18,7 +18,7 @@ export interface Fleet {
 }
 
 /** Null for a folder of manifests. Key: ``. */
-export const fleetInput: InputKind<Fleet | null> = { name: 'fleet', level: 0, absent: null };
+export const fleetInput: InputKind<FleetSettings | null> = { name: 'fleet', level: 0, absent: null };
 
 /** HTTP ports only. */
 export function fleetPort(read: Reader, port: string): FleetPort | undefined {

@@ -29,7 +29,7 @@ export function moduleRefusal(
   return diagnostic('ModuleNotAllowed', object, path, message);
 }
 
-/** Null if it has not been compiled, as during admission. */
+/** The compiled form of a Rego policy. Null if it has not been compiled, as during admission. */
 export function compiledPolicy(
   read: Reader,
   source: { readonly base64: string; readonly secret: boolean },

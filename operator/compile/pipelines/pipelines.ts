@@ -202,7 +202,7 @@ export function servicePipeline(
   { fields, service, scope }: ServiceBackend,
   from: { readonly source: Source; readonly key: string; readonly title: string; readonly path: string },
 ): PipelineOutput & { readonly name: string } {
-  const spec = poolSpecOf(service === undefined ? fields : { ...fields, service: anyService });
+  const spec = poolSpecOf(service === undefined ? fields : { ...fields, service: placeholderService });
   const entry: FilterEntry = { name: poolFilter.name, kind: poolFilter.kind, filterRef: null, spec };
   const { key, title, source, path } = from;
   // As in Easegress, certificates of Services are not verified, because an Ingress has no field for a CA.
@@ -221,7 +221,7 @@ export function servicePipeline(
 }
 
 /** A placeholder, so that thousands of Services can share a spec. The real Service is passed separately. */
-export const anyService = { name: 'any', port: 1 };
+export const placeholderService = { name: 'any', port: 1 };
 
 /** Name in logs and metrics. As in Easegress, names in namespace `default` have no prefix. */
 function titleOf(namespace: string, name: string): string {
@@ -237,7 +237,7 @@ interface PipelineInput {
   readonly imported: boolean;
   /** Another object that the pipeline is made from. */
   readonly coSource?: Source;
-  /** The Services that `anyService` stands for, by name of the filter. */
+  /** The Services that `placeholderService` stands for, by name of the filter. */
   readonly services?: Readonly<Record<string, ServiceReference | undefined>>;
   /** For a generated pipeline: the BackendPolicies of its backends, by name of the filter. */
   readonly scopes?: Readonly<Record<string, BackendScope | undefined>>;

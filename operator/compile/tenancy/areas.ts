@@ -55,7 +55,7 @@ export function wildcardsAbove(area: string): string[] {
   return found;
 }
 
-/** Null for names of one label. */
+/** The last label of the name, with its dot. Null for names of one label. */
 export function domainOf(area: string): string | null {
   const dot = area.lastIndexOf('.');
   return dot === -1 ? null : area.slice(dot);

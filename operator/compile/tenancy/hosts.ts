@@ -22,7 +22,7 @@ export function isStrict(read: Reader): boolean {
   return read.get(tenancyInput, '') === 'strict';
 }
 
-/** Null = any host. */
+/** Whether tenancy lets the claimant serve a host. A `match` of null stands for any host. */
 export function mayHave(read: Reader, claimant: Claimant, match: HostMatch | null): boolean {
   return !isStrict(read) || (isUnopposed(read, claimant, match) && pendingHolder(read, areaOf(match) ?? '') === null);
 }
@@ -92,7 +92,7 @@ export interface LostHosts {
   left(rule: RuleSpec): readonly HostMatch[];
 }
 
-/** Null = none. */
+/** The hosts of an HTTPServer that tenancy denies to it. Null if there are none. */
 export function lostHosts(read: Reader, spec: HttpServerSpec, claimant: Claimant): LostHosts | null {
   if (!isStrict(read)) return null;
   const lost = new Set<string>();

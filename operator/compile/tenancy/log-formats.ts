@@ -67,6 +67,6 @@ function hasOwnStart(template: string): boolean {
   if (/^[["]?[a-z]/i.test(template)) return true;
   const [first, second] = parseTemplate(template).variables;
   if (first === undefined || !/^[["]?$/.test(first.before) || !fixedForm.test(first.name)) return false;
-  // A method may be `07`.
+  // A client can send `07` as its method. Only a space after it keeps the line from starting like the time `07:48:00`.
   return first.name !== 'Method' || second?.before.startsWith(' ') === true;
 }

@@ -42,7 +42,7 @@ export const endpointsCell: CellKind<Output> = {
   },
 };
 
-/** Null if the Service or its port does not exist. */
+/** The endpoints of one port of a Service. Null if the Service or its port does not exist. */
 export function serviceEndpoints(read: Reader, key: string): { content: EndpointsContent; source: Source } | null {
   const [namespace = '', name = '', wanted = '', udp] = key.split('/');
   const protocol = udp === undefined ? 'TCP' : 'UDP';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CompileChange } from '#operator/compile/compile.ts';
-import { FirstTurn } from './first-turn.ts';
+import { InitialCompile } from './first-turn.ts';
 
 const changes = (from: number, to: number): CompileChange[] =>
   Array.from({ length: to - from }, (_, i) => ({ type: 'delete', key: String(from + i) }));
@@ -22,7 +22,7 @@ function world(steps: number) {
       return state.steps > 0;
     },
   };
-  const turn = new FirstTurn({
+  const turn = new InitialCompile({
     slices,
     clock: {
       now: () => now,

@@ -25,7 +25,7 @@ const sliceMs = 50;
 /** Objects or steps between two clock checks. */
 const few = 20;
 
-export class FirstTurn implements Disposable {
+export class InitialCompile implements Disposable {
   private readonly parts: FirstTurnParts;
   private unread: CompileChange[] = [];
   private next = 0;

@@ -11,7 +11,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { CompileChange } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { ChangeObserver } from './change-observer.ts';
-import { FirstTurn, type Slices } from './first-turn.ts';
+import { InitialCompile, type Slices } from './first-turn.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectSource } from '#operator/control/sources/object-event.ts';
@@ -78,7 +78,7 @@ class ReconcileLoop implements Loop {
   private waiters: (() => void)[] = [];
   private ended = false;
   /** Null once the initial compile has finished. */
-  private firstTurn: FirstTurn | null = null;
+  private firstTurn: InitialCompile | null = null;
   private readonly begun: number;
   private synced = 0;
 
@@ -89,7 +89,7 @@ class ReconcileLoop implements Loop {
     this.begun = clock.now();
     if (slices !== undefined) {
       const synced = (): boolean => store.synced;
-      this.firstTurn = new FirstTurn({ slices, clock, synced, done: () => this.begin() });
+      this.firstTurn = new InitialCompile({ slices, clock, synced, done: () => this.begin() });
     }
     const stop = parts.store.onChange(() => this.changed());
     this.started = parts.source
@@ -157,7 +157,7 @@ class ReconcileLoop implements Loop {
     if (held) this.hold();
   }
 
-  private gather(turn: FirstTurn): void {
+  private gather(turn: InitialCompile): void {
     const { store } = this.parts;
     this.taken = store.sequence;
     const changes = store.takeChanges();

@@ -296,9 +296,9 @@ class FileSource implements ObjectSource {
 /** A file that has lost content. Times are from `performance.now()`. */
 interface Unsettled {
   readonly signature: string;
-  /** When the file is accepted if it stays unchanged. */
+  /** The time at which the shrunken file is accepted, unless it changes again before then. */
   readonly until: number;
-  /** When the file is accepted even if it keeps changing. */
+  /** The time at which the file is accepted even if it keeps changing. */
   readonly latest: number;
 }
 
@@ -316,6 +316,6 @@ async function findBase(place: string): Promise<Base | null> {
     if (stat.isDirectory()) return { folder: real, file: null, volume: stat.dev };
     return { folder: path.dirname(real), file: path.basename(real), volume: stat.dev };
   } catch {
-    return null; // the caller tells it as a finding and looks again later
+    return null; // the caller reports it as a finding and looks again later
   }
 }

@@ -1,4 +1,4 @@
-// Tells a damaged manifest from a file of another program. It only sees documents that yield no object.
+// Distinguishes a damaged manifest from a file of another program. It only sees documents that yield no object.
 // A damaged manifest is an error, whereas another program's file may be skipped.
 
 import { isOtherGroup } from '#operator/resources/api-groups.ts';

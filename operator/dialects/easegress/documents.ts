@@ -39,7 +39,7 @@ const replaced: Readonly<Record<string, string>> = {
   FilterSpec: 'write it as a Filter, and name it in `filterRef` of a Pipeline',
 };
 
-/** Null = Easegress has no such kind either. */
+/** Advice on a kind of Easegress that this gateway lacks. Null if Easegress has no such kind either. */
 export function easegressKind(kind: string): Counterpart | null {
   if (Object.hasOwn(needless, kind)) {
     return { code: 'ForeignKind', message: `Easegress's \`${kind}\` is not needed here: ${needless[kind]}` };

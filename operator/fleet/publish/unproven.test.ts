@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Unproven } from './unproven.ts';
+import { FlappingProxies } from './unproven.ts';
 
 /** Sessions of one second each, which begin at the given times. */
-function after(sessions: readonly number[], acknowledged: readonly number[] = []): Unproven {
-  const unproven = new Unproven(10_000, 2);
+function after(sessions: readonly number[], acknowledged: readonly number[] = []): FlappingProxies {
+  const unproven = new FlappingProxies(10_000, 2);
   for (const from of sessions) unproven.ended('p', acknowledged.includes(from), { from, now: from + 1_000 });
   return unproven;
 }

@@ -13,7 +13,7 @@ interface Record {
   sessions: number;
 }
 
-export class Unproven {
+export class FlappingProxies {
   private readonly timeoutMs: number;
   private readonly maxConnections: number;
   /** By Pod, or by name without one; least recently seen first. */

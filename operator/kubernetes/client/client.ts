@@ -14,7 +14,7 @@ import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
 import type { Access, Cluster } from './cluster.ts';
-import { Flights, type Flight } from './flights.ts';
+import { PendingApiCalls, type PendingApiCall } from './flights.ts';
 import { createReach, type Reach } from './reach.ts';
 import { createServerClock, type ServerClock } from './server-clock.ts';
 
@@ -89,13 +89,13 @@ class Client implements ApiClient {
   readonly serverClock = createServerClock(() => Date.now());
   private readonly cluster: Cluster;
   private readonly base: URL;
-  private readonly flights: Flights;
+  private readonly flights: PendingApiCalls;
   private agents: Agents | null = null;
 
   constructor(cluster: Cluster, clock: Pick<Clock, 'now'>) {
     this.cluster = cluster;
     this.reach = createReach(clock);
-    this.flights = new Flights(clock);
+    this.flights = new PendingApiCalls(clock);
     this.base = new URL(cluster.server);
     // Connections opened before the silence may be dead without ever reporting it.
     this.reach.onSilence((since, outage) => {
@@ -159,7 +159,7 @@ class Client implements ApiClient {
   }
 
   /** Updates the API server's reachability from a request's outcome. */
-  private note(error: unknown, signal: AbortSignal | undefined, { receivedAt, connected }: Flight): void {
+  private note(error: unknown, signal: AbortSignal | undefined, { receivedAt, connected }: PendingApiCall): void {
     // A cancellation says nothing about the server, but a timeout does.
     const cause: unknown = signal?.aborted === true ? signal.reason : error;
     if (signal?.aborted === true && !(cause instanceof AnswerError)) return;
@@ -172,7 +172,7 @@ class Client implements ApiClient {
   private send(
     request: ApiRequest,
     access: { token: string; agent: HttpAgent },
-    flight: Flight,
+    flight: PendingApiCall,
   ): Promise<IncomingMessage> {
     const { method = 'GET', path, query, body, signal } = request;
     const text = body === undefined ? null : Buffer.from(jsonOf(body));
@@ -253,7 +253,7 @@ function dropIdle(agent: HttpAgent): void {
 interface Bounds {
   /** Idle timeout in milliseconds, which also applies to the response head; 0 disables it. */
   readonly silence: number;
-  readonly flight: Flight;
+  readonly flight: PendingApiCall;
 }
 
 function answerTo(sent: ClientRequest, body: Buffer | null, { silence, flight }: Bounds): Promise<IncomingMessage> {

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { Flights } from './flights.ts';
+import { PendingApiCalls } from './flights.ts';
 
 it('aborts requests that were silent throughout an outage, but not those that received data or have just started', () => {
   const clock = new FakeClock();
-  const flights = new Flights(clock);
+  const flights = new PendingApiCalls(clock);
   const lost: string[] = [];
   const begin = (name: string): { markReceived(): void } => {
     const flight = flights.begin(name.includes('watch'));

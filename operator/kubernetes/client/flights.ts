@@ -2,7 +2,7 @@
 
 import type { Clock } from '#proxy/common/process/clock.ts';
 
-export interface Flight extends Disposable {
+export interface PendingApiCall extends Disposable {
   /** When data last arrived, or the request started. */
   readonly receivedAt: number;
   readonly connected: boolean;
@@ -16,7 +16,7 @@ export interface Flight extends Disposable {
 /** A request younger than this may be about to get its response. */
 export const youngMs = 1_000;
 
-export class Flights {
+export class PendingApiCalls {
   private readonly clock: Pick<Clock, 'now'>;
   private readonly all = new Set<OneFlight>();
 
@@ -25,7 +25,7 @@ export class Flights {
   }
 
   /** `patient`: the request has no timeout, like a watch. */
-  begin(patient: boolean): Flight {
+  begin(patient: boolean): PendingApiCall {
     const flight = new OneFlight(this.clock, patient, () => void this.all.delete(flight));
     this.all.add(flight);
     return flight;
@@ -46,7 +46,7 @@ export class Flights {
   }
 }
 
-class OneFlight implements Flight {
+class OneFlight implements PendingApiCall {
   readonly begun: number;
   receivedAt: number;
   connected = false;

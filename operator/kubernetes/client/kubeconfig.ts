@@ -24,7 +24,7 @@ export interface KubeconfigChoice {
   readonly whence?: string;
   /** `` = the current context. */
   readonly context?: string;
-  /** Selects the proxy for the server, and tells whether this is a Pod. */
+  /** Selects the proxy for the server, and shows whether this is a Pod. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 

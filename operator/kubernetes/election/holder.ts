@@ -8,7 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 
-export interface Holder {
+export interface LeaseHolder {
   /** The Pod's uid, or a substitute outside a Pod. */
   readonly uid: string;
   /** `host:port`; `` = it cannot be reached. */
@@ -16,12 +16,12 @@ export interface Holder {
 }
 
 /** Returns a different identity on each call. */
-export function newHolderIdentity({ uid, address }: Holder): string {
+export function newHolderIdentity({ uid, address }: LeaseHolder): string {
   return `${uid}_${randomBytes(4).toString('hex')}@${address}`;
 }
 
 /** Returns null if the identity does not belong to one of our operators. */
-export function readHolder(identity: string): Holder | null {
+export function readHolder(identity: string): LeaseHolder | null {
   const [, uid = '', address = ''] = /^([^@]+)_[0-9a-f]{8}@([^@]*)$/.exec(identity) ?? [];
   return uid === '' ? null : { uid, address };
 }

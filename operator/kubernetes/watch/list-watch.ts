@@ -14,7 +14,7 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 import { backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
 import { firstServed } from './first-served.ts';
-import { Silence, stallMs } from './silence.ts';
+import { WatchIdleTimeout, stallMs } from './silence.ts';
 import { isExpired, troubleOf, type Trouble } from './trouble.ts';
 import {
   type ApiObject,
@@ -145,7 +145,7 @@ export class ListWatch<T> implements Disposable {
   /** When the current run of failures began; null = the last request succeeded. */
   private failingSince: number | null = null;
   private reportedTrouble: Trouble | null = null;
-  private running: Silence | null = null;
+  private running: WatchIdleTimeout | null = null;
   /** Whether to check that `version` is not ahead of the API server. */
   private doubtful = false;
   /** Consecutive failures of the same kind as `trouble`. */
@@ -296,7 +296,7 @@ export class ListWatch<T> implements Disposable {
     this.counts.watches++;
     const begun = clock.now();
     const lines = new WatchLines();
-    using timer = new Silence(clock, signal);
+    using timer = new WatchIdleTimeout(clock, signal);
     this.running = timer;
     const seconds = Math.round(shortestWatchSeconds * (1 + random()));
     const query = {

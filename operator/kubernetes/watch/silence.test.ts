@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { Silence, stallMs } from './silence.ts';
+import { WatchIdleTimeout, stallMs } from './silence.ts';
 
 /** Time passes and no timer runs, as while the process is stopped. */
 class StoppableClock {
@@ -18,9 +18,9 @@ class StoppableClock {
   }
 }
 
-function start(): { clock: StoppableClock; silence: Silence } {
+function start(): { clock: StoppableClock; silence: WatchIdleTimeout } {
   const clock = new StoppableClock();
-  return { clock, silence: new Silence(clock, new AbortController().signal) };
+  return { clock, silence: new WatchIdleTimeout(clock, new AbortController().signal) };
 }
 
 it('a watch ends 90 s after it last received data', () => {

@@ -10,7 +10,7 @@ const stoodStillMs = 2_000;
 /** Time to read the data waiting in the socket. */
 const graceMs = 5_000;
 
-export class Silence implements Disposable {
+export class WatchIdleTimeout implements Disposable {
   readonly signal: AbortSignal;
   tooLong = false;
   private readonly abort = new AbortController();

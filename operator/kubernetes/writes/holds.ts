@@ -38,7 +38,7 @@ const turnMs = 200;
 const roundMs = 60_000;
 const pruneMs = 1_000;
 
-export class Holds {
+export class WritePauses {
   private readonly clock: Pick<Clock, 'now'>;
   private readonly kinds = new Map<string, Kind>();
 

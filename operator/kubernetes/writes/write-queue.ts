@@ -11,7 +11,7 @@
 import { backOffMs } from '#operator/kubernetes/back-off.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { Holds } from './holds.ts';
+import { WritePauses } from './holds.ts';
 
 export type Attempt =
   | { readonly kind: 'nothing' }
@@ -75,13 +75,13 @@ export class WriteQueue implements Disposable {
   /** Consecutive requests that could not connect. */
   private outages = 0;
   private cancelPause: (() => void) | null = null;
-  private readonly holds: Holds;
+  private readonly holds: WritePauses;
   private pumping = false;
   private ended = false;
 
   constructor(options: WriteQueueOptions) {
     this.options = options;
-    this.holds = new Holds(options.clock);
+    this.holds = new WritePauses(options.clock);
   }
 
   /** The number of queued keys, bounded by the number of objects. */

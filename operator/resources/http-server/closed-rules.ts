@@ -15,7 +15,7 @@ const maxRuleBytes = 500_000;
 
 type Host = RuleSpec['hosts'][number];
 
-/** Null if the rules are within the limits. */
+/** A finding for rules that exceed a size limit. Null if the rules are within the limits. */
 export function rulesFault(rules: unknown): Finding | null {
   const { length } = listOf(rules);
   const hosts = listOf(rules).reduce((sum: number, rule) => sum + countHosts(rule), 0);

@@ -11,7 +11,7 @@ export const regexpBounds = { count: 1000, size: 50_000 };
 /** Names of fields with a regular expression, in all kinds. */
 const fields: ReadonlySet<string> = new Set(['pathRegexp', 'hostRegexp', 'regexp', 'regex']);
 
-/** Null if the object is within the limits. */
+/** A finding for regular expressions that exceed a limit. Null if the object is within the limits. */
 export function regexpFault(spec: unknown): Finding | null {
   const sum = { count: 0, size: 0 };
   add(spec, sum);

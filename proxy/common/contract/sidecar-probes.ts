@@ -32,7 +32,7 @@ export type ForwardedProbe = z.infer<typeof forwardedProbe>;
 export const forwardedProbes = z.record(z.string(), forwardedProbe);
 export type ForwardedProbes = z.infer<typeof forwardedProbes>;
 
-/** Null if the text is not such a table. */
+/** Parses the table of probes that a sidecar forwards. Null if the text is not such a table. */
 export function parseProbes(json: string): ForwardedProbes | null {
   try {
     return forwardedProbes.safeParse(JSON.parse(json)).data ?? null;

@@ -87,5 +87,5 @@ export type InstanceReport = z.infer<typeof instanceReport>;
  */
 export const announcedInstanceLabel = 'easegress.megaease.com/announced-instance';
 
-/** The audience of a token whose line in the token file names none. */
-export const anyService = 'mesh/*';
+/** The audience that lets a sidecar act as any service. A token gets it if its line in the token file lists no audience. */
+export const anyServiceAudience = 'mesh/*';

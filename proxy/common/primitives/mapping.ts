@@ -33,7 +33,7 @@ export function memberOf(holder: unknown, key: string | number): unknown {
     : undefined;
 }
 
-/** Undefined if the text is not JSON. */
+/** Parses JSON without throwing. Undefined if the text is not JSON. */
 export function tryJson(text: string): unknown {
   try {
     return JSON.parse(text);

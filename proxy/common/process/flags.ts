@@ -128,7 +128,7 @@ export function settingsOf<S extends z.ZodObject>(
 
 const optionalForms = new WeakMap<object, RegExp>();
 
-/** A setting that is `true` without a value. `form` tells its value from a positional argument that follows it. */
+/** A setting that is `true` without a value. `form` distinguishes its value from a positional argument that follows it. */
 export function optionalValue(form: RegExp, text: z.ZodString) {
   const marker = z.string();
   optionalForms.set(marker, form);

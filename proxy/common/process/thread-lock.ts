@@ -52,7 +52,7 @@ export function lock(words: Int32Array, at: number): void {
   if (holder !== 0 && Math.abs(holder) !== self) tryLock(words, at, Infinity);
 }
 
-/** False if a running thread, which may be this one, still holds the lock after `timeoutMs`. */
+/** Takes the lock. False if a running thread, which may be this one, still holds the lock after `timeoutMs`. */
 export function tryLock(words: Int32Array, at: number, timeoutMs = 0): boolean {
   let deadline: number | undefined;
   for (let attempt = 0; ; attempt++) {

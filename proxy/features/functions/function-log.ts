@@ -5,7 +5,7 @@ import type { Bundle, SourcePlace } from '#proxy/common/contract/bundled-code.ts
 import type { FunctionContent } from '#proxy/common/contract/units/function-unit.ts';
 import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
 import type { Log, LogFields, LogLevel } from '#proxy/common/process/log.ts';
-import type { Located } from './worker/messages.ts';
+import type { LocatedMessage } from './worker/messages.ts';
 
 /** Shorter values, such as a port or `true`, would match unrelated text. */
 const shortestSecret = 6;
@@ -34,7 +34,7 @@ export class FunctionLog {
     this.log[level]({ ...this.about, ...fields }, message);
   }
 
-  located(level: LogLevel, located: Located, message: string, requestId = ''): void {
+  located(level: LogLevel, located: LocatedMessage, message: string, requestId = ''): void {
     const owner = level === 'error' ? this.packageAt?.(located.line) : undefined;
     const fields = {
       ...this.placeOf(located),
@@ -45,7 +45,7 @@ export class FunctionLog {
   }
 
   /** Formats a single line for a status condition. */
-  describe(located: Located): string {
+  describe(located: LocatedMessage): string {
     const { column } = located;
     const owner = this.packageAt?.(located.line);
     const text = owner === undefined ? located.text : `in the package ${owner}: ${located.text}`;
@@ -55,7 +55,7 @@ export class FunctionLog {
     return `${place}${this.hide(text)}`;
   }
 
-  private placeOf({ line, column, callers = [] }: Located): Partial<SourcePlace> {
+  private placeOf({ line, column, callers = [] }: LocatedMessage): Partial<SourcePlace> {
     if (line === 0) return {};
     return this.inBundle === undefined ? { line } : (this.inBundle([[line, column], ...callers]) ?? {});
   }

@@ -15,7 +15,7 @@ import type { FunctionLog } from './function-log.ts';
 import { functionNetwork } from './network.ts';
 import { workerUrl } from './program.ts';
 import { type ConnectOutcome, SocketBroker } from './socket-broker.ts';
-import { cell, type FromWorker, type Located, type ToWorker, type WorkerData } from './worker/messages.ts';
+import { cell, type FromWorker, type LocatedMessage, type ToWorker, type WorkerData } from './worker/messages.ts';
 
 const mebibyte = 1024 * 1024;
 /** Less than the ten seconds within which a runner must acknowledge a change. */
@@ -60,7 +60,7 @@ export interface WorkerOwner {
   /** Calls that the worker has not started, oldest first. */
   takeBack(calls: readonly Call[]): void;
   /** `fault` is set if it never loaded the function. */
-  ended(worker: FunctionWorker, reason: EndReason, fault: Located | null): void;
+  ended(worker: FunctionWorker, reason: EndReason, fault: LocatedMessage | null): void;
 }
 
 export class FunctionWorker implements CallHolder {
@@ -205,7 +205,7 @@ export class FunctionWorker implements CallHolder {
   }
 
   /** `text` gives the cause if the reason is a fault. */
-  end(reason: EndReason, text: string, fault: Located = { text, line: 0, column: 0 }): void {
+  end(reason: EndReason, text: string, fault: LocatedMessage = { text, line: 0, column: 0 }): void {
     if (this.state === 'ended') return;
     const loading = this.state === 'starting' && reason !== 'idle';
     this.state = 'ended';

@@ -31,7 +31,7 @@ export function ownService(name: string, namespace: string): string | null {
   return second === namespace && more.length === 0 ? `${first}.${namespace}.svc` : null;
 }
 
-/** What a worker is told about an error of the network. */
+/** The details of a network error that a worker receives. */
 export function describeFailure(error: unknown): { readonly message: string; readonly code: string } {
   // With several addresses, Node reports one error for each.
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error;

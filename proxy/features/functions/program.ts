@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { type Bundle, unpack } from '#proxy/common/contract/bundled-code.ts';
 import type { FunctionContent } from '#proxy/common/contract/units/function-unit.ts';
-import type { Located } from './worker/messages.ts';
+import type { LocatedMessage } from './worker/messages.ts';
 
 /** The folder `worker` as one module. Only the bundle defines it (hack/build/bundle.ts). */
 declare const bundledFunctionWorker: string | undefined;
@@ -30,7 +30,7 @@ export function workerModules(): Readonly<Record<string, string>> {
 }
 
 /** Replaces types with spaces, so that errors report the lines and columns of the source. */
-export function javaScriptOf({ code, bundled }: FunctionContent): Bundle | Located {
+export function javaScriptOf({ code, bundled }: FunctionContent): Bundle | LocatedMessage {
   try {
     return bundled === true ? unpack(Buffer.from(code, 'base64')) : { code: withoutTypes(code.replace(/^\uFEFF/, '')) };
   } catch (error) {

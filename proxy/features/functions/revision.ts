@@ -8,7 +8,7 @@ import { FunctionLog } from './function-log.ts';
 import type { EndReason, FunctionWorker, WorkerOwner } from './function-worker.ts';
 import { javaScriptOf } from './program.ts';
 import type { ConnectOutcome } from './socket-broker.ts';
-import type { Located } from './worker/messages.ts';
+import type { LocatedMessage } from './worker/messages.ts';
 import type { Workers } from './workers.ts';
 
 const maxWaiting = 1024;
@@ -138,7 +138,7 @@ export class Revision implements WorkerOwner, CallHolder {
     this.freed();
   }
 
-  ended(worker: FunctionWorker, reason: EndReason, fault: Located | null): void {
+  ended(worker: FunctionWorker, reason: EndReason, fault: LocatedMessage | null): void {
     this.workers.delete(worker);
     this.pool.forget(worker);
     this.endings.set(reason, (this.endings.get(reason) ?? 0) + 1);

@@ -32,7 +32,7 @@ export interface Peer {
 }
 
 /** At most `requests` packets and `bytes` bytes in each period. 0 disables a limit. */
-export interface RateLimit {
+export interface PacketRateLimit {
   readonly requests: number;
   readonly bytes: number;
   readonly periodMs: number;
@@ -56,9 +56,9 @@ export interface BrokerSettings {
   /** Connected clients on this proxy. 0 is unlimited. */
   readonly maxConnections: number;
   /** CONNECT packets of all clients. A client over the limit is refused. */
-  readonly connectionLimit: RateLimit | undefined;
+  readonly connectionLimit: PacketRateLimit | undefined;
   /** PUBLISH packets of each client. A client over the limit is not read until the period ends. */
-  readonly clientPublishLimit: RateLimit | undefined;
+  readonly clientPublishLimit: PacketRateLimit | undefined;
   readonly maxPacketBytes: number;
   /** Unacknowledged QoS 1 and 2 messages in each direction of a connection. */
   readonly receiveMaximum: number;

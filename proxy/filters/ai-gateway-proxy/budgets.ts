@@ -22,7 +22,7 @@ interface PlannedCall {
   readonly estimate: Tokens;
 }
 
-export interface Reservation {
+export interface BudgetReservation {
   /** The targets that the consumer may use. */
   readonly targets: Target[];
   /** Replaces the reservation by the real usage, at the price of `target`, which is the last one that was called. */
@@ -71,7 +71,7 @@ export class Budgets {
    * Reserves the call's estimate, or returns the error for the client. Returns null for an entry of `consumers` without
    * a budget, which is not counted. The usage of a Consumer object is always counted.
    */
-  reserve(ctx: RequestContext, consumer: Consumer, call: PlannedCall): Reservation | ApiError | null {
+  reserve(ctx: RequestContext, consumer: Consumer, call: PlannedCall): BudgetReservation | ApiError | null {
     const { requestedModel, estimate } = call;
     const { tokens, usd } = consumer.content;
     const plans = consumer.directory.owner === this.controller ? null : this.plans;

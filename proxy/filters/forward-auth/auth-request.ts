@@ -49,8 +49,8 @@ const conditions = ['if-match', 'if-modified-since', 'if-none-match', 'if-range'
 
 export function compileAuthRequest(spec: ForwardAuthSpec, scope: FilterScope): BuildRequest {
   const { origin = '', target: path = '' } = splitAuthUrl(spec.url) ?? {};
-  const stated = [...Object.entries(description), ...configuredHeaders(spec, scope)];
-  const byName = new Map(stated.map(([name, text]) => [name.toLowerCase(), { name, text }]));
+  const configured = [...Object.entries(description), ...configuredHeaders(spec, scope)];
+  const byName = new Map(configured.map(([name, text]) => [name.toLowerCase(), { name, text }]));
   const added = [...byName]
     .filter(([lower, { text }]) => text !== '' && lower !== depthHeader && !framingHeaders.includes(lower))
     .map(([, { name, text }]) => ({ name, value: compileText(text, forHeader) }));

@@ -98,8 +98,8 @@ export class Outcomes {
       for (const name of headers.names.filter((one) => copied.has(normalName(one)))) headers.delete(name.toLowerCase());
       identity?.names.forEach((name, index) => {
         const value = identity.values[index] ?? '';
-        const stated = (this.spec.removeOnly === true ? this.copied : copied).get(normalName(name));
-        if (value !== '' && stated !== undefined) addValue(headers, stated, value);
+        const copiedValue = (this.spec.removeOnly === true ? this.copied : copied).get(normalName(name));
+        if (value !== '' && copiedValue !== undefined) addValue(headers, copiedValue, value);
       });
     }
     // The flow has jumped here as an alternative to a filter that refused the request.

@@ -15,7 +15,7 @@ import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 const urgentGapMs = 50;
 
 export class DemandReports {
-  readonly busy = new Set<Usage>();
+  readonly busy = new Set<RevisionUsage>();
   private readonly deps: ThreadDeps;
   private filters = 0;
   private rolledAt = 0;
@@ -69,7 +69,7 @@ export class DemandReports {
 }
 
 /** The requests of one filter for one revision. */
-export class Usage {
+export class RevisionUsage {
   readonly key: string;
   private readonly reports: DemandReports;
   private isListed = false;

@@ -4,14 +4,14 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Gate } from './gate.ts';
 import type { FailureReason } from './metrics.ts';
 import type { Revision } from './revision.ts';
-import type { Trouble } from './troubles.ts';
+import type { FunctionTrouble } from './troubles.ts';
 
 export interface Failure {
   readonly error: ProxyError;
   /** Null = not the fault of the function. */
   readonly reason: FailureReason | null;
   /** Null = nobody needs to act. */
-  readonly trouble: Trouble | null;
+  readonly trouble: FunctionTrouble | null;
   /** No instance has processed the request. */
   readonly isUnsent?: true;
   /** Seconds. */
@@ -97,7 +97,7 @@ export const failures = {
   },
 } as const;
 
-const ofRunners = new Map<string, readonly [FailureReason, Trouble, string]>([
+const ofRunners = new Map<string, readonly [FailureReason, FunctionTrouble, string]>([
   ['Threw', ['exception', 'failing', 'threw an error; see the log of the runner']],
   ['NoResponse', ['exception', 'failing', 'did not return a Response']],
   ['OutOfMemory', ['out_of_memory', 'failing', 'ran out of memory; raise `resources.limits.memory`']],

@@ -1,5 +1,5 @@
 // Function: calls a function, whatever runs it. It chooses a revision, holds the request until an instance can take it,
-// and tells the operator how much the function is used.
+// and reports to the operator how much the function is used.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';

@@ -4,7 +4,7 @@
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import type { ThreadState } from './thread-state.ts';
-import { Troubles } from './troubles.ts';
+import { FailureReporter } from './troubles.ts';
 import { WaitingRoom } from './waiting-room.ts';
 
 export class FunctionState {
@@ -12,7 +12,7 @@ export class FunctionState {
   readonly namespace: string;
   /** `namespace/name`. */
   readonly title: string;
-  readonly troubles: Troubles;
+  readonly troubles: FailureReporter;
   /** Created on demand, because shared memory is never freed. */
   private waitingRoom: WaitingRoom | null = null;
 
@@ -20,7 +20,7 @@ export class FunctionState {
     this.thread = thread;
     this.namespace = namespace;
     this.title = title;
-    this.troubles = new Troubles(title, thread.deps);
+    this.troubles = new FailureReporter(title, thread.deps);
   }
 
   get room(): WaitingRoom {

@@ -14,7 +14,7 @@ export interface GateOwner {
   readonly liveGates: Set<Gate>;
 }
 
-/** Null if the function was removed. */
+/** The gate that currently serves a function. Null if the function was removed. */
 export function liveGateOf({ liveGates: [gate] }: GateOwner): Gate | null {
   return gate ?? null;
 }

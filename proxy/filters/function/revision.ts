@@ -6,7 +6,7 @@
 
 import { demandKey } from '#proxy/common/contract/reports/function-demand.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { Usage } from './demand.ts';
+import { RevisionUsage } from './demand.ts';
 import type { InstanceKey } from './slots.ts';
 import type { ThreadState } from './thread-state.ts';
 import type { SlotQueue } from './slot-queue.ts';
@@ -59,7 +59,7 @@ export class Revision {
   readonly knative: KnativeAddress | null;
   /** `traffic` names the revision, but it does not exist. */
   readonly isLost: boolean;
-  readonly usage: Usage;
+  readonly usage: RevisionUsage;
   /** In order of arrival. */
   readonly waiters = new Set<Waiter>();
   /** Why an instance last rejected a request. Cleared when an instance accepts a request. */
@@ -79,7 +79,7 @@ export class Revision {
     this.upstream = parts.upstream;
     this.concurrency = parts.concurrency;
     this.knative = parts.knative ?? null;
-    this.usage = new Usage(demandKey(state.namespace, parts.name), state.thread.demand);
+    this.usage = new RevisionUsage(demandKey(state.namespace, parts.name), state.thread.demand);
   }
 
   /**

@@ -47,7 +47,7 @@ export class SlotNotifier {
 }
 
 /** The requests that are waiting in this thread. */
-export interface Line {
+export interface WaitingRequests {
   /** Starts all requests that can start. `mayGo` takes the time since which one waits for a shared slot. */
   advance(mayGo: (since: number) => boolean): void;
   /** When the oldest request started to wait for a shared slot; null if none is waiting. */
@@ -59,14 +59,14 @@ export class SlotQueue {
   private readonly words: Int32Array;
   private readonly deps: ThreadDeps;
   private readonly notifier: SlotNotifier;
-  private readonly line: Line;
+  private readonly line: WaitingRequests;
   private isDue = false;
   private hasSteppedBack = false;
 
   constructor(
     key: string,
     { deps, notifier }: { readonly deps: ThreadDeps; readonly notifier: SlotNotifier },
-    line: Line,
+    line: WaitingRequests,
   ) {
     this.words = deps.shared(key, deps.count);
     this.deps = deps;

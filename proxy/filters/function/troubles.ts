@@ -6,7 +6,13 @@ import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 const minuteMs = 60_000;
 
 /** As in "the function is …". */
-export type Trouble = 'unavailable' | 'overloaded' | 'timing out' | 'failing' | 'dropping calls' | 'losing results';
+export type FunctionTrouble =
+  | 'unavailable'
+  | 'overloaded'
+  | 'timing out'
+  | 'failing'
+  | 'dropping calls'
+  | 'losing results';
 
 interface Seen {
   reason: string;
@@ -14,17 +20,17 @@ interface Seen {
   loggedAt: number;
 }
 
-export class Troubles {
+export class FailureReporter {
   private readonly title: string;
   private readonly deps: ThreadDeps;
-  private readonly seen = new Map<Trouble, Seen>();
+  private readonly seen = new Map<FunctionTrouble, Seen>();
 
   constructor(title: string, deps: ThreadDeps) {
     this.title = title;
     this.deps = deps;
   }
 
-  note(trouble: Trouble, reason: string): void {
+  note(trouble: FunctionTrouble, reason: string): void {
     const at = this.deps.now();
     const seen = this.seen.get(trouble) ?? { reason, at, loggedAt: Number.NEGATIVE_INFINITY };
     this.seen.set(trouble, Object.assign(seen, { reason, at }));

@@ -4,9 +4,9 @@
 import { Slots } from './slots.ts';
 import type { Revision, Waiter } from './revision.ts';
 import type { ThreadState } from './thread-state.ts';
-import { SlotQueue, type Line } from './slot-queue.ts';
+import { SlotQueue, type WaitingRequests } from './slot-queue.ts';
 
-export class WaitingRoom implements Line {
+export class WaitingRoom implements WaitingRequests {
   readonly scheduler: SlotQueue;
   readonly slots: Slots;
   private readonly revisions = new Set<Revision>();

@@ -14,7 +14,7 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { isOutage, LoginRefused } from './provider-requests.ts';
 import { openProvider } from './provider.ts';
-import { type Kept, Refreshes } from './refreshes.ts';
+import { type SessionWithCookies, Refreshes } from './refreshes.ts';
 import { oidcAdaptorSchema } from './schema.ts';
 import { type Login, newState, SessionCookies, setCookies } from './session-cookies.ts';
 import type { Session } from './session.ts';
@@ -85,7 +85,7 @@ export const oidcAdaptor = defineFilter({
     );
 
     /** If a session is too long, this drops its UserInfo claims, and then its refresh token. */
-    function keep(whole: Session): Kept | null {
+    function keep(whole: Session): SessionWithCookies | null {
       const plain = whole.idToken === '' ? whole : { ...whole, userInfo: userInfoOf(whole.idToken) };
       const { refresh: _, ...short } = plain;
       for (const session of [whole, plain, short]) {
@@ -126,7 +126,7 @@ export const oidcAdaptor = defineFilter({
     }
 
     async function finishLogin(ctx: RequestContext, query: string, login: Login, ended: string[]): Promise<Result> {
-      let kept: Kept | null;
+      let kept: SessionWithCookies | null;
       try {
         kept = keep(await provider.session(query, login, redirectOf(ctx)));
       } catch (error) {

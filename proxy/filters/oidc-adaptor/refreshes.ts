@@ -5,12 +5,12 @@ import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
 import type { Session } from './session.ts';
 
 /** A session and its `Set-Cookie` values. */
-export interface Kept {
+export interface SessionWithCookies {
   readonly session: Session;
   readonly cookies: readonly string[];
 }
 
-export type RefreshOutcome = Kept | 'refused' | 'unavailable';
+export type RefreshOutcome = SessionWithCookies | 'refused' | 'unavailable';
 
 interface Entry {
   readonly outcome: Promise<RefreshOutcome>;

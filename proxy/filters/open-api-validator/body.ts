@@ -46,7 +46,7 @@ export function bodySchema(
     : headerError('content-encoding', 'must be gzip, or absent');
 }
 
-/** Null if the body exceeds the size limit once it is decompressed. */
+/** Validates a request body. Null if the body exceeds the size limit once it is decompressed. */
 export function bodyErrors(
   sent: Buffer,
   headers: HeaderList,

@@ -22,7 +22,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { claimsOfVerified, claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
 import { bodyError, bodyErrors, bodySchema } from './body.ts';
 import { Schemas } from './json-schema/schemas.ts';
-import { TooCostly, Validation } from './json-schema/validation.ts';
+import { StepLimitExceeded, Validation } from './json-schema/validation.ts';
 import { strictFormats, usualFormats } from './json-schema/values.ts';
 import type { Match } from './operations.ts';
 import { parameterErrors } from './parameters.ts';
@@ -128,7 +128,8 @@ class OpenApiValidator implements FilterInstance<Result> {
     try {
       return work(new Validation(this.schemas, bytes));
     } catch (error) {
-      if (!(error instanceof TooCostly || error instanceof EffortError || error instanceof RangeError)) throw error;
+      if (!(error instanceof StepLimitExceeded || error instanceof EffortError || error instanceof RangeError))
+        throw error;
       this.scope.count('too_costly');
       return tooCostly;
     }

@@ -17,7 +17,7 @@ export interface Problem {
   readonly header?: readonly [name: string, value: string];
 }
 
-/** Null without errors. */
+/** The problem details that describe the errors of a request. Null without errors. */
 export function problemOf(errors: readonly RequestError[], status = 400): Problem | null {
   const [first] = errors;
   if (first === undefined) return null;

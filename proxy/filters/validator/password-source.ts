@@ -9,7 +9,7 @@ import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { CustomDataError } from '#proxy/toolkit/shared-data/custom-data.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-schema.ts';
-import { Directory } from './ldap/directory.ts';
+import { LdapDirectory } from './ldap/directory.ts';
 import { usersInData } from './user-lists.ts';
 import type { Verdict } from './verdicts.ts';
 
@@ -26,7 +26,7 @@ export function passwordSource(spec: BasicAuthSpec, scope: FilterScope): Passwor
   const { mode, ldap } = spec;
   if (mode !== 'LDAP') return inFile(usersOf(spec, scope));
   if (ldap === undefined) throw new Error('`basicAuth.ldap` is missing');
-  const directory = new Directory(ldap, scope);
+  const directory = new LdapDirectory(ldap, scope);
   const cacheMs = durationMs(ldap.cacheDuration);
   return (user, password) => async () => {
     const name = await directory.logIn(user, password);

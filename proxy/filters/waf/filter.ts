@@ -185,7 +185,7 @@ class Firewall implements FilterInstance<Result> {
     if (!(outcome instanceof ProxyError)) this.report(summary, outcome, 'detected');
   }
 
-  /** Why the body cannot be inspected, as far as the headers tell; null if it should be read. */
+  /** Why the body cannot be inspected, as far as the headers show; null if it should be read. */
   private gapInHead({ body, headers }: PipelineRequest): InspectionGap | null {
     if (body === null) return null;
     const { maxBodySize, refusesUninspected } = this.rules;

@@ -22,7 +22,7 @@ export interface ModuleUse {
 
 const loaded = new Map<string, WeakRef<LoadedModule>>();
 
-/** Undefined if this thread does not have the module with that digest. */
+/** Looks up a loaded module. Undefined if this thread does not have the module with that digest. */
 export function loadedModule(use: ModuleUse): LoadedModule | undefined {
   return loaded.get(keyOf(use, hexOf(use.digest ?? '')))?.deref();
 }

@@ -32,7 +32,7 @@ export function isUrl(code: SourcedText): boolean {
   return typeof code === 'string' && /^[a-z][a-z0-9+.-]*:\/\//i.test(code);
 }
 
-/** Null for a URL and for base64. */
+/** The file or object that holds the module. Null for a URL and for base64. */
 export function sourceOf(code: SourcedText): ValueSource | null {
   if (typeof code !== 'string') return code.valueFrom;
   return isUrl(code) || isEncodedModule(code) || code.length > 1024 ? null : { file: code };

@@ -1,7 +1,7 @@
 import { type ClientMemory, ClientTable } from './client-table.ts';
-import type { Counters, RateAlgorithm, Quota } from './rate-algorithm.ts';
+import type { RateCounters, RateAlgorithm, Quota } from './rate-algorithm.ts';
 
-export class ClientLimiters implements Counters {
+export class ClientLimiters implements RateCounters {
   private readonly algorithm: RateAlgorithm;
   private readonly clients: ClientTable;
 

@@ -5,19 +5,19 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { advance } from './allowance.ts';
 import type { FleetCounterTable } from './fleet-counter-table.ts';
 import type { LimiterPolicy } from './limiter.ts';
-import { type Counters, type Quota, refused } from './rate-algorithm.ts';
+import { type RateCounters, type Quota, refused } from './rate-algorithm.ts';
 
 export interface FleetMemory {
   readonly table: FleetCounterTable;
   /** Counts per proxy when the table has no room. */
-  readonly fallback: Counters;
+  readonly fallback: RateCounters;
   readonly onCrowd: () => void;
 }
 
 /** What other proxies have not used is offered again within this time. */
 const redistributionMs = 1000;
 
-export class FleetLimiter implements Counters {
+export class FleetLimiter implements RateCounters {
   private readonly policy: LimiterPolicy;
   private readonly owner: string;
   private readonly memory: FleetMemory;

@@ -1,4 +1,4 @@
-// Tells clients about a limit: `Retry-After` (RFC 6585 4), and `RateLimit` with `RateLimit-Policy`
+// The headers that describe a limit: `Retry-After` (RFC 6585 4), and `RateLimit` with `RateLimit-Policy`
 // (draft-ietf-httpapi-ratelimit-headers-11). The last two are lists, so each limit appends its own item.
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';

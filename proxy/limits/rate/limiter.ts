@@ -10,7 +10,7 @@
 // itself wraps around after 2^32 idle cycles (49 days at 1 ms). Within about one cycle of that moment, a free permit
 // may be refused, which corrects itself.
 
-import { type Counters, type RateAlgorithm, type Quota, refused } from './rate-algorithm.ts';
+import { type RateCounters, type RateAlgorithm, type Quota, refused } from './rate-algorithm.ts';
 
 export const limiterSlots = 4;
 /** Offset of words 2 and 3. */
@@ -116,7 +116,7 @@ export class Permissions implements RateAlgorithm {
   }
 }
 
-export class Limiter implements Counters {
+export class Limiter implements RateCounters {
   private readonly algorithm: RateAlgorithm;
   private readonly state: Int32Array;
 

@@ -21,7 +21,7 @@ export interface RateAlgorithm {
 }
 
 /** A rate with its state. The last two methods refer to the client of the previous take(). */
-export interface Counters {
+export interface RateCounters {
   take(client: string, now: number): number;
   retryAfter(now: number): number;
   quota(now: number): Quota;

@@ -9,7 +9,7 @@ import { FleetLimiter } from './fleet-limiter.ts';
 import { InFlight, type Timers } from './in-flight.ts';
 import { LeakyBucket } from './leaky-bucket.ts';
 import { Limiter, type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
-import { type Counters, type Quota, refused } from './rate-algorithm.ts';
+import { type RateCounters, type Quota, refused } from './rate-algorithm.ts';
 
 export interface LimitSettings extends LimiterPolicy {
   readonly name: string;
@@ -35,7 +35,7 @@ const recentSeconds = 60;
 export class RateLimit {
   readonly settings: LimitSettings;
   private readonly state: Int32Array;
-  private readonly counters: Counters;
+  private readonly counters: RateCounters;
   private readonly inFlight: InFlight | null = null;
   private fleetCounters: FleetCounterTable | null = null;
 
@@ -115,7 +115,7 @@ export class RateLimit {
     this.fleetCounters = null;
   }
 
-  private localCounters(owner: string, deps: LimitDeps): Counters {
+  private localCounters(owner: string, deps: LimitDeps): RateCounters {
     const { settings, state } = this;
     const bucket = settings.burst === undefined ? null : new LeakyBucket(settings, settings.burst);
     if (settings.per !== undefined) {

@@ -170,7 +170,7 @@ export class BudgetTable {
       if (row !== -1) {
         const known = useAt(this.time(), this.useIn(row + cell.used));
         const used = useAt(known[0], total, this.useIn(row + cell.unsent), ...sent);
-        // A new leader may not have heard from everyone yet.
+        // A new leader may not have the reports of all proxies yet.
         for (const { index } of periods) used[index] = Math.max(used[index], known[index]);
         this.cells.set(used, row + cell.used);
         this.cells[row + cell.reservedElsewhere] = Math.max(0, reserved - (counted[budget]?.[1] ?? 0));

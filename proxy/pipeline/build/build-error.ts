@@ -1,6 +1,6 @@
 /** The rest of the change waits while a filter is prepared. */
 export const maxPreparationMs = 10_000;
-export const preparationTimedOut = `the filter was not ready within ${maxPreparationMs / 1000} s`;
+export const preparationTimeoutMessage = `the filter was not ready within ${maxPreparationMs / 1000} s`;
 
 /** The unit cannot be built. `path` locates the fault in its content. */
 export class PipelineBuildError extends Error {

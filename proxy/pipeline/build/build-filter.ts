@@ -8,7 +8,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
 import { SharedTexts } from '#proxy/common/primitives/text/shared-texts.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { maxPreparationMs, PipelineBuildError, preparationTimedOut } from './build-error.ts';
+import { maxPreparationMs, PipelineBuildError, preparationTimeoutMessage } from './build-error.ts';
 import { BuiltScope, type FilterValues, type ScopeDeps } from './built-scope.ts';
 import type { FilterDefinition, FilterInstance } from '../filter.ts';
 import { HeldFilter, type UpstreamsByPath } from '../held-filter.ts';
@@ -82,7 +82,7 @@ async function inTime(made: Promise<FilterInstance>, { timer }: ScopeDeps): Prom
   let isLate = false;
   const cancel = timer(maxPreparationMs, () => {
     isLate = true;
-    reject(new Error(preparationTimedOut));
+    reject(new Error(preparationTimeoutMessage));
   });
   // An instance that arrives after the timeout has no owner, so dispose of it.
   made.then((instance) => isLate && instance.dispose?.()).catch(() => undefined);

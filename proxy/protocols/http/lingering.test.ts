@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Lingering } from './lingering.ts';
+import { LingeringClose } from './lingering.ts';
 
 /** Returns the number of periods until the connection is closed, for a client that sends `sent` bytes in each. */
 function periods(sent: (period: number) => number, inRequest: boolean): number {
-  const lingering = new Lingering();
+  const lingering = new LingeringClose();
   let bytes = 0;
   for (let period = 1; ; period++) {
     bytes += sent(period);

@@ -5,7 +5,7 @@
 const maxPeriods = 30;
 const maxSilentPeriods = 5;
 
-export class Lingering {
+export class LingeringClose {
   private periods = 0;
   private silent = 0;
   private seen = 0;

@@ -20,7 +20,7 @@ import { bytesOfRequest } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { MessageParser } from './parser.ts';
 import { RequestBody, type BodySource } from './request-body.ts';
 import { errorHead, framingMode, renderHead, renderTrailers } from '#proxy/protocols/http/response-head.ts';
-import { closeFrame, TunnelDown } from './tunnel.ts';
+import { closeFrame, TunnelToClient } from './tunnel.ts';
 import type { TunnelEnd } from '#proxy/protocols/http/server-context.ts';
 import { acceptableUpgrade } from './upgrade.ts';
 import type { WriteBatch } from '#proxy/protocols/http/write-batch.ts';
@@ -63,7 +63,7 @@ export class ServerExchange implements Exchange, BodySink {
   /** The connection closes after this response. */
   closes = false;
   /** The direction of the tunnel towards the client. Null until a 101 is sent. */
-  down: TunnelDown | null = null;
+  down: TunnelToClient | null = null;
   private readonly owner: ExchangeOwner;
   private readonly minor: number;
   private readonly teTrailers: boolean;
@@ -153,7 +153,7 @@ export class ServerExchange implements Exchange, BodySink {
     this.pauseIfFull(writer);
   }
 
-  private tunnelChunk(down: TunnelDown, data: Buffer): void {
+  private tunnelChunk(down: TunnelToClient, data: Buffer): void {
     if (down.closeSent) {
       this.source?.recycle?.(data);
       return;
@@ -219,7 +219,7 @@ export class ServerExchange implements Exchange, BodySink {
     return still;
   }
 
-  private writeCloseFrame(down: TunnelDown): void {
+  private writeCloseFrame(down: TunnelToClient): void {
     down.closeSent = true;
     this.bytesOut += closeFrame.length;
     this.owner.writer.add(closeFrame);
@@ -326,7 +326,7 @@ export class ServerExchange implements Exchange, BodySink {
     }
     this.status = status;
     this.phase = exchangePhase.responding;
-    this.down = new TunnelDown(this.upgrade, head);
+    this.down = new TunnelToClient(this.upgrade, head);
     this.closes = true;
     this.send(text);
     this.source = body;

@@ -12,14 +12,14 @@ import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { BodyPace } from '#proxy/protocols/http/body-pace.ts';
 import { clock, deadlineIn } from '#proxy/protocols/http/clock.ts';
 import { idleWhenClosing, nextSweep } from '#proxy/protocols/http/limits.ts';
-import { Lingering } from '#proxy/protocols/http/lingering.ts';
+import { LingeringClose } from '#proxy/protocols/http/lingering.ts';
 import { MessageParser } from './parser.ts';
 import type { RequestReader } from './request-reader.ts';
 import { errorHead } from '#proxy/protocols/http/response-head.ts';
 import type { ServerContext, TunnelEnd } from '#proxy/protocols/http/server-context.ts';
 import { exchangePhase, type ServerExchange } from './server-exchange.ts';
 import { resetSocket } from '#proxy/protocols/http/socket-events.ts';
-import { Unsettled } from './unsettled.ts';
+import { UnflushedResponses } from './unsettled.ts';
 import { checksUntilIdle } from './tunnel.ts';
 import type { WriteBatch } from '#proxy/protocols/http/write-batch.ts';
 
@@ -35,12 +35,12 @@ export abstract class ServerLifetime {
   protected readonly parser: MessageParser;
   protected mode: number = mode.open;
   protected exchange: ServerExchange | null = null;
-  protected readonly unsettled = new Unsettled();
+  protected readonly unsettled = new UnflushedResponses();
   requestDone = true;
   protected halfClosed = false;
   /** Bytes that were dropped from the current request body, or while lingering. */
   protected discarded = 0;
-  private lingering: Lingering | null = null;
+  private lingering: LingeringClose | null = null;
   /** When the current wait for the client times out; 0 if there is none. */
   protected deadline: number;
   readonly madeAt: number = clock.now;
@@ -197,7 +197,7 @@ export abstract class ServerLifetime {
   }
 
   private expireLinger(): void {
-    this.lingering ??= new Lingering();
+    this.lingering ??= new LingeringClose();
     if (this.lingering.goesOn(this.discarded, !this.requestDone && !this.halfClosed)) {
       this.deadline = deadlineIn(this.context.limits.lingerTimeout);
     } else if (this.writeDeadline !== 0) {

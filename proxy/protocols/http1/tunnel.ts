@@ -14,7 +14,7 @@ export const checksUntilIdle = 4;
 /** How to ask the client to close: with a Close frame (`frames`), by ending the stream (`end`), or not at all. */
 export type CloseMethod = 'frames' | 'end' | 'none';
 
-export class TunnelDown {
+export class TunnelToClient {
   /** The client was asked to close. Further data from the server is discarded. */
   closeSent = false;
   /** Send the Close frame at the end of the current frame. */

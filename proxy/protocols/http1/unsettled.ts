@@ -4,7 +4,7 @@
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ServerExchange } from './server-exchange.ts';
 
-export class Unsettled {
+export class UnflushedResponses {
   private exchanges: ServerExchange[] | null = null;
 
   add(exchange: ServerExchange): void {

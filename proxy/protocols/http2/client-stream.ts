@@ -48,7 +48,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
   private answered = false;
   private over = false;
 
-  constructor(owner: ClientStreamOwner, id: number, asked: Asked) {
+  constructor(owner: ClientStreamOwner, id: number, asked: StreamRequest) {
     super(owner, id, false);
     this.method = asked.request.method;
     this.body = asked.body;
@@ -60,7 +60,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
     this.headLimits = asked.to.headLimits;
   }
 
-  begin({ request, to }: Asked, scheme: Scheme): void {
+  begin({ request, to }: StreamRequest, scheme: Scheme): void {
     const host = to.host ?? request.authority;
     const size = sendRequest(this.owner.sender, this.id, request, {
       pathPrefix: to.pathPrefix,
@@ -304,7 +304,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
 }
 
 /** A request for a server. */
-export interface Asked {
+export interface StreamRequest {
   readonly request: RequestHead;
   readonly body: Body | null;
   readonly to: Destination;

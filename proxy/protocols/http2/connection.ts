@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net';
 import { deadlineIn } from '#proxy/protocols/http/clock.ts';
-import { Lingering } from '#proxy/protocols/http/lingering.ts';
+import { LingeringClose } from '#proxy/protocols/http/lingering.ts';
 import { ownSocket, resetSocket, type SocketOwner } from '#proxy/protocols/http/socket-events.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { FieldBlock } from './fields/field-block.ts';
@@ -83,7 +83,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner, Window
   resetsSent = 0;
   private replies = 0;
   private lingered = 0;
-  private lingering: Lingering | null = null;
+  private lingering: LingeringClose | null = null;
   /** Received but not processed yet. */
   private readonly waiting: Buffer[] = [];
   private deadline = 0;
@@ -300,7 +300,7 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner, Window
     this.abuseBudget.tick();
     this.windows.sweep(now);
     if (this.deadline !== 0 && now > this.deadline) {
-      this.lingering ??= new Lingering();
+      this.lingering ??= new LingeringClose();
       if (this.lingering.goesOn(this.lingered, false)) this.deadline = deadlineIn(lingerMs);
       else this.destroy(null);
       return false;

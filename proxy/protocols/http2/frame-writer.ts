@@ -21,7 +21,7 @@ const joinBytes = 16 * 1024;
 
 let scratch: Buffer = Buffer.allocUnsafeSlow(scratchBytes);
 let used = 0;
-/** The connection with the last section in `scratch`. */
+/** All connections of a thread write into `scratch`. This writer wrote last, so it can append to its bytes there. */
 const open: { writer: FrameWriter | null } = { writer: null };
 
 export class FrameWriter {

@@ -2,7 +2,7 @@
 
 import { freemem } from 'node:os';
 import { counted, sizeText } from '#proxy/common/primitives/text/wording.ts';
-import type { CacheManager, Usage } from '#proxy/toolkit/cache/store/manager.ts';
+import type { CacheManager, CacheUsage } from '#proxy/toolkit/cache/store/manager.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { type PurgeAnswer, purgeRequest } from '#proxy/common/contract/reports/purge.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
@@ -28,7 +28,7 @@ export function manageCache(
   { cache, runtime }: { readonly cache: CacheManager; readonly runtime: Runtime },
   { log, metrics }: { readonly log: Log; readonly metrics: Metrics },
 ): Disposable {
-  const usage = (): Usage[] => cache.usage().filter(({ unit }) => runtime.units.accepted.has(unit));
+  const usage = (): CacheUsage[] => cache.usage().filter(({ unit }) => runtime.units.accepted.has(unit));
   registerMetrics(metrics, cache, usage);
   runtime.states.add(() => statesOf(cache, usage()));
   const applied = new RecentTexts<PurgeAnswer>(appliedPurgeCharacters);
@@ -58,7 +58,7 @@ function usedMemory(): number {
   return used / Math.min(memoryLimit(), used + freemem());
 }
 
-function* statesOf(cache: CacheManager, usage: readonly Usage[]): Iterable<LiveState & { readonly unit: string }> {
+function* statesOf(cache: CacheManager, usage: readonly CacheUsage[]): Iterable<LiveState & { readonly unit: string }> {
   const common = { kind: 'cache', subject: 'cache' };
   const capacity = sizeText(cache.capacity);
   if (cache.isShrunk) {
@@ -71,7 +71,7 @@ function* statesOf(cache: CacheManager, usage: readonly Usage[]): Iterable<LiveS
   }
 }
 
-function registerMetrics(metrics: Metrics, cache: CacheManager, usage: () => Usage[]): void {
+function registerMetrics(metrics: Metrics, cache: CacheManager, usage: () => CacheUsage[]): void {
   const byPipeline = (stat: 'responses' | 'bytes') => (): Sample[] =>
     usage().map((one) => [{ pipeline: labelOf({ kind: 'pipeline', name: one.unit }) }, one[stat]]);
   metrics.gauge(

@@ -43,7 +43,10 @@ export class NamesInUse {
   }
 }
 
-/** Empty for other kinds, and for content that the data threads will reject too. */
+/**
+ * The DNS names of an upstream's servers.
+ * Empty for other kinds, and for content that the data threads will reject too.
+ */
 export function namesOfUnit(unit: WireUnit): readonly string[] {
   if (unit.kind !== 'upstream') return [];
   // Most upstreams have endpoints instead of servers, and validating thousands of them would delay the start.

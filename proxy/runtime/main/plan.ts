@@ -24,7 +24,7 @@ export interface PlanDeps {
   readonly timer: (ms: number, fn: () => void) => () => void;
 }
 
-export interface Plan {
+export interface UpdatePlan {
   readonly change: UnitChange;
   /** Units that need not be offered to the threads. */
   readonly rejected: readonly Rejection[];
@@ -34,7 +34,7 @@ export interface Plan {
 /** A name that resolves more slowly is delivered later. Until then its upstream has no endpoint. */
 const resolveTimeoutMs = 300;
 
-export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Plan> {
+export async function planChange(change: UnitChange, deps: PlanDeps): Promise<UpdatePlan> {
   const addresses: Record<string, BindAddress> = {};
   const shared: SharedBlock[] = [];
   const rejected: Rejection[] = [];

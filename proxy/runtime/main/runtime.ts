@@ -31,7 +31,7 @@ import { FilterEvents } from './metrics/filter-events.ts';
 import type { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
 import { LiveStates } from './fleet/live-states.ts';
 import { NamesInUse } from './names.ts';
-import { planChange, type Plan, type PlanDeps } from './plan.ts';
+import { planChange, type UpdatePlan, type PlanDeps } from './plan.ts';
 import { PoolMonitor } from './pool-monitor.ts';
 import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
@@ -305,7 +305,7 @@ class MainRuntime implements Runtime {
    * A change that crashes a thread is retried once, because the crash may be unrelated. A unit that crashes a thread
    * again is rejected. If that unit cannot be identified, all units of the change are rejected.
    */
-  private async applyPlan(plan: Plan): Promise<readonly Rejection[]> {
+  private async applyPlan(plan: UpdatePlan): Promise<readonly Rejection[]> {
     const refused = new Map<string, Rejection>();
     const ended = new Set<string | null>();
     const accept = (rejected: readonly Rejection[]): void =>

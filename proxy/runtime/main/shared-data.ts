@@ -15,7 +15,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import { DataFile } from '#proxy/toolkit/shared-data/data-file.ts';
-import type { Replica } from '#proxy/toolkit/shared-data/replica.ts';
+import type { StoreReplica } from '#proxy/toolkit/shared-data/replica.ts';
 import { DataStores, type Store } from '#proxy/toolkit/shared-data/stores.ts';
 import { changes, DataLimitError } from '#proxy/toolkit/shared-data/table.ts';
 import type { Runtime } from './runtime.ts';
@@ -131,7 +131,7 @@ function titleOf({ unit, filter }: DataOwner): string {
 }
 
 function registerMetrics(metrics: Metrics, stores: DataStores, used: () => Store[]): void {
-  const byFilter = (read: (replica: Replica) => number) => (): Sample[] =>
+  const byFilter = (read: (replica: StoreReplica) => number) => (): Sample[] =>
     used().map(({ owner: { unit, filter }, replica }) => [
       { pipeline: labelOf({ kind: 'pipeline', name: unit }), filter },
       read(replica),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { preparationTimedOut } from '#proxy/pipeline/build/build-error.ts';
+import { preparationTimeoutMessage } from '#proxy/pipeline/build/build-error.ts';
 import { reject } from '#proxy/runtime/worker/read-unit.ts';
 import { UnitTable } from './unit-table.ts';
 
@@ -14,7 +14,7 @@ function retriesAfter(message: string, hashes: readonly string[]): number[] {
 }
 
 it('tries each version of a filter three times if its build times out', () => {
-  expect(retriesAfter(preparationTimedOut, ['a', 'a', 'a', 'b'])).toEqual([1, 1, 0, 1]);
+  expect(retriesAfter(preparationTimeoutMessage, ['a', 'a', 'a', 'b'])).toEqual([1, 1, 0, 1]);
 });
 
 it('does not retry an invalid filter', () => {

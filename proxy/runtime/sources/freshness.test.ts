@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { logTo } from '#proxy/common/process/log.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { type Freshness, keepMs, openFreshness } from './freshness.ts';
+import { type ConfigFreshness, keepMs, openFreshness } from './freshness.ts';
 
 class World {
   readonly clock = new FakeClock();
   readonly lines: string[] = [];
 
-  start(dir: string): Promise<Freshness> {
+  start(dir: string): Promise<ConfigFreshness> {
     return openFreshness({
       dir,
       wallClock: () => this.clock.now(),

@@ -20,17 +20,17 @@ export interface FreshnessOptions {
 export const keepMs = 60_000;
 
 /** Resolves once the stored time has been read. */
-export async function openFreshness(options: FreshnessOptions): Promise<Freshness> {
+export async function openFreshness(options: FreshnessOptions): Promise<ConfigFreshness> {
   const file = options.dir === '' ? '' : path.join(options.dir, 'units.as-of');
   const kept = file === '' ? null : await readTime(file);
   if (kept !== null) {
     const asOf = new Date(kept).toISOString();
     options.log.info({ asOf }, 'time at which an operator last confirmed the units on disk');
   }
-  return new Freshness(options, file, kept);
+  return new ConfigFreshness(options, file, kept);
 }
 
-export class Freshness implements AsyncDisposable {
+export class ConfigFreshness implements AsyncDisposable {
   private readonly options: FreshnessOptions;
   private readonly file: string;
   private last: number | null;

@@ -78,7 +78,7 @@ const gatherTimeoutMs = 1_500;
 export class ThreadGroup implements AsyncDisposable {
   /** Number of thread restarts since the process started. */
   restarts = 0;
-  /** Handlers for the messages that filters send to the main thread with `tell`, by subject. */
+  /** Handlers for the messages that filters send to the main thread with `sendToMain`, by subject. */
   readonly listeners = new Map<string, (value: never) => void>();
   private readonly options: ThreadGroupOptions;
   private readonly threads: Thread[];

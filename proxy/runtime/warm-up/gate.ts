@@ -1,5 +1,5 @@
 // The main thread's side of the warm-up: keeps a new proxy unready while its data threads warm up. That begins once
-// the first units are served, because they tell which protocols are needed.
+// the first units are served, because they show which protocols are needed.
 
 import { compileEagerly, holdYoungGeneration } from '#proxy/common/process/engine-flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';

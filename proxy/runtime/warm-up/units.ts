@@ -5,7 +5,7 @@ import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import type { TlsContent, UnitContent, UnitKind } from '#proxy/common/contract/units/units.ts';
 
 /** One of the gateways that warm-up requests pass through. */
-export interface Hop {
+export interface WarmUpGateway {
   readonly kind: 'HTTPServer' | 'Ingress';
   /** The loopback address of both the listener and its server. */
   readonly address: string;
@@ -27,11 +27,11 @@ const tls: TlsContent = {
   defaultCertificate: null,
 };
 
-export function unitName(kind: UnitKind, hop: Hop): string {
+export function unitName(kind: UnitKind, hop: WarmUpGateway): string {
   return `${kind}/${hop.kind}/_warm-up/${warmUpHost}`;
 }
 
-export function warmUpUnits(hop: Hop): WireUnit[] {
+export function warmUpUnits(hop: WarmUpGateway): WireUnit[] {
   const { address, serverPort: port, usesTls } = hop;
   const isIngress = hop.kind === 'Ingress';
   const unit = <K extends UnitKind>(kind: K, content: UnitContent<K>): WireUnit => {

@@ -25,7 +25,7 @@ import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
 import type { ThreadStart } from '#proxy/runtime/worker/thread-settings.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { WarmUpPeers } from './peers.ts';
-import { type Hop, unitName, warmUpUnits } from './units.ts';
+import { type WarmUpGateway, unitName, warmUpUnits } from './units.ts';
 
 export interface WarmUpRequest {
   readonly usesTls: boolean;
@@ -73,7 +73,7 @@ export async function warmUp({ usesTls, maxMs, maxRequests }: WarmUpRequest, dep
 }
 
 /** Starts a data plane, and returns the port that the system chose for its listener. */
-async function openHop(hop: Hop, deps: WarmUpDeps, cleanup: AsyncDisposableStack): Promise<number> {
+async function openHop(hop: WarmUpGateway, deps: WarmUpDeps, cleanup: AsyncDisposableStack): Promise<number> {
   let port = 0;
   const plane = deps.startPlane(deps.start, () => ({
     transport: (_content, { address }) => void (port = address.port),

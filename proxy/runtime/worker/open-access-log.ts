@@ -5,7 +5,8 @@ import type { CollectorClient } from '#proxy/telemetry/otlp/collector-client.ts'
 import type { Log } from '#proxy/common/process/log.ts';
 import { addToCell, type SeriesHandle, threadCell } from '#proxy/common/process/metrics/series.ts';
 import { AccessLog, type AccessLogFormat } from '#proxy/telemetry/access-log/access-log.ts';
-import { type LogExport, LogExporter } from '#proxy/telemetry/access-log/access-log-export.ts';
+import type { LogExport } from '#proxy/telemetry/access-log/access-log-export-types.ts';
+import { LogExporter } from '#proxy/telemetry/access-log/access-log-export.ts';
 import type { AccessLogTuning } from '#proxy/telemetry/access-log/access-log-settings.ts';
 import { LogRotation } from '#proxy/telemetry/access-log/log-rotation.ts';
 import { LogWriter } from '#proxy/telemetry/access-log/log-writer.ts';

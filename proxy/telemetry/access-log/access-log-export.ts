@@ -2,22 +2,11 @@
 // the same names and bounds. A request only queues its line; it is parsed and encoded with its batch.
 
 import { accessLogLimits } from '#proxy/common/contract/units/access-log.ts';
-import type { Collector } from '#proxy/common/contract/units/collector.ts';
 import { type ExportParts, ExportQueue } from '#proxy/telemetry/otlp/export-queue.ts';
 import { QueueShares } from '#proxy/common/process/queue-shares.ts';
 import type { TextBytes } from '#proxy/common/process/metrics/text-bytes.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
-
-export interface LogExport {
-  readonly collector: Collector;
-  /** Attributes that name this proxy. */
-  readonly resource: Readonly<Record<string, string>>;
-}
-
-export interface QueuedLine {
-  readonly json: string;
-  readonly isSampled: boolean;
-}
+import type { LogExport, QueuedLine } from './access-log-export-types.ts';
 
 type Parts = LogExport & Pick<ExportParts<QueuedLine>, 'client' | 'counted' | 'troubled'>;
 

@@ -12,7 +12,7 @@ export type ExtraFields = (line: LogLine, record: RequestRecord) => void;
 
 const quote = fixed('"');
 
-/** Null if there are no fields. */
+/** Compiles the templates of the access log's extra fields. Null if there are no fields. */
 export function compileFields(fields: Readonly<Record<string, string>>, prefix: string): ExtraFields | null {
   const compiled = Object.entries(fields).map(([name, template]) => ({
     start: fixed(`,"${escaped(prefix + name, 'json')}":"`),

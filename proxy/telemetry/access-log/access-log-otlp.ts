@@ -5,7 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { JsonLogsSerializer, ProtobufLogsSerializer } from '@opentelemetry/otlp-transformer';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import { escapeControls } from '#proxy/common/primitives/text/control-characters.ts';
-import type { LogExport, QueuedLine } from './access-log-export.ts';
+import type { LogExport, QueuedLine } from './access-log-export-types.ts';
 
 type LogRecord = Parameters<typeof ProtobufLogsSerializer.serializeRequest>[0][number];
 

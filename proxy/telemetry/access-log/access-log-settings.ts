@@ -20,7 +20,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { oneOf, SettingsError } from '#proxy/common/process/flags.ts';
 import type { AccessLogFormat } from './access-log.ts';
-import type { LogExport } from './access-log-export.ts';
+import type { LogExport } from './access-log-export-types.ts';
 
 /** What a data thread needs besides the destination and the format. */
 export interface AccessLogTuning {

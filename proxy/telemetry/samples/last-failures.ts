@@ -4,7 +4,7 @@
 
 import { shownFailures } from '#proxy/common/contract/reports/seen-requests.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
-import { Recent, type Kept } from './recent.ts';
+import { RecentSamples, type KeptSample } from './recent.ts';
 
 const maxRoutes = 50;
 export const failuresPerSecond = 100;
@@ -12,9 +12,9 @@ export const failuresPerSecond = 100;
 const maxPerSecond = 500;
 
 export class LastFailures {
-  private readonly recent = new Recent(shownFailures);
+  private readonly recent = new RecentSamples(shownFailures);
   /** Failures that have left `recent`, by route, oldest first. */
-  private readonly earlier = new Map<string, Kept>();
+  private readonly earlier = new Map<string, KeptSample>();
   /** The paths, by unit, of the failures that were admitted in the current second. */
   private readonly admitted = new Map<string, Set<number>>();
   private count = 0;
@@ -34,7 +34,7 @@ export class LastFailures {
     return true;
   }
 
-  add(entry: Kept): void {
+  add(entry: KeptSample): void {
     const replaced = this.recent.add(entry);
     // The new failure supersedes the older failure of the same route.
     if (replaced === undefined || isSameRoute(replaced, entry)) return;
@@ -45,11 +45,11 @@ export class LastFailures {
     if (this.earlier.size > maxRoutes) this.earlier.delete(this.earlier.keys().next().value ?? '');
   }
 
-  entries(): Kept[] {
+  entries(): KeptSample[] {
     return [...this.recent.entries, ...this.earlier.values()];
   }
 }
 
-function isSameRoute({ request: a }: Kept, { request: b }: Kept): boolean {
+function isSameRoute({ request: a }: KeptSample, { request: b }: KeptSample): boolean {
   return a.rule === b.rule && a.pathIndex === b.pathIndex && a.owner === b.owner && a.listener === b.listener;
 }

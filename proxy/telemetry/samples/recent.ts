@@ -3,7 +3,7 @@
 import type { SeenRequest } from '#proxy/common/contract/reports/seen-requests.ts';
 import type { Redacted } from './redact.ts';
 
-export interface Kept {
+export interface KeptSample {
   /** A per-thread sequence number, so that a request has the same ID in every list. */
   readonly serial: number;
   /** Monotonic milliseconds. */
@@ -11,8 +11,8 @@ export interface Kept {
   readonly request: Redacted;
 }
 
-export class Recent {
-  readonly entries: Kept[] = [];
+export class RecentSamples {
+  readonly entries: KeptSample[] = [];
   private readonly size: number;
   private next = 0;
 
@@ -21,7 +21,7 @@ export class Recent {
   }
 
   /** Returns the entry that it replaces. */
-  add(entry: Kept): Kept | undefined {
+  add(entry: KeptSample): KeptSample | undefined {
     const replaced = this.entries[this.next];
     this.entries[this.next] = entry;
     this.next = (this.next + 1) % this.size;
@@ -30,7 +30,7 @@ export class Recent {
 }
 
 /** Newest first. `thread` is unique to the thread and its start. */
-export function seenOf(entries: readonly Kept[], thread: string, now: number): SeenRequest[] {
+export function seenOf(entries: readonly KeptSample[], thread: string, now: number): SeenRequest[] {
   return entries
     .toSorted((a, b) => b.serial - a.serial)
     .map(({ serial, at, request }) => ({ id: `${thread}-${serial}`, ageMs: now - at, ...request }));

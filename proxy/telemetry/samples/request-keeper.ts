@@ -14,7 +14,7 @@ import {
 import type { RequestObserver, RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { LastFailures } from './last-failures.ts';
 import { matcherOf, type Matcher } from './matcher.ts';
-import { Recent, seenOf, type Kept } from './recent.ts';
+import { RecentSamples, seenOf, type KeptSample } from './recent.ts';
 import { failureKindOf, redacted } from './redact.ts';
 
 export interface ThreadSample {
@@ -32,7 +32,7 @@ interface Omitted {
 interface Watch {
   readonly matches: Matcher;
   readonly units: ReadonlySet<string> | null;
-  readonly recent: Recent;
+  readonly recent: RecentSamples;
   readonly counts: Omitted & { seen: number; matched: number };
   askedAt: number;
   /** `kept` and `spentMs` cover the current second. */
@@ -106,7 +106,7 @@ export class RequestKeeper implements RequestObserver {
     const watch: Watch = {
       matches: matcherOf(parseFilter(filter)),
       units: units === null ? null : new Set(units),
-      recent: new Recent(shownSamples),
+      recent: new RecentSamples(shownSamples),
       counts: { seen: 0, matched: 0, dropped: 0, skipped: 0 },
       askedAt: now,
       kept: 0,
@@ -160,7 +160,7 @@ export class RequestKeeper implements RequestObserver {
     this.omitted.dropped++;
   }
 
-  private kept(record: RequestRecord, at: number): Kept {
+  private kept(record: RequestRecord, at: number): KeptSample {
     return { serial: this.serial, at, request: redacted(record) };
   }
 }

@@ -9,7 +9,7 @@ import { readTraceparent } from '#proxy/pipeline/trace-context.ts';
 export const formatBits = { 'trace-context': 1, b3: 2, 'b3-multi': 4 } as const satisfies Record<HeaderFormat, number>;
 const { 'trace-context': w3c, b3: single, 'b3-multi': multi } = formatBits;
 
-export interface Incoming {
+export interface IncomingTraceContext {
   /** 32 digits. B3 allows a decision without IDs: both are then ''. */
   readonly traceId: string;
   readonly parentId: string;
@@ -21,7 +21,7 @@ export interface Incoming {
   readonly random?: boolean;
 }
 
-export interface Outgoing {
+export interface OutgoingTraceContext {
   readonly traceId: string;
   readonly isSampled: boolean;
   readonly isDebug: boolean;
@@ -49,7 +49,7 @@ function formatOf(name: string): number {
 }
 
 /** The format `preferred` wins if the request has several. A `tracestate` that does not belong to the result is removed. */
-export function takeIncoming(headers: HeaderList, formats: number, preferred: number): Incoming | null {
+export function takeIncoming(headers: HeaderList, formats: number, preferred: number): IncomingTraceContext | null {
   const b3 = (formats & single ? readSingle(headers) : null) ?? (formats & multi ? readMulti(headers) : null);
   if ((formats & w3c) === 0) return b3;
   const parent = readTraceparent(headers);
@@ -71,19 +71,19 @@ const decisions = new Map([
   ['d', true],
 ]);
 
-function readSingle(headers: HeaderList): Incoming | null {
+function readSingle(headers: HeaderList): IncomingTraceContext | null {
   const [first = '', spanId, decision] = (headers.get('b3') ?? '').split('-', 3);
   return spanId === undefined ? b3Of(undefined, undefined, first) : b3Of(first, spanId, decision);
 }
 
-function readMulti(headers: HeaderList): Incoming | null {
+function readMulti(headers: HeaderList): IncomingTraceContext | null {
   const decision = headers.get('x-b3-flags') === '1' ? 'd' : headers.get('x-b3-sampled');
   // Some tracers print IDs as numbers, without leading zeros.
   const traceId = headers.get('x-b3-traceid')?.padStart(32, '0');
   return b3Of(traceId, headers.get('x-b3-spanid')?.padStart(16, '0'), decision);
 }
 
-function b3Of(traceId: string | undefined, parentId: string | undefined, decision = ''): Incoming | null {
+function b3Of(traceId: string | undefined, parentId: string | undefined, decision = ''): IncomingTraceContext | null {
   const sampled = decisions.get(decision) ?? null;
   const debug = decision === 'd';
   if (traceId === undefined) return sampled === null ? null : { traceId: '', parentId: '', sampled, debug };
@@ -109,7 +109,7 @@ export function removeFormats(headers: HeaderList, formats: number): void {
 const multiNames = ['x-b3-traceid', 'x-b3-spanid', 'x-b3-parentspanid', 'x-b3-sampled', 'x-b3-flags'];
 
 /** The headers must not have these formats yet. */
-export function addFormats(headers: HeaderList, formats: number, trace: Outgoing, spanId: string): void {
+export function addFormats(headers: HeaderList, formats: number, trace: OutgoingTraceContext, spanId: string): void {
   const { traceId, isSampled, isDebug, isRandom } = trace;
   const flags = isRandom ? (isSampled ? '-03' : '-02') : isSampled ? '-01' : '-00';
   if (formats & w3c) headers.appendValid('traceparent', `00-${traceId}-${spanId}${flags}`);

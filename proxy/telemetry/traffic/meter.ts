@@ -16,7 +16,7 @@ import {
   type TrafficRow,
 } from '#proxy/common/contract/reports/traffic.ts';
 import { PastLatency } from './past-latency.ts';
-import { Period, type Code } from './period.ts';
+import { TrafficPeriod, type Code } from './period.ts';
 
 /** One request, one filter run or one upstream attempt. */
 export interface Sample {
@@ -63,8 +63,8 @@ export class TrafficMeter {
   private steps = noSteps;
   private used = 0;
   /** The period of the last request, and the previous period. */
-  private period: Period | null = null;
-  private previous: Period | null = null;
+  private period: TrafficPeriod | null = null;
+  private previous: TrafficPeriod | null = null;
   private past: PastLatency | null = null;
   /** The totals exclude the columns of the last step. */
   private totalRequests = 0;
@@ -92,7 +92,7 @@ export class TrafficMeter {
     this.durationMs += sample.durationMs;
     this.bytesIn += sample.bytesIn;
     this.bytesOut += sample.bytesOut;
-    const period = (this.period ??= new Period(sample.code));
+    const period = (this.period ??= new TrafficPeriod(sample.code));
     period.addCode(sample.code);
     if (sample.bucket >= 0) period.addDuration(sample.bucket);
   }

@@ -3,7 +3,7 @@
 
 import { bucketCount, bucketsOf, histogramOf } from '#proxy/common/contract/reports/histogram.ts';
 import { historyMinutes } from '#proxy/common/contract/reports/traffic.ts';
-import type { Period } from './period.ts';
+import type { TrafficPeriod } from './period.ts';
 
 const groupSize = 8;
 const groupCount = bucketCount / groupSize;
@@ -18,7 +18,7 @@ export class PastLatency {
   }
 
   /** Replaces what was kept for this minute. */
-  keep(minute: number, period: Period): void {
+  keep(minute: number, period: TrafficPeriod): void {
     const groups = new Map<number, number>();
     for (const [bucket, count] of bucketsOf(histogramOf((counts) => period.addDurationsTo(counts)))) {
       const group = Math.floor(bucket / groupSize);

@@ -11,7 +11,7 @@ const maxListed = 32;
 export const maxStatusCodes = 48;
 const noCounts = new Uint32Array(0);
 
-export class Period {
+export class TrafficPeriod {
   /** The buckets of the first requests; null once `counts` has taken over. */
   private listed: number[] | null = null;
   private counts = noCounts;

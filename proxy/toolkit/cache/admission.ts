@@ -13,7 +13,7 @@ import {
   millisecondsOf,
   noDirectives,
 } from './fields.ts';
-import { cacheableByDefault, type Control, freshnessOf, type Timing } from './freshness.ts';
+import { cacheableByDefault, type CacheDirectives, freshnessOf, type Timing } from './freshness.ts';
 import type { CachePolicy } from './policy.ts';
 import type { StoredResponse } from './store/records.ts';
 import type { CacheRequest } from './request.ts';
@@ -99,7 +99,7 @@ export function admit(head: ResponseHead, length: number, circumstances: Circums
   };
 }
 
-function controlOf(headers: HeaderList, policy: CachePolicy): Control {
+function controlOf(headers: HeaderList, policy: CachePolicy): CacheDirectives {
   if (policy.ignoreServerCacheControl) return { directives: noDirectives, areExclusive: true };
   const targeted = cdnDirectivesOf(headers);
   if (targeted !== null) return { directives: targeted, areExclusive: true };

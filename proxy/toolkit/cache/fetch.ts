@@ -13,8 +13,8 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 import { admit, type Admitted, completed, type Refusal, updated } from './admission.ts';
 import { etagOf } from './fields.ts';
-import type { Flight } from './store/flights.ts';
-import { Forward, type Requester } from './forward.ts';
+import type { PendingFetch } from './store/flights.ts';
+import { CacheForward, type Requester } from './forward.ts';
 import { coversError } from './freshness.ts';
 import { RecordedBody } from './recorded-body.ts';
 import type { Entry } from './store/records.ts';
@@ -25,7 +25,7 @@ interface Occasion {
   readonly stale: Entry | null;
   /** The `fwd` of Cache-Status. */
   readonly reason: string;
-  readonly flight: Flight;
+  readonly flight: PendingFetch;
   readonly hasLease: boolean;
   readonly inBackground: boolean;
 }
@@ -38,7 +38,7 @@ const bodyShare = 1 / 20;
 /** RFC 5861 4. */
 const serverErrors: ReadonlySet<number> = new Set([500, 502, 503, 504]);
 
-export class Fetch extends Forward {
+export class Fetch extends CacheForward {
   private readonly occasion: Occasion;
   /** A copy, because later filters may change the request before the response is complete. */
   private readonly headers: HeaderList;

@@ -35,7 +35,7 @@ export interface Requester {
   report(event: CacheEvent, headers: HeaderList | null, parameters: string): void;
 }
 
-export abstract class Forward
+export abstract class CacheForward
   implements Required<Omit<UpstreamCallbacks, 'server' | 'sent' | 'released' | 'dueAt'>>, UpstreamCall
 {
   protected readonly lookup: Requester;
@@ -84,7 +84,7 @@ export abstract class Forward
 const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'QUERY', 'PROPFIND']);
 
 /** A request that neither uses nor fills the cache. */
-export class Bypass extends Forward {
+export class CacheBypass extends CacheForward {
   private readonly reason: string;
 
   constructor(lookup: Requester, reason: string) {

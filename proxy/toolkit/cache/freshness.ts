@@ -18,16 +18,19 @@ export interface Timing {
 export const cacheableByDefault: ReadonlySet<number> = new Set([200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 501]);
 
 /** The server's directives for this cache. */
-export interface Control {
+export interface CacheDirectives {
   readonly directives: Directives;
   /** The directives also override Expires and Pragma. */
   readonly areExclusive: boolean;
 }
 
-/** Null if neither the server nor the policy gives the response a lifetime. */
+/**
+ * Computes how long a response stays fresh.
+ * Null if neither the server nor the policy gives the response a lifetime.
+ */
 export function freshnessOf(
   { status, headers }: ResponseHead,
-  control: Control,
+  control: CacheDirectives,
   { policy, timing }: { readonly policy: CachePolicy; readonly timing: Timing },
 ): Freshness | null {
   const { directives } = control;
@@ -57,7 +60,11 @@ export function freshnessOf(
 }
 
 /** An invalid lifetime is 0. */
-function explicitLifetime(headers: HeaderList, { directives, areExclusive }: Control, date: number): number | null {
+function explicitLifetime(
+  headers: HeaderList,
+  { directives, areExclusive }: CacheDirectives,
+  date: number,
+): number | null {
   if (directives.has('no-cache')) return 0;
   const maxAge = directives.get('s-maxage') ?? directives.get('max-age');
   if (maxAge !== undefined) return millisecondsOf(maxAge) ?? 0;

@@ -14,11 +14,11 @@ import { logsIn } from '#proxy/upstream/connections/logins.ts';
 import type { ClientLink, UpstreamCall, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import { noteHit } from './encoded-hits.ts';
 import { Fetch } from './fetch.ts';
-import { type Flight, flightOf } from './store/flights.ts';
-import { Bypass, type CacheClient, type Forward, type Requester } from './forward.ts';
+import { type PendingFetch, flightOf } from './store/flights.ts';
+import { CacheBypass, type CacheClient, type CacheForward, type Requester } from './forward.ts';
 import { coversError, usability } from './freshness.ts';
 import type { CacheEvent, PoolCache } from './pool-cache.ts';
-import type { Directory, Entry } from './store/records.ts';
+import type { CacheDirectory, Entry } from './store/records.ts';
 import { replyTo } from './reply.ts';
 import { CacheRequest } from './request.ts';
 import { canSend } from './stored-body.ts';
@@ -67,10 +67,10 @@ class Lookup implements Requester, UpstreamCall {
   readonly directoryKey: string;
   waited: number;
   private readonly ctx: RequestContext;
-  private directory: Directory | null = null;
-  private forward: Forward | null = null;
+  private directory: CacheDirectory | null = null;
+  private forward: CacheForward | null = null;
   private waits = 0;
-  private awaited: Flight | null = null;
+  private awaited: PendingFetch | null = null;
   private stopWaiting: (() => void) | null = null;
 
   constructor(cache: PoolCache, { ctx, request, facts }: Subject, client: CacheClient) {
@@ -89,10 +89,10 @@ class Lookup implements Requester, UpstreamCall {
 
   start(): void {
     const { method, body, tunnel } = this.request;
-    if (!this.cache.policy.methods.includes(method)) this.send(new Bypass(this, 'method'));
-    else if (tunnel !== null || (body !== null && body.length !== 0)) this.send(new Bypass(this, 'bypass'));
+    if (!this.cache.policy.methods.includes(method)) this.send(new CacheBypass(this, 'method'));
+    else if (tunnel !== null || (body !== null && body.length !== 0)) this.send(new CacheBypass(this, 'bypass'));
     else if (this.facts.hasPrecondition || this.facts.directives.has('no-store'))
-      this.send(new Bypass(this, 'request'));
+      this.send(new CacheBypass(this, 'request'));
     else this.look();
   }
 
@@ -125,7 +125,7 @@ class Lookup implements Requester, UpstreamCall {
     const now = scope.now();
     const entry = this.find(now);
     if (entry === null) return this.miss(null, this.directory === null ? 'uri-miss' : 'miss', now);
-    if (!canSend(entry.body)) return this.send(new Bypass(this, 'bypass; detail=memory'));
+    if (!canSend(entry.body)) return this.send(new CacheBypass(this, 'bypass; detail=memory'));
     const verdict = usability(entry.record, this.facts.directives, now);
     if (verdict === 'stale' || verdict === 'request') return this.miss(entry, verdict, now);
     if (verdict === 'refresh') this.refresh(entry, now);
@@ -171,7 +171,7 @@ class Lookup implements Requester, UpstreamCall {
   }
 
   /** The last refresh has failed, and it is either recent or the next one is still in progress. */
-  private isOutage(flight: Flight, now: number): boolean {
+  private isOutage(flight: PendingFetch, now: number): boolean {
     const { flights } = this.cache.store;
     const ms = flights.sinceFailure(flight, now);
     return ms < outageMs || (Number.isFinite(ms) && flights.isTaken(flight));
@@ -186,14 +186,14 @@ class Lookup implements Requester, UpstreamCall {
   }
 
   /** Another thread may have finished between the look-up and the lease. If so, this releases the lease again. */
-  private wasReplaced(stale: Entry | null, flight: Flight, now: number): boolean {
+  private wasReplaced(stale: Entry | null, flight: PendingFetch, now: number): boolean {
     if (this.find(now)?.serial === stale?.serial) return false;
     this.cache.store.flights.release(flight);
     return true;
   }
 
   /** Personal and range requests often yield nothing to store, so other requests do not wait for them. */
-  private flight(): Flight {
+  private flight(): PendingFetch {
     const { facts, request } = this;
     const key = facts.keyIn(
       { id: this.directoryKey, vary: this.directory?.vary ?? [] },
@@ -203,7 +203,7 @@ class Lookup implements Requester, UpstreamCall {
     return flightOf(`${facts.personal}\n${facts.hasRange}\n${key}`);
   }
 
-  private wait(flight: Flight): void {
+  private wait(flight: PendingFetch): void {
     const { store, policy, scope } = this.cache;
     const since = scope.now();
     this.waits++;
@@ -227,7 +227,7 @@ class Lookup implements Requester, UpstreamCall {
     return (this.cache.upstream.timeLimit || Number.POSITIVE_INFINITY) - this.waited;
   }
 
-  private send(forward: Forward): void {
+  private send(forward: CacheForward): void {
     this.forward = forward;
     forward.start();
   }

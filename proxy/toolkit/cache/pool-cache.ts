@@ -7,7 +7,7 @@ import type { cacheEvents, MemoryCacheSpec } from './schema.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { type CachePolicy, policyOf } from './policy.ts';
-import type { Directory } from './store/records.ts';
+import type { CacheDirectory } from './store/records.ts';
 import { keyedTarget } from './request.ts';
 import type { CacheStore } from './store/store.ts';
 
@@ -48,7 +48,7 @@ export class PoolCache {
   }
 
   /** Creates or updates the directory for a response. Some servers send Vary only with some variants, so names accumulate. */
-  directoryFor(key: string, names: readonly string[]): Directory {
+  directoryFor(key: string, names: readonly string[]): CacheDirectory {
     const now = this.scope.now();
     const former = this.store.directory(key);
     const retained = former !== null && now - former.writtenAt < varyRetentionMs ? former.vary : [];

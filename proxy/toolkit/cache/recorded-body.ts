@@ -9,7 +9,7 @@ import { holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 import { Pieces } from '#proxy/protocols/exchange/pieces.ts';
 import { hasRoomFor } from './stored-body.ts';
 
-export interface Recorder {
+export interface BodyRecorder {
   /** Called once, unless the source is cancelled. */
   recorded(outcome: Buffer | 'broken' | 'unsuitable'): void;
   /** The client has left during the recording, which continues. */
@@ -20,7 +20,7 @@ export class RecordedBody implements Body, BodySink {
   readonly length: number;
   private readonly source: Body;
   private readonly limit: number;
-  private readonly recorder: Recorder;
+  private readonly recorder: BodyRecorder;
   private readonly held = holdBytes(this);
   private recording: PieceList | null = new PieceList();
   /** Data that the client has not read yet; null once it has cancelled or finished. */
@@ -31,7 +31,7 @@ export class RecordedBody implements Body, BodySink {
   private sourcePaused = false;
   private delivering = false;
 
-  constructor(source: Body, limit: number, recorder: Recorder) {
+  constructor(source: Body, limit: number, recorder: BodyRecorder) {
     this.source = source;
     this.length = source.length;
     this.limit = limit;
@@ -89,7 +89,7 @@ export class RecordedBody implements Body, BodySink {
     this.deliver();
   }
 
-  private stop(outcome: Parameters<Recorder['recorded']>[0]): void {
+  private stop(outcome: Parameters<BodyRecorder['recorded']>[0]): void {
     this.recording = null;
     this.recorder.recorded(outcome);
   }

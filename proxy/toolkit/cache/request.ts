@@ -7,7 +7,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { OriginalRequest } from '#proxy/pipeline/original-request.ts';
 import { type Directives, directivesOf, nameOf, noDirectives } from './fields.ts';
 import type { CachePolicy } from './policy.ts';
-import type { Directory } from './store/records.ts';
+import type { CacheDirectory } from './store/records.ts';
 
 type Role = 'credentials' | 'cookie' | 'key' | 'directives' | 'condition' | 'range' | 'precondition';
 
@@ -88,7 +88,7 @@ export class CacheRequest {
   }
 
   /** The key of the response that these request headers select (RFC 9111 4.1). */
-  keyIn({ id, vary }: Pick<Directory, 'id' | 'vary'>, method: string, headers: HeaderList): string {
+  keyIn({ id, vary }: Pick<CacheDirectory, 'id' | 'vary'>, method: string, headers: HeaderList): string {
     let key = `${id}\n${method}\n${this.variant}`;
     for (const name of vary) {
       key += `\n${name}${this.selectorOf(headers, name)}`;

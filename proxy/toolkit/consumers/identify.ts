@@ -13,7 +13,7 @@ export function consumerWithKey(directory: ConsumerDirectory, key: string): Cons
   return found?.expires !== undefined && Date.now() >= found.expires ? refusals.expiredKey : found?.consumer;
 }
 
-/** Undefined if nothing has been verified. */
+/** Finds the consumer by a token or user that an earlier filter verified. Undefined if nothing has been verified. */
 export function consumerWithIdentity(
   directories: readonly ConsumerDirectory[],
   { verifiedToken, verifiedUser }: PipelineRequest,
@@ -29,7 +29,7 @@ export function consumerWithIdentity(
   return refusals.unlisted;
 }
 
-/** Null if the consumer may pass. */
+/** Refuses a consumer that is disabled or not selected. Null if the consumer may pass. */
 export function accessRefusal({ content }: Consumer, selector: ConsumerSelector): ConsumerRefusal | null {
   if (content.disabled === true) return refusals.disabled;
   if (selector === undefined) return null;

@@ -78,7 +78,7 @@ export class PlanLimits {
     }
     ctx.consumer = consumer;
     if (settle === undefined) return null;
-    // Clients are told of the limit that they will reach first.
+    // The headers describe the limit that the client will reach first.
     let limit = this.announces ? rate?.headers : undefined;
     let left: Quota | undefined = rate?.limiter.quota(now);
     if (this.announces && budgets.tightest !== null && budgets.left <= (left?.remaining ?? Infinity)) {

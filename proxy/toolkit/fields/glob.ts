@@ -10,7 +10,7 @@ type Part =
 
 export type Glob = (text: string) => boolean;
 
-/** Null when a bracket is not closed or a range is not complete. */
+/** Compiles a glob pattern. Null when a bracket is not closed or a range is not complete. */
 export function compileGlob(pattern: string): Glob | null {
   const parts = partsOf(Array.from(pattern));
   return parts === null ? null : (text) => matches(parts, Array.from(text));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { fc } from '#test/support/property.ts';
 import { Batches, maxHeldBytes } from './batches.ts';
-import type { Brokers, Failure, ProduceRequest, ProducerId, RecordBatch } from './brokers.ts';
+import type { KafkaBrokers, Failure, ProduceRequest, ProducerId, RecordBatch } from './brokers.ts';
 
 /** What happens to a request. `unanswered`: it is written, but the response is lost. `silent`: the call takes 30 s. */
 type Fault = 'none' | 'dropped' | 'unanswered' | 'silent' | 'crashed';
@@ -11,7 +11,7 @@ const settled = () => new Promise((resolve) => setImmediate(resolve));
 const messageText = ({ value }: { readonly value: Buffer }): string => value.toString().trimEnd();
 
 /** Brokers that check leaders, sizes and sequence numbers as Kafka does. A key is the number of its partition. */
-class Cluster implements Brokers {
+class Cluster implements KafkaBrokers {
   readonly clock = new FakeClock();
   readonly batches: Batches;
   readonly logs: string[][] = [[], [], []];

@@ -4,7 +4,7 @@
 
 import type { Message, ProduceRequest } from './brokers.ts';
 import { Idempotence, type IdempotenceDeps } from './idempotence.ts';
-import { backoffMs, type Batch, type Done, Partition, type TopicState, type Waiting } from './partition.ts';
+import { backoffMs, type Batch, type Done, Partition, type TopicState, type QueuedMessage } from './partition.ts';
 
 export interface BatchDeps extends IdempotenceDeps {
   readonly timer: (ms: number, fn: () => void) => () => void;
@@ -131,7 +131,7 @@ export class Batches {
     return partition;
   }
 
-  private enqueue(partition: Partition<Topic>, message: Waiting): void {
+  private enqueue(partition: Partition<Topic>, message: QueuedMessage): void {
     partition.add(message);
     this.busy.add(partition);
   }

@@ -45,7 +45,7 @@ export interface Failure {
 }
 
 /** Each call ends in bounded time, and never rejects. */
-export interface Brokers {
+export interface KafkaBrokers {
   /** The partition of a key is this number modulo the number of partitions. */
   hash(key: Buffer): number;
   /** The leader of each partition, or null. `askAnother` skips the broker that responded last. */

@@ -1,10 +1,10 @@
 // Manages the producer ID with which brokers recognise repeated batches. If the brokers provide none, messages are sent
 // without it.
 
-import type { Brokers, ProducerId } from './brokers.ts';
+import type { KafkaBrokers, ProducerId } from './brokers.ts';
 
 export interface IdempotenceDeps {
-  readonly brokers: Brokers;
+  readonly brokers: KafkaBrokers;
   readonly now: () => number;
   /** Called with the reason when messages are sent without a producer ID. */
   readonly onFallback: (reason: string) => void;

@@ -12,7 +12,7 @@ import type { Idempotence } from './idempotence.ts';
 /** Null means that the brokers have the message. */
 export type Done = (error: Error | null) => void;
 
-export interface Waiting extends Message {
+export interface QueuedMessage extends Message {
   readonly size: number;
   readonly since: number;
   readonly done: Done;
@@ -20,7 +20,7 @@ export interface Waiting extends Message {
 
 export interface Batch extends RecordBatch {
   readonly owner: Partition;
-  readonly messages: readonly Waiting[];
+  readonly messages: readonly QueuedMessage[];
   readonly bytes: number;
   readonly since: number;
   producer: ProducerId | null;
@@ -52,7 +52,7 @@ export class Partition<Topic extends TopicState = TopicState> {
   /** Size of the messages that are queued or in flight. */
   bytes = 0;
   private readonly idempotence: Idempotence | null;
-  private waiting: Waiting[] = [];
+  private waiting: QueuedMessage[] = [];
   private batch: Batch | null = null;
   /** Infinity while the batch is in flight. */
   private sendAt = -Infinity;
@@ -69,13 +69,13 @@ export class Partition<Topic extends TopicState = TopicState> {
     this.idempotence = idempotence;
   }
 
-  add(message: Waiting): void {
+  add(message: QueuedMessage): void {
     this.waiting.push(message);
     this.bytes += message.size;
   }
 
   /** Removes the messages that are not in a batch yet. */
-  drain(count = Infinity): Waiting[] {
+  drain(count = Infinity): QueuedMessage[] {
     const messages = this.waiting.splice(0, count);
     this.bytes -= sizeOf(messages);
     return messages;
@@ -193,6 +193,6 @@ export class Partition<Topic extends TopicState = TopicState> {
   }
 }
 
-function sizeOf(messages: readonly Waiting[]): number {
+function sizeOf(messages: readonly QueuedMessage[]): number {
   return messages.reduce((sum, { size }) => sum + size, 0);
 }

@@ -14,7 +14,7 @@ import {
 } from '@platformatic/kafka';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
-import type { Brokers, Failure, ProduceRequest, ProducerId, RecordBatch } from './brokers.ts';
+import type { KafkaBrokers, Failure, ProduceRequest, ProducerId, RecordBatch } from './brokers.ts';
 import { Connections, failureOf, responseOf } from './connections.ts';
 import type { Security } from './security.ts';
 
@@ -46,7 +46,7 @@ const kinds: Readonly<Record<string, Failure['kind']>> = {
   UNSUPPORTED_FOR_MESSAGE_FORMAT: 'idempotence',
 };
 
-export class Producer implements Brokers, Disposable {
+export class Producer implements KafkaBrokers, Disposable {
   private readonly bootstrap: readonly string[];
   private readonly options: ProducerOptions;
   /** Queries have their own connections, so that they do not wait behind batches. */

@@ -19,7 +19,7 @@ export function splitPrefix(prefix: string): { readonly kind: string; readonly s
   return { kind, start };
 }
 
-/** Null for a prefix that names no kind. */
+/** The key of the ConfigMap or Secret that holds a kind of custom data. Null for a prefix that names no kind. */
 export function customDataSource(prefix: string, field: 'configMapKeyRef' | 'secretKeyRef'): ValueSource | null {
   const { kind: key } = splitPrefix(prefix);
   return key === '' ? null : { [field]: { name: customDataName, key } };

@@ -34,7 +34,7 @@ const deletedMark = '.deleted';
 /** Estimated bytes of a tombstone, without its key. All tombstones together are limited to `dataLimits.bytes`. */
 const tombstoneOverhead = 200;
 
-export class Replica {
+export class StoreReplica {
   readonly memory = createTableMemory();
   readonly table = new DataTable(this.memory);
   era = 0;

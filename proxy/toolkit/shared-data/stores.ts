@@ -11,7 +11,7 @@ import {
   type TableRequest,
 } from '#proxy/common/contract/reports/shared-data.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
-import { Replica, type ReplicaDeps } from './replica.ts';
+import { StoreReplica, type ReplicaDeps } from './replica.ts';
 
 export interface SavedStore extends DataOwner {
   readonly era: number;
@@ -27,7 +27,7 @@ export interface StoresDeps extends ReplicaDeps {
 
 export interface Store {
   readonly owner: DataOwner;
-  readonly replica: Replica;
+  readonly replica: StoreReplica;
   /** When a filter last requested it or was known to use it. */
   usedAt: number;
   summaryAt: number;
@@ -147,7 +147,7 @@ export class DataStores {
     if (!this.makeRoom(dataLimits.stores, () => true)) {
       return `at most ${dataLimits.stores} filters of a proxy can have shared data`;
     }
-    const replica = new Replica(id, this.deps);
+    const replica = new StoreReplica(id, this.deps);
     const store = { owner, replica, usedAt: this.deps.now(), summaryAt: -Infinity, summaryEra: 0, summaryKey: null };
     this.stores.set(id, store);
     return store;

@@ -66,7 +66,7 @@ export interface BodyBuffer {
 }
 
 /** The blocks of one body. They are taken as its bytes arrive, so that declaring a length reserves nothing. */
-export class Reservation {
+export class BodyReservation {
   private readonly shares: readonly (readonly [counts: BlockCounts, key: string])[];
   private blocks = 0;
 

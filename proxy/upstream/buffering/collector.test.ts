@@ -10,7 +10,7 @@ import { createBodyBuffer, openBodySpace } from '#proxy/runtime/threads/body-buf
 import { Draw } from '#test/conformance/http/draw.ts';
 import { BodyProbe } from '#test/support/harness/body-probe.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { bodyBufferLimits, Reservation } from './body-space.ts';
+import { bodyBufferLimits, BodyReservation } from './body-space.ts';
 import { BodyCollector } from './collector.ts';
 import { StoredBody } from './stored-body.ts';
 
@@ -33,7 +33,7 @@ function setUp(bodyBufferDir = folder) {
     const collector = new BodyCollector(source, buffer, '192.0.2.1');
     return { collector, outcome: new Promise<Body | ProxyError>((resolve) => collector.begin(resolve)) };
   };
-  const isFree = (): boolean => new Reservation(buffer, '192.0.2.1').couldHold(mebibyte);
+  const isFree = (): boolean => new BodyReservation(buffer, '192.0.2.1').couldHold(mebibyte);
   return { clock, warnings, buffer, other: openBodySpace(shared, 1, deps), collect, isFree };
 }
 
@@ -145,7 +145,7 @@ it('a body with a length streams on if others fill the space while it is being c
   const { collect, buffer } = setUp();
   const data = randomBytes(900_000);
   const { outcome } = collect(new Upload(data, true, new Draw(1)));
-  expect(new Reservation(buffer, '192.0.2.1').growTo(mebibyte / 2)).toBe(true);
+  expect(new BodyReservation(buffer, '192.0.2.1').growTo(mebibyte / 2)).toBe(true);
   const body = await outcome;
   expect(body).not.toBeInstanceOf(StoredBody);
   expect(!(body instanceof ProxyError) && (await readSlowly(body)).equals(data)).toBe(true);
@@ -154,7 +154,7 @@ it('a body with a length streams on if others fill the space while it is being c
 it('clients and namespaces have their shares over all threads', () => {
   const { buffer, other } = setUp();
   const takes = (namespace: string, client: string, space = buffer.space): boolean =>
-    new Reservation({ space, namespace }, client).growTo(mebibyte);
+    new BodyReservation({ space, namespace }, client).growTo(mebibyte);
   expect([takes('a', '2001:db8::1'), takes('b', '2001:db8::2', other)]).toEqual([true, false]);
   expect([takes('a', '192.0.2.2', other), takes('a', '192.0.2.3')]).toEqual([true, false]);
   expect([takes('b', '192.0.2.3'), takes('c', '192.0.2.4'), takes('d', '192.0.2.5')]).toEqual([true, true, false]);

@@ -13,7 +13,7 @@ import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { HeldBytes, keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { firstPiece, Pieces } from '#proxy/protocols/exchange/pieces.ts';
-import { type BodyBuffer, bodyBufferLimits, Reservation } from './body-space.ts';
+import { type BodyBuffer, bodyBufferLimits, BodyReservation } from './body-space.ts';
 import { ResumedBody } from './resumed-body.ts';
 import { StoredBody } from './stored-body.ts';
 import { TemporaryFile } from './temporary-file.ts';
@@ -41,7 +41,7 @@ export class BodyCollector implements BodySink {
   private readonly held: HeldBytes;
   /** Only for a body that is too large for memory, and while memory is not short. */
   private buffers: WriteBuffers | null = null;
-  private disk: { readonly file: TemporaryFile; readonly reservation: Reservation } | null = null;
+  private disk: { readonly file: TemporaryFile; readonly reservation: BodyReservation } | null = null;
   /** Not null while a write is in progress. */
   private cancelDeadline: (() => void) | null = null;
   private hasEnded = false;
@@ -61,7 +61,7 @@ export class BodyCollector implements BodySink {
   begin(done: Collected): void {
     const { source } = this;
     const isLarge = source.length > bodyBufferLimits.memoryBytes;
-    if (isLarge && !new Reservation(this.buffer, this.client).couldHold(source.length)) {
+    if (isLarge && !new BodyReservation(this.buffer, this.client).couldHold(source.length)) {
       this.buffer.space.deps.count('streamed');
       return done(source);
     }
@@ -171,8 +171,8 @@ export class BodyCollector implements BodySink {
     });
   }
 
-  private createFile(): { file: TemporaryFile; reservation: Reservation } {
-    const reservation = new Reservation(this.buffer, this.client);
+  private createFile(): { file: TemporaryFile; reservation: BodyReservation } {
+    const reservation = new BodyReservation(this.buffer, this.client);
     return { reservation, file: new TemporaryFile(this.buffer.space.deps.folder, () => reservation.release()) };
   }
 

@@ -1,7 +1,7 @@
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { CircuitBreaker } from './circuit-breaker.ts';
 
-/** Null for a closed circuit. */
+/** Describes an open or half-open circuit breaker as a live state. Null for a closed circuit. */
 export function breakerState(breaker: CircuitBreaker, now: number): LiveState | null {
   const { state, policy } = breaker;
   if (state === 'closed') return null;

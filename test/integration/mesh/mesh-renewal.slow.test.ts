@@ -154,7 +154,7 @@ it('loses no request while certificates are renewed and the root is rotated', as
     expect(await renew('stock')).toBe('old root, trusts 2');
     await skipWait('nextFrom');
     expect(await renew('stock')).toBe('new root, trusts 2');
-    // `orders` has never heard of the new root, and has just accepted it in a new connection.
+    // `orders` has never received the new root, and has just accepted it in a new connection.
     expect(await renew('orders')).toBe('new root, trusts 2');
     await skipWait('formerUntil');
     expect([await renew('stock'), await renew('orders')]).toEqual(['new root, trusts 1', 'new root, trusts 1']);

@@ -34,7 +34,7 @@ it('an operator serves and writes the state of a restored API server, including 
   await server.restartWithStore((folder) => cp(folder, backup, { recursive: true }));
   for (const body of ['two', 'three']) await serve(body);
   // Writes as much as a cluster does in a minute. If a restored API server passes the operator's last known version
-  // before the operator asks, it cannot be told from one that was only down.
+  // before the operator asks, it cannot be distinguished from one that was only down.
   const notes = { path: `/api/v1/namespaces/${namespace.name}/configmaps` };
   await namespace.client.request({ ...notes, method: 'POST', body: { metadata: { name: 'notes' } } });
   for (let n = 0; n < 1000; n++) {

@@ -1,4 +1,4 @@
-// The scope of a release: the whole cluster by default, or the stated namespaces. Also how two releases affect each
+// The scope of a release: the whole cluster by default, or the configured namespaces. Also how two releases affect each
 // other.
 
 import { describe, expect, it } from 'vitest';

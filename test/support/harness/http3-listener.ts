@@ -26,7 +26,7 @@ export interface Http3Listener extends TlsListener {
 
 interface Http3Options extends TlsListenerOptions {
   readonly stateDir?: string;
-  /** The listeners that share this set hear each other's reports, as if through an operator. */
+  /** The listeners that share this set receive each other's reports, as if through an operator. */
   readonly fleet?: Set<DataThread>;
 }
 

@@ -10,7 +10,7 @@ export type PlainNode = Omit<GraphNode, 'traffic'>;
 
 export const windows = { '1m': 'm1', '5m': 'm5', '15m': 'm15' } as const;
 
-/** Null if there is no such node, or the viewer may not see it. */
+/** The node with this ID. Null if there is no such node, or the viewer may not see it. */
 export function nodeOf(context: ViewContext, id: string): PlainNode | null {
   const { catalogue, rights } = context;
   // The name of a pool can contain `#`, but a part cannot.

@@ -22,7 +22,7 @@ export function intersect(listener: string, route: readonly string[]): readonly 
   return [...new Set(both)];
 }
 
-/** Null for '', which is any host. */
+/** Converts a hostname of the Gateway API to a host match. Null for '', which is any host. */
 export function hostMatchOf(hostname: string): HostMatch | null {
   if (hostname === '') return null;
   return hostname.startsWith('*.') ? { kind: 'suffix', value: hostname.slice(1) } : { kind: 'exact', value: hostname };

@@ -7,7 +7,7 @@ import { closes, type Finding } from '#operator/resources/validation/finding.ts'
 
 export const ingressBounds = { rules: 1000, paths: 2000, tls: 1000, tlsHosts: 2000 };
 
-/** Empty if the Ingress is within the limits. */
+/** Findings for the size limits that an Ingress exceeds. */
 export function ingressFaults(spec: unknown): Finding[] {
   const { rules, tls } = mappingOf(spec);
   const counts = [

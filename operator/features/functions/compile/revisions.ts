@@ -22,7 +22,7 @@ export const functionRevisions: InputKind<Group<RevisionClaim> | null> = {
   absent: null,
 };
 
-/** Null if the object is not a revision of a function. */
+/** Assigns a ControllerRevision to its function. Null if the object is not a revision of a function. */
 export function revisionClaim({ namespace, name, labels, spec }: TypedObject<'ControllerRevision'>) {
   const owner = labels[functionLabel];
   if (owner === undefined || name !== revisionName(owner, spec.revision)) return null;

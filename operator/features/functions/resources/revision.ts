@@ -19,7 +19,7 @@ export function revisionName(functionName: string, revision: number): string {
   return `${functionName}-${String(revision).padStart(5, '0')}`;
 }
 
-/** 0 if the name is not that of a revision of the function. */
+/** The number in the name of a revision. 0 if the name is not that of a revision of the function. */
 export function revisionNumber(functionName: string, name: string): number {
   const number = Number(/-(\d{5,9})$/.exec(name)?.[1] ?? 0);
   return name === revisionName(functionName, number) ? number : 0;

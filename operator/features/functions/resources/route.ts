@@ -22,7 +22,7 @@ export function routePath({ namespace, name, spec }: Routed): string {
   return spec.route.path ?? (spec.route.hosts.length === 0 ? `/fn/${namespace}/${name}` : '/');
 }
 
-/** The stated hosts, then `<tag>-<host>` for each tag. No duplicates. Empty if the function has no route. */
+/** The configured hosts, then `<tag>-<host>` for each tag. No duplicates. Empty if the function has no route. */
 export function routeHosts({ spec: { route, traffic } }: Pick<Routed, 'spec'>): readonly FunctionHost[] {
   if (route.visibility === 'none') return [];
   if (route.hosts.length === 0) return [{ host: '*', tag: '', field: 'spec.route' }];

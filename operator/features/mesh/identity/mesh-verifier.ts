@@ -10,7 +10,7 @@
 import { isRunner } from '#proxy/common/contract/units/function-unit.ts';
 import { gatewayId, workloadId } from '#proxy/common/contract/mesh-identity.ts';
 import {
-  anyService,
+  anyServiceAudience,
   isSidecar,
   type MeshServiceName,
   podOfMember,
@@ -47,7 +47,9 @@ export function meshVerifier({ others, sidecars, accountsOf }: MeshVerifierOptio
       const claimedPod = podOfMember(asked.name);
       if (pod !== undefined && claimedPod !== null && claimedPod !== pod.name) return null;
       const audience = sidecarAudience(asked);
-      const named = [audience, `mesh/${namespace}/*`, anyService].some((one) => verified.audiences.includes(one));
+      const named = [audience, `mesh/${namespace}/*`, anyServiceAudience].some((one) =>
+        verified.audiences.includes(one),
+      );
       if (pod === undefined ? !named : !isEntitled({ namespace: pod.namespace, serviceAccount })) return null;
       const account = pod === undefined ? accounts[0] : serviceAccount;
       const id = account === undefined ? {} : { meshId: workloadId(namespace, account) };

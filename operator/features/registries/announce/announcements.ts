@@ -16,7 +16,7 @@ import type { ServiceRegistrySpec } from '../resources/service-registry.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import type { Store } from '#operator/control/store.ts';
 import { AnnouncementReconciler } from './reconciler.ts';
-import { emptyPlan, planOf, type AnnouncePolicy, type Plan, type ServiceProblem } from './plan.ts';
+import { emptyPlan, planOf, type AnnouncePolicy, type AnnouncementPlan, type ServiceProblem } from './plan.ts';
 import { identified, registriesOf } from './wanted.ts';
 
 export interface AnnouncementsDeps {
@@ -64,7 +64,7 @@ export class Announcements implements AsyncDisposable {
   private readonly leaving = new Map<string, () => void>();
   private readonly closing = new Set<Promise<unknown>>();
   private readonly stops: readonly (() => void)[];
-  private plan: Plan = emptyPlan;
+  private plan: AnnouncementPlan = emptyPlan;
   private cancelUpdate: (() => void) | null = null;
 
   constructor(deps: AnnouncementsDeps) {

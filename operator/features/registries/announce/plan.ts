@@ -24,7 +24,7 @@ export interface ServiceProblem extends Problem {
   readonly registry: string;
 }
 
-export interface Plan {
+export interface AnnouncementPlan {
   /** By the key of the ServiceRegistry. */
   readonly instances: ReadonlyMap<string, readonly Offered[]>;
   readonly problems: readonly ServiceProblem[];
@@ -34,15 +34,20 @@ export interface Plan {
   readonly namespaces: ReadonlySet<string>;
 }
 
-export const emptyPlan: Plan = { instances: new Map(), problems: [], valid: new Map(), namespaces: new Set() };
+export const emptyPlan: AnnouncementPlan = {
+  instances: new Map(),
+  problems: [],
+  valid: new Map(),
+  namespaces: new Set(),
+};
 
 /** `specOf` is undefined for a registry that is invalid or belongs to another class. */
 export function planOf(
   store: Store,
   specOf: (key: string) => ServiceRegistrySpec | undefined,
-  former: Plan,
+  former: AnnouncementPlan,
   policy?: AnnouncePolicy,
-): Plan {
+): AnnouncementPlan {
   const services = store.list('Service').filter((service) => registriesOf(service).length > 0);
   const slices = Map.groupBy(
     services.length === 0 ? [] : store.list('EndpointSlice'),

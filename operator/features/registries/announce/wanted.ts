@@ -85,7 +85,7 @@ function addressRefused(address: string): Problem {
   return { reason: 'NotAllowed', message: `the address ${address.slice(0, 253)} may not be announced; ${remedy}` };
 }
 
-/** Null if the registry allows the namespace to announce this name. */
+/** Why the namespace may not announce this name. Null if the registry allows it. */
 export function refusalOf({ announce: rules }: ServiceRegistrySpec, namespace: string, name: string): Problem | null {
   const matches = (pattern: string): boolean =>
     pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern;

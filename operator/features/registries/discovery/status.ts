@@ -63,7 +63,7 @@ export function listOf(services: readonly string[]): string {
   return services.length > maxNamesShown ? `${text} and further services` : text;
 }
 
-/** Null if nothing is known about the registry itself. */
+/** The status of a registry as one line. Null if nothing is known about the registry itself. */
 export function registrySummary({ conditions, fields }: ObjectStatus): string | null {
   const ready = conditions.find(({ type }) => type === conditionTypes.ready);
   if (ready === undefined) return null;

@@ -39,7 +39,7 @@ interface Changing {
 
 const nothing: Changed = { versioned: new Set(), live: new Set() };
 
-export class Outgoing {
+export class UnitSender {
   readonly counts = { changes: 0, live: 0 };
   /** The last acknowledged step and version; -1 and `` before the first ack. */
   ackedSeq = -1;

@@ -21,7 +21,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { emptyDigest } from '../views/history.ts';
 import type { LargeUnits } from './large-units.ts';
-import { Outgoing } from './outgoing.ts';
+import { UnitSender } from './outgoing.ts';
 import { Questions } from '../questions.ts';
 import { Rejections } from './rejections.ts';
 import { Reports } from '../reports.ts';
@@ -102,7 +102,7 @@ export class Session {
   private readonly deps: SessionDeps;
   private readonly timers = new Map<'answer' | 'ack' | 'lifetime' | 'token', () => void>();
   private readonly rejections = new Rejections();
-  private readonly outgoing: Outgoing;
+  private readonly outgoing: UnitSender;
   /** The version that the proxy reported. */
   private sentVersion = '';
   private table = new Map<string, string>();
@@ -120,7 +120,7 @@ export class Session {
     this.view = init.view;
     this.outlet = init.outlet;
     this.deps = deps;
-    this.outgoing = new Outgoing({
+    this.outgoing = new UnitSender({
       view: () => this.view,
       large: deps.large,
       minor: () => this.minor,

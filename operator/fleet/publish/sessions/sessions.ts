@@ -19,7 +19,7 @@ import { admittedReport } from '../runner-reports.ts';
 import { Session, sessionTimes, type Dated, type Outlet, type SessionTimes } from './session.ts';
 import { SidecarSessions } from './sidecar-sessions.ts';
 import { roleOf, standingOf, type SessionRole } from './standing.ts';
-import { Unproven } from '../unproven.ts';
+import { FlappingProxies } from '../unproven.ts';
 import type { VerifiedIdentity } from '../verifier.ts';
 import type { View } from '../views/view.ts';
 import { Views } from '../views/views.ts';
@@ -87,7 +87,7 @@ export class Sessions {
   private readonly tickets = new FleetTickets();
   private readonly options: Required<SessionsOptions>;
   private readonly sessions = new Map<string, Session>();
-  private readonly unproven: Unproven;
+  private readonly unproven: FlappingProxies;
   readonly sessionsPerPod: SessionsPerPod<Session>;
   private observer: SessionsObserver | null = null;
   private dated: () => Dated | null = () => null;
@@ -97,7 +97,7 @@ export class Sessions {
   constructor(options: SessionsOptions) {
     const defaults = { clock: systemClock, random: Math.random, times: sessionTimes, maxSessions: 10_000 };
     this.options = { onAcks: () => {}, ...defaults, ...options };
-    this.unproven = new Unproven(this.options.times.ack, this.options.maxSessions);
+    this.unproven = new FlappingProxies(this.options.times.ack, this.options.maxSessions);
     this.reported = new FleetParts(() => this.options.clock.now());
     this.sessionsPerPod = new SessionsPerPod(() => this.options.clock.now());
     this.sidecars = new SidecarSessions({ ...this.options, acked: (units) => this.notify(units) });

@@ -79,7 +79,7 @@ export function countsOf({ cells }: UsageRow): Record<keyof typeof usageCell, nu
   return Object.fromEntries(Object.entries(usageCell).map(([name, at]) => [name, cells[at] ?? 0])) as typeof usageCell;
 }
 
-/** Null without observations. */
+/** The mean of one histogram of the row. Null without observations. */
 export function meanOf({ cells }: UsageRow, histogram: keyof typeof usageHistograms): number | null {
   const { first, bounds } = usageHistograms[histogram];
   const end = first + bounds.length + 1;

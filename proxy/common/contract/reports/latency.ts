@@ -5,7 +5,7 @@ export type Latency = Readonly<Record<'min' | 'mean' | 'max' | keyof typeof perc
 
 const percentiles = { p25: 0.25, p50: 0.5, p75: 0.75, p90: 0.9, p95: 0.95, p98: 0.98, p99: 0.99, p999: 0.999 };
 
-/** Null without requests. */
+/** Summarises a histogram of durations. Null without requests. */
 export function latencyOf(histogram: Histogram): Latency | null {
   const buckets = [...bucketsOf(histogram)];
   const total = buckets.reduce((sum, [, count]) => sum + count, 0);

@@ -41,7 +41,7 @@ export function readKeyPair(certificate: string, key: string): ReadCertificate |
   return isOrdered ? read : { ...read, ordered: text };
 }
 
-/** Null if the text contains certificates and has no other fault. */
+/** Why the text cannot serve as a list of CA certificates. Null if it can. */
 export function authorityFault(text: string): string | null {
   const chain = readChain(text);
   if (typeof chain === 'string') return chain;

@@ -6,7 +6,7 @@
 //   else      ─▶ its tidy form, if the readings of that agree ─▶ its normal form, which has one reading ─▶ 400
 //
 // The readings of a path include those of both forms, so a later change to either form never undoes an earlier
-// decision. Functions here take raw paths without a query, unless stated otherwise. Readings are decoded.
+// decision. Functions here take raw paths without a query, unless noted otherwise. Readings are decoded.
 
 import { decodedPathOf } from './decoded-path.ts';
 import { withSharedBudget } from '../text/regexp.ts';

@@ -74,7 +74,7 @@ export interface FetchMessage {
 }
 
 /** A message and its position in the function's source; 0 = unknown. */
-export interface Located {
+export interface LocatedMessage {
   readonly text: string;
   readonly line: number;
   readonly column: number;
@@ -82,7 +82,7 @@ export interface Located {
   readonly callers?: readonly (readonly [number, number])[];
 }
 
-export interface LogMessage extends Located {
+export interface LogMessage extends LocatedMessage {
   readonly type: 'log';
   readonly level: LogLevel;
   readonly event: 'output' | 'error';
@@ -156,7 +156,7 @@ export type FromWorker =
   | LogMessage
   | { readonly type: 'loading' }
   | { readonly type: 'loaded' }
-  | { readonly type: 'loadFailed'; readonly fault: Located }
+  | { readonly type: 'loadFailed'; readonly fault: LocatedMessage }
   /** `done`: the call has no work left. Otherwise a `done` message follows. */
   | { readonly type: 'answer'; readonly id: number; readonly answer: Answer; readonly done: boolean }
   | { readonly type: 'failed'; readonly id: number; readonly failure: RunnerFailure; readonly detail: string }

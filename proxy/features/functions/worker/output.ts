@@ -6,7 +6,7 @@ import { Writable } from 'node:stream';
 import { inspect } from 'node:util';
 import type { LogLevel } from '#proxy/common/process/log.ts';
 import { unread } from './bodies.ts';
-import type { Located, LogMessage, Post } from './messages.ts';
+import type { LocatedMessage, LogMessage, Post } from './messages.ts';
 
 /** The function's module has a URL of this scheme, which stack traces show. */
 export const sourceScheme = 'function:';
@@ -88,7 +88,7 @@ export class Output {
     return admitted;
   }
 
-  private send(located: Located, level: LogLevel, event: LogMessage['event'], requestId = ''): void {
+  private send(located: LocatedMessage, level: LogLevel, event: LogMessage['event'], requestId = ''): void {
     const { dropped } = this;
     this.dropped = 0;
     this.post({
@@ -104,7 +104,7 @@ export class Output {
 }
 
 /** Anything can be thrown, even a value that throws when it is read. */
-export function faultOf(error: unknown): Located {
+export function faultOf(error: unknown): LocatedMessage {
   try {
     if (error instanceof LocatedError) return { text: error.message, line: error.line, column: 0 };
     if (!(error instanceof Error))
@@ -117,7 +117,7 @@ export function faultOf(error: unknown): Located {
   }
 }
 
-export function placeOf(stack: string): Omit<Located, 'text'> {
+export function placeOf(stack: string): Omit<LocatedMessage, 'text'> {
   const [[line, column] = [0, 0], ...callers] = Array.from(
     stack.matchAll(frame),
     (at) => [Number(at[1]), Number(at[2])] as const,

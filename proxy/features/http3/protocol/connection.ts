@@ -15,7 +15,7 @@ import type { ServerStream } from '#proxy/protocols/http2/server-stream.ts';
 import { ClientStreams } from './client-streams.ts';
 import { ConnectionError, errorCode, frameType, varints } from './frames.ts';
 import type { QuicConnection } from './quic-connection.ts';
-import { Outgoing } from './outgoing.ts';
+import { StreamWriter } from './outgoing.ts';
 import { ReceiveWindows } from './receive-windows.ts';
 import { type RequestOwner, RequestStream } from './request-stream.ts';
 
@@ -42,7 +42,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   private readonly requests = new Map<number, RequestStream>();
   private readonly clientStreams: ClientStreams;
   private readonly controlId: number;
-  private readonly control: Outgoing;
+  private readonly control: StreamWriter;
   private scheduled: RequestStream[] = [];
   /** Finished exchanges, which are reported to logs and metrics after their packets are sent. */
   private unsettled: ServerStream[] = [];
@@ -65,7 +65,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     this.deadline = deadlineIn(context.keepAliveTimeout);
     this.clientStreams = new ClientStreams(quic, () => this.countIdleFrame());
     this.controlId = quic.open();
-    this.control = new Outgoing(quic, this.controlId);
+    this.control = new StreamWriter(quic, this.controlId);
     if (this.controlId === -1) {
       this.end(errorCode.generalProtocolError, new ProxyError('BadRequest', 'the client allows no control stream'));
       return;

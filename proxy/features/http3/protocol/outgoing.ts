@@ -8,7 +8,7 @@ import type { QuicConnection } from './quic-connection.ts';
 const writeBytes = 32 * 1024;
 const dataHeadBytes = 5;
 
-export class Outgoing {
+export class StreamWriter {
   /** The stream ends after the queued frames. */
   last = false;
   /** QUIC has accepted the end, or the stream was reset. */

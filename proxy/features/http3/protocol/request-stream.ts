@@ -28,7 +28,7 @@ import type { Stream } from '#proxy/protocols/http2/stream.ts';
 import { defaultUrgency, urgencyOf } from '#proxy/protocols/http2/urgency.ts';
 import { ConnectionError, errorCode, FrameReader, type FrameSink, frameType, isKnownFrame } from './frames.ts';
 import type { QuicConnection } from './quic-connection.ts';
-import { Outgoing } from './outgoing.ts';
+import { StreamWriter } from './outgoing.ts';
 import { QpackDecoder, QpackEncoder } from './qpack.ts';
 import type { ReceiveWindows } from './receive-windows.ts';
 
@@ -75,7 +75,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   readonly encoder = encoder;
   readonly sender: BlockSender = this;
   readonly id: number;
-  readonly outgoing: Outgoing;
+  readonly outgoing: StreamWriter;
   readonly reader = new FrameReader(this);
   exchange: ServerStream | null = null;
   /** The growth of the receive window. Null for small bodies and for clients nearby. */
@@ -104,7 +104,7 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   constructor(connection: RequestOwner, id: number) {
     this.connection = connection;
     this.id = id;
-    this.outgoing = new Outgoing(connection.quic, id);
+    this.outgoing = new StreamWriter(connection.quic, id);
     this.headDeadline = deadlineIn(this.limits.headerTimeout);
   }
 

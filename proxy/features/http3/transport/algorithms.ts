@@ -53,7 +53,7 @@ export function algorithmCodes(content: TlsContent): number[] {
   return [...new Set([...allowed, initialSuite]), ...chosen.map(([code]) => code)];
 }
 
-/** Null if the client's share is invalid. */
+/** Performs the server's side of the TLS key exchange. Null if the client's share is invalid. */
 export function exchangeKeys(group: number, share: Buffer): Buffer | null {
   try {
     return Buffer.concat(groups.find(([code]) => code === group)?.[2](share) ?? []);
@@ -111,7 +111,7 @@ const schemes: Readonly<Record<string, readonly [scheme: number, hash: string | 
 
 const signers = new WeakMap<ServedCertificate, Signer | null>();
 
-/** Null if TCP would not serve the certificate either. */
+/** The signer for handshakes with this certificate. Null if TCP would not serve the certificate either. */
 export function signerOf(served: ServedCertificate): Signer | null {
   if (!signers.has(served)) signers.set(served, createSigner(served));
   return signers.get(served) ?? null;
@@ -142,7 +142,7 @@ export function sealTicket(key: Buffer, session: Buffer): Buffer {
   return Buffer.concat([nonce, cipher.update(session), cipher.final(), cipher.getAuthTag()]);
 }
 
-/** Null if the ticket was not sealed with this key. */
+/** Decrypts a session ticket. Null if the ticket was not sealed with this key. */
 export function openTicket(key: Buffer, ticket: Buffer): Buffer | null {
   try {
     const cipher = createDecipheriv('aes-256-gcm', key, ticket.subarray(0, nonceBytes), { authTagLength: tagBytes });

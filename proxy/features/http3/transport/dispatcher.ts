@@ -13,12 +13,12 @@ import type { Endpoint } from './endpoint.ts';
 import { reception } from './module.ts';
 import { kindOf, kinds, nameOfKeys, ownerOf, releasedSecret, releaseNotice, unwrap, wrap } from './peer-packets.ts';
 import { isAlias, PeerRelay } from './peer-relay.ts';
-import type { Peers } from './peers.ts';
+import type { QuicPeers } from './peers.ts';
 import { sharedKeysOf, statelessReset } from './port-keys.ts';
 import { type Datagram, type RelayDeps, ThreadRelay } from './thread-relay.ts';
 
 export interface DispatcherDeps extends RelayDeps {
-  readonly peers: Peers;
+  readonly peers: QuicPeers;
   /** The open dispatchers of this thread. A port that is removed and added again has two while its old connections drain. */
   readonly open: Set<Dispatcher>;
 }
@@ -90,7 +90,7 @@ export class Dispatcher {
     return threads.every((state) => state === threadState.closedForGood);
   }
 
-  /** Lets the other proxies reset the port's connections. The operator would take seconds, so they are also told directly. */
+  /** Lets the other proxies reset the port's connections. The operator would take seconds, so they are notified directly. */
   async releaseSecret(): Promise<void> {
     const { peers } = this.deps;
     const notice = releaseNotice(this.port.secret);

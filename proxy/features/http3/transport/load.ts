@@ -10,7 +10,7 @@ import { createFile } from '#proxy/common/process/atomic-file.ts';
 import { openStats } from '../stats.ts';
 import { systemCallsIfAvailable } from './datagram-sender.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import { Peers } from './peers.ts';
+import { QuicPeers } from './peers.ts';
 import { Http3Port, type PortDeps } from './port.ts';
 
 export type LoadContext = Pick<ThreadContext, 'index' | 'group' | 'shared' | 'stateDir' | 'log' | 'thread'>;
@@ -33,7 +33,7 @@ export async function loadHttp3(context: LoadContext): Promise<Http3> {
   const code = await engine.compile(await readFile(moduleFile));
   const secret = (await storedSecret(context)) ?? group.id;
   if (thread === undefined) throw new Error('HTTP/3 needs a data thread');
-  const peers = new Peers(thread);
+  const peers = new QuicPeers(thread);
   const releases: Promise<void>[] = [];
   let isStopping = false;
   const release = async (dispatcher: Dispatcher): Promise<void> => {

@@ -26,7 +26,7 @@ export interface Peer {
 const keepPeersMs = 120_000;
 export const maxPeers = fleetTopics.quic.maxKeys;
 
-export class Peers {
+export class QuicPeers {
   private readonly thread: DataThread;
   /** By nameOfKeys(). */
   private readonly byName = new Map<string, Peer>();
@@ -72,7 +72,7 @@ export class Peers {
     this.own.delete(keys.toString('base64url'));
   }
 
-  /** Tells the other threads and the operator that the port with this secret has ended. */
+  /** Notifies the other threads and the operator that the port with this secret has ended. */
   release(secret: Buffer): void {
     if (this.takeSecret(secret, this.thread.deps.now())) this.report();
   }

@@ -1,4 +1,4 @@
-// Tells from the first bytes of an intercepted connection what the client speaks. Whatever is not plainly HTTP counts as
+// Detects from the first bytes of an intercepted connection what the client speaks. Whatever is not plainly HTTP counts as
 // opaque TCP, and so reaches the server unchanged.
 
 import { meshServerNames } from '#proxy/common/contract/mesh-identity.ts';

@@ -41,7 +41,7 @@ export function connectionsByCaller(openAs: OpenAs): ClientTargets {
   };
 }
 
-export class Incoming {
+export class IncomingInterceptor {
   private readonly deps: InterceptionDeps;
   /** Null if the application sees the address of its own Pod. */
   private readonly openAs: OpenAs | null;

@@ -1,4 +1,4 @@
-// Tells a Pod that has only left its Service from one that is gone. A change of a selector or a failing readiness probe
+// Distinguishes a Pod that has only left its Service from one that is gone. A change of a selector or a failing readiness probe
 // withdraws a Pod that still works on its requests, and without a sidecar their answers would arrive.
 
 import { once } from 'node:events';

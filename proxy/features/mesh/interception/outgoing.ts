@@ -29,7 +29,7 @@ interface Dialling {
   readonly to: Address;
 }
 
-export class Outgoing {
+export class OutgoingInterceptor {
   private readonly deps: InterceptionDeps;
 
   constructor(deps: InterceptionDeps) {

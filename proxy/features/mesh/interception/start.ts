@@ -23,10 +23,10 @@ import { SidecarSink } from '../sidecar/sink.ts';
 import { keepCallerAddresses } from './caller-address.ts';
 import { ConnectionTally } from './connection-tally.ts';
 import { Destinations } from './destinations.ts';
-import { connectionsByCaller, Incoming } from './incoming.ts';
+import { connectionsByCaller, IncomingInterceptor } from './incoming.ts';
 import { livenessCheck } from './liveness.ts';
 import { originalDestination } from './original-destination.ts';
-import { Outgoing } from './outgoing.ts';
+import { OutgoingInterceptor } from './outgoing.ts';
 import { adaptToPod } from './pod-sink.ts';
 import { serveProbes } from './probes.ts';
 
@@ -51,7 +51,7 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
   };
   const calls = new CallMetrics(workload, outgoing);
   const tally = new ConnectionTally();
-  const sides = new Map<string, Incoming | Outgoing>();
+  const sides = new Map<string, IncomingInterceptor | OutgoingInterceptor>();
   const keeper = Promise.withResolvers<IdentityKeeper>();
   let uncertified = (): string | null => null;
   const feature: ProxyFeature = {
@@ -62,8 +62,8 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
     },
     thread({ backends, observer }) {
       const deps = { backends, observer, destinations, tally };
-      sides.set(outgoing, new Outgoing({ ...deps, listener: outgoing }));
-      sides.set(incoming, new Incoming({ ...deps, listener: incoming }, openAs));
+      sides.set(outgoing, new OutgoingInterceptor({ ...deps, listener: outgoing }));
+      sides.set(incoming, new IncomingInterceptor({ ...deps, listener: incoming }, openAs));
       return destinations;
     },
   };

@@ -30,7 +30,7 @@ import { readdress } from './redirects.ts';
 import { Registration, unlessWithdrawn, withdrawals } from './registration.ts';
 import { openRegistry } from './registry/open.ts';
 import { byServicePort } from './registry/ports.ts';
-import type { Relayed } from './registry/service-port.ts';
+import type { RelayedConnections } from './registry/service-port.ts';
 import { reportCalls } from './report-calls.ts';
 import type { SidecarSettings } from './settings.ts';
 import { SidecarSink } from './sink.ts';
@@ -56,7 +56,7 @@ export async function startSidecar(settings: SidecarSettings, log: Log): Promise
   const sink = new SidecarSink(settings);
   const outgoing = sidecarListener(service, 'outgoing');
   const calls = new CallMetrics(service);
-  const relayed: Relayed = new Map();
+  const relayed: RelayedConnections = new Map();
   const registration = new Registration(service.name);
   const withdrawn = (): string | null => registration.withdrawal && withdrawals[registration.withdrawal];
   let uncertified = (): string | null => null;

@@ -1,4 +1,4 @@
-// Tells the operator which services this sidecar calls. An idle sidecar sends nothing.
+// Reports to the operator which services this sidecar calls. An idle sidecar sends nothing.
 
 import { type Call, callsOf, callsTopic, maxCallees } from '#proxy/common/contract/reports/mesh-calls.ts';
 import { trafficOf, type TrafficThreads } from '#proxy/runtime/main/fleet/traffic.ts';

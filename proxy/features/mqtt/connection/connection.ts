@@ -27,9 +27,9 @@ import { encodeConnack, encodeFarewell } from '../wire/encode.ts';
 import { Inbox } from '../wire/inbox.ts';
 import { admit, type Admitted, isCurrent, type Login, type Refused, requestedExpiry } from './admission.ts';
 import { type BrokerContext, closeForStore, type Link } from './context.ts';
-import { Outbox } from './outbox.ts';
+import { PacketWriter } from './outbox.ts';
 import { Publisher } from './publisher.ts';
-import { RateWindow } from './rate-window.ts';
+import { PacketRateLimiter } from './rate-window.ts';
 import { Retries } from './retries.ts';
 import { subscribe, unsubscribe } from './subscriptions.ts';
 
@@ -50,13 +50,13 @@ export class Connection implements Receiver {
   readonly #stream: Duplex;
   readonly #peer: Peer;
   readonly #inbox = new Inbox();
-  readonly #outbox: Outbox;
+  readonly #outbox: PacketWriter;
   #link: Link | undefined;
   #login: Login | undefined;
   /** The settings that `#login` was last compared with. */
   #checkedWith: BrokerSettings | undefined;
   #publisher: Publisher | undefined;
-  #publishRate: RateWindow | undefined;
+  #publishRate: PacketRateLimiter | undefined;
   #retries: Retries | undefined;
   #version: Version = 4;
   #bridge = false;
@@ -78,7 +78,7 @@ export class Connection implements Receiver {
     this.#broker = broker;
     this.#stream = stream;
     this.#peer = peer;
-    this.#outbox = new Outbox(stream, broker.scheduler, this);
+    this.#outbox = new PacketWriter(stream, broker.scheduler, this);
     const onEnd = (): void => {
       this.#inputEnded = true;
       this.read();
@@ -298,7 +298,11 @@ export class Connection implements Receiver {
   #isThrottled(size: number): boolean {
     const { settings, counters } = this.#broker;
     if (!settings.clientPublishLimit) return false;
-    const waitMs = (this.#publishRate ??= new RateWindow()).take(settings.clientPublishLimit, size, performance.now());
+    const waitMs = (this.#publishRate ??= new PacketRateLimiter()).take(
+      settings.clientPublishLimit,
+      size,
+      performance.now(),
+    );
     if (waitMs === 0) return false;
     counters.throttled++;
     this.#waiting = true;

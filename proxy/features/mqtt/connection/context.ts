@@ -14,8 +14,8 @@ import type {
 import type { Answer, Message, Session, Store } from '../store/store.ts';
 import { code } from '../wire/codes.ts';
 import type { PublishEncoder } from '../wire/encode-publish.ts';
-import type { Outbox } from './outbox.ts';
-import type { RateWindow } from './rate-window.ts';
+import type { PacketWriter } from './outbox.ts';
+import type { PacketRateLimiter } from './rate-window.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
 
 export interface BrokerContext {
@@ -30,7 +30,7 @@ export interface BrokerContext {
   readonly counters: BrokerCounters;
   readonly scheduler: TurnScheduler;
   readonly encoder: PublishEncoder;
-  readonly connectRate: RateWindow;
+  readonly connectRate: PacketRateLimiter;
   /** The admitted connections by client id. */
   readonly links: Map<string, Link>;
   /** Wills that are due and not stored yet, by client id. The promises never reject. */
@@ -44,7 +44,7 @@ export interface Link {
   readonly broker: BrokerContext;
   readonly client: Client;
   readonly session: Session;
-  readonly outbox: Outbox;
+  readonly outbox: PacketWriter;
   /** The settings that were announced in CONNACK. */
   readonly settings: BrokerSettings;
   readonly connection: {

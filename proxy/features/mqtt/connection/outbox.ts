@@ -16,7 +16,7 @@ const pieceWeight = 32;
 const maxWriteBytes = 64 * 1024;
 const maxUnreadReplies = 1024;
 
-export class Outbox {
+export class PacketWriter {
   /** When the client stopped reading pending data, according to `performance.now`. */
   blockedSince: number | undefined;
   readonly #stream: Writable;

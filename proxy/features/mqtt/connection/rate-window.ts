@@ -1,13 +1,13 @@
-import type { RateLimit } from '../broker-types.ts';
+import type { PacketRateLimit } from '../broker-types.ts';
 
 /** Counts packets and bytes in fixed periods. A packet larger than the limit passes and uses up the following periods. */
-export class RateWindow {
+export class PacketRateLimiter {
   #start = -Infinity;
   #requests = 0;
   #bytes = 0;
 
   /** Counts the packet and returns 0, or returns the milliseconds until the next period. */
-  take(limit: RateLimit, bytes: number, now: number): number {
+  take(limit: PacketRateLimit, bytes: number, now: number): number {
     const periods = Math.floor((now - this.#start) / limit.periodMs);
     if (periods > 0) {
       this.#start = now;

@@ -6,7 +6,7 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 /** In `PRAGMA user_version`. */
 export const formatVersion = 1;
 
-export const damaged = 'it is damaged; restore it from a backup, or move it away to start empty';
+export const damagedFileMessage = 'it is damaged; restore it from a backup, or move it away to start empty';
 
 export const tables = `
   CREATE TABLE sessions (id INTEGER PRIMARY KEY, client TEXT NOT NULL, will TEXT, expiry_seconds REAL NOT NULL, left_at REAL);

@@ -3,7 +3,7 @@
 //
 // Retained messages and persistent sessions are saved. Of any other session, only the will is.
 
-import type { Kept } from '../store/kept.ts';
+import type { SharedMessage } from '../store/kept.ts';
 import type { SessionState, StoreObserver } from '../store/memory-session.ts';
 import { type Entry, qosOf, type Terms } from '../store/outbox.ts';
 import { type Batch, digestOf, op, toJson } from './format.ts';
@@ -17,15 +17,15 @@ export class Journal implements StoreObserver {
   // The objects that are saved in the file, with their row ids. Messages have a reference count instead.
   readonly #sessions = new Map<SessionState, number>();
   readonly #entries = new Map<Entry, number>();
-  readonly #retained = new Set<Kept>();
-  readonly #references = new Map<Kept, number>();
+  readonly #retained = new Set<SharedMessage>();
+  readonly #references = new Map<SharedMessage, number>();
 
   // The unsaved changes. Clients wait for those in `#batch`, so they cannot pile up and need not be merged.
   #batch: Batch = [];
   readonly #changedSessions = new Set<SessionState>();
   /** The id of the entry's session, or 0 if the entry is gone. */
   #changedEntries = new Map<Entry, number>();
-  readonly #changedRetained = new Set<Kept>();
+  readonly #changedRetained = new Set<SharedMessage>();
   readonly #termTexts = new WeakMap<Terms, string>();
 
   constructor(onChange: () => void) {
@@ -59,7 +59,7 @@ export class Journal implements StoreObserver {
     this.#changed();
   }
 
-  retained(kept: Kept, isRetained: boolean): void {
+  retained(kept: SharedMessage, isRetained: boolean): void {
     if (isRetained === this.#retained.has(kept)) this.#changedRetained.delete(kept);
     else this.#changedRetained.add(kept);
     this.#changed();
@@ -84,7 +84,7 @@ export class Journal implements StoreObserver {
     this.#refer(entry.kept);
   }
 
-  adoptRetained(kept: Kept): void {
+  adoptRetained(kept: SharedMessage): void {
     this.#retained.add(kept);
     this.#refer(kept);
   }
@@ -93,7 +93,7 @@ export class Journal implements StoreObserver {
   take(): Batch {
     const batch = this.#batch;
     const entries = this.#changedEntries;
-    const unreferred: Kept[] = [];
+    const unreferred: SharedMessage[] = [];
     this.#batch = [];
     this.#changedEntries = new Map();
     for (const state of this.#changedSessions) this.#writeSession(batch, state);
@@ -151,7 +151,7 @@ export class Journal implements StoreObserver {
   }
 
   /** Increments the message's reference count. Returns true if this is its first reference. */
-  #refer(kept: Kept): boolean {
+  #refer(kept: SharedMessage): boolean {
     const count = this.#references.get(kept) ?? 0;
     this.#references.set(kept, count + 1);
     return count === 0;
@@ -172,7 +172,7 @@ export class Journal implements StoreObserver {
   }
 }
 
-function writeMessage(batch: Batch, { sequence, message }: Kept): void {
+function writeMessage(batch: Batch, { sequence, message }: SharedMessage): void {
   const { topic, payload, qos, retain, expiresAt = null, properties } = message;
   batch.push(
     op.putMessage,

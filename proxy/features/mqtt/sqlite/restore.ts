@@ -1,12 +1,12 @@
 // Fills an empty memory store from its file, and tells the journal which rows the file has.
 
-import { keep, type Kept } from '../store/kept.ts';
+import { keep, type SharedMessage } from '../store/kept.ts';
 import type { SessionState } from '../store/memory-session.ts';
 import type { MemoryStore } from '../store/memory-store.ts';
 import type { Terms } from '../store/outbox.ts';
 import type { MessageProperties, Subscription, Will } from '../store/store.ts';
 import type { StoreFile } from './file.ts';
-import { damaged, digestOf, fromJson, type SavedTerms } from './format.ts';
+import { damagedFileMessage, digestOf, fromJson, type SavedTerms } from './format.ts';
 import type { Journal } from './journal.ts';
 
 /** Returns the sequence number of the latest message. The casts rely on the format's version. */
@@ -29,7 +29,7 @@ export async function restore(file: StoreFile, memory: MemoryStore, journal: Jou
   });
   await file.read('unreleased', ([session, packetId]) => memory.restoreUnreleased(found(sessions, session), packetId));
 
-  const messages = new Map<number, Kept>();
+  const messages = new Map<number, SharedMessage>();
   let lastSequence = 0;
   await file.read('messages', ([sequence, topic, bytes, qos, retain, expiresAt, saved]) => {
     const payload = bytes === null ? Buffer.alloc(0) : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -62,6 +62,6 @@ export async function restore(file: StoreFile, memory: MemoryStore, journal: Jou
 
 function found<T>(rows: ReadonlyMap<number, T>, id: number): T {
   const row = rows.get(id);
-  if (row === undefined) throw new Error(damaged);
+  if (row === undefined) throw new Error(damagedFileMessage);
   return row;
 }

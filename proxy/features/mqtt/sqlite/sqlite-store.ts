@@ -25,7 +25,7 @@ import type {
 } from '../store/store.ts';
 import { Commits } from './commits.ts';
 import { StoreFile } from './file.ts';
-import { damaged, digestOf } from './format.ts';
+import { damagedFileMessage, digestOf } from './format.ts';
 import { restore } from './restore.ts';
 import { DeliveryGate, SqliteSession } from './sqlite-session.ts';
 
@@ -150,7 +150,7 @@ export class SqliteStore implements Store {
   async #fail(error: unknown, file: StoreFile | undefined): Promise<void> {
     const loaded = this.#loaded;
     this.#loaded = undefined;
-    this.#report(`cannot use ${this.#path}: ${error instanceof SyntaxError ? damaged : messageOf(error)}`);
+    this.#report(`cannot use ${this.#path}: ${error instanceof SyntaxError ? damagedFileMessage : messageOf(error)}`);
     loaded?.memory.abandon('unavailable');
     await file?.close();
     if (this.#isDisposed) return;

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { parentPort } from 'node:worker_threads';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { type Batch, damaged, formatVersion, type Rows, statements, tables, type Value } from './format.ts';
+import { type Batch, damagedFileMessage, formatVersion, type Rows, statements, tables, type Value } from './format.ts';
 
 export type Request =
   | { readonly type: 'open'; readonly file: string }
@@ -26,9 +26,9 @@ const maxIdleLogBytes = 16 * 1024 * 1024;
 /** By SQLite's primary result code. */
 const remedies: Readonly<Record<number, string>> = {
   5: 'another process uses it; give each proxy its own --state-dir',
-  11: damaged,
+  11: damagedFileMessage,
   13: 'its disk is full; free some space, or enlarge the volume',
-  26: damaged,
+  26: damagedFileMessage,
 };
 
 function open(file: string) {
@@ -50,7 +50,7 @@ function open(file: string) {
       `it has format ${version} instead of ${formatVersion}; use the release that wrote it, or move it away to start empty`,
     );
   }
-  if (ask('PRAGMA quick_check(1)') !== 'ok') throw new Error(damaged);
+  if (ask('PRAGMA quick_check(1)') !== 'ok') throw new Error(damagedFileMessage);
   // With FULL, a commit returns after the log has reached the disk.
   db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA journal_size_limit = ${maxIdleLogBytes};
     PRAGMA temp_store = MEMORY`);

@@ -4,7 +4,7 @@
 import type { Message, StoreLimits } from './store.ts';
 
 /** One copy of a message, shared by all queues that hold it. */
-export interface Kept {
+export interface SharedMessage {
   readonly message: Message;
   readonly bytes: number;
   /** The position among all messages of the store. */
@@ -24,7 +24,7 @@ export const ENTRY_BYTES = 100;
  */
 const SHARES = { qos0: 0.5, backlog: 0.75, connectedBacklog: 0.8, state: 0.875, live: 1 } as const;
 
-export class Account {
+export class MemoryAccount {
   limits: StoreLimits;
   /** Each message counts once, however many queues hold it. */
   queuedBytes = 0;
@@ -40,18 +40,18 @@ export class Account {
     return this.queuedBytes + this.stateBytes + bytes <= this.limits.maxSessionBytes * SHARES[use];
   }
 
-  hold(kept: Kept): void {
+  hold(kept: SharedMessage): void {
     this.queuedMessages++;
     this.queuedBytes += ENTRY_BYTES + (kept.holders++ === 0 ? kept.bytes : 0);
   }
 
-  release(kept: Kept): void {
+  release(kept: SharedMessage): void {
     this.queuedMessages--;
     this.queuedBytes -= ENTRY_BYTES + (--kept.holders === 0 ? kept.bytes : 0);
   }
 }
 
-export function keep(message: Message, sequence: number): Kept {
+export function keep(message: Message, sequence: number): SharedMessage {
   return { message: copyOf(message), bytes: bytesOf(message), sequence, holders: 0 };
 }
 

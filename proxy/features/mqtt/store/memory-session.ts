@@ -1,12 +1,12 @@
 // A session of the memory store, and a connection's handle to it.
 
-import type { Account, Kept } from './kept.ts';
-import type { Outbox } from './outbox.ts';
+import type { MemoryAccount, SharedMessage } from './kept.ts';
+import type { SessionOutbox } from './outbox.ts';
 import type { Message, OpenRequest, PublishResult, Receiver, Session, Subscription, Will } from './store.ts';
 import type { Subscriber } from './subscriptions.ts';
 
 export interface SessionState {
-  readonly outbox: Outbox;
+  readonly outbox: SessionOutbox;
   readonly subscriptions: Map<string, Subscriber<SessionState>>;
   /** The client of the latest connection. */
   client: Pick<OpenRequest, 'clientId' | 'username' | 'commonName' | 'address'>;
@@ -21,18 +21,18 @@ export interface SessionState {
   ended: boolean;
 }
 
-/** Follows the changes of a memory store, in order to save them. Queues report theirs to `Outbox.onChange`. */
+/** Follows the changes of a memory store, in order to save them. Queues report theirs to `SessionOutbox.onChange`. */
 export interface StoreObserver {
   /** A session has begun or ended, or its client, connection or will has changed. */
   session(state: SessionState, isNew: boolean): void;
   subscription(state: SessionState, filter: string): void;
   unreleased(state: SessionState, packetId: number): void;
-  retained(kept: Kept, isRetained: boolean): void;
+  retained(kept: SharedMessage, isRetained: boolean): void;
 }
 
 /** What a connection needs from the store. */
 export interface SessionHost {
-  readonly account: Account;
+  readonly account: MemoryAccount;
   readonly observer: StoreObserver | undefined;
   subscribe(state: SessionState, subscription: Subscription): boolean;
   unsubscribe(state: SessionState, filter: string): boolean;

@@ -2,7 +2,7 @@
 // synchronous. This file handles the session lifecycle: client id, will and expiry. Messages are in routing.ts.
 // The SQLite store (../sqlite) observes a memory store to save it, and fills a new one through the `restore` methods.
 
-import { Account, bytesOf, copyOf, type Kept } from './kept.ts';
+import { MemoryAccount, bytesOf, copyOf, type SharedMessage } from './kept.ts';
 import {
   MemorySession,
   PACKET_ID_BYTES,
@@ -10,7 +10,7 @@ import {
   type SessionState,
   type StoreObserver,
 } from './memory-session.ts';
-import { Outbox, type OutboxScope } from './outbox.ts';
+import { SessionOutbox, type OutboxScope } from './outbox.ts';
 import { Routing } from './routing.ts';
 import type {
   EndReason,
@@ -56,7 +56,7 @@ export class MemoryStore implements Store {
   readonly #onWill: StoreOptions['onWill'];
   readonly #dueWills: Parameters<StoreOptions['onWill']>[] = [];
   readonly #clock: Clock;
-  readonly #account: Account;
+  readonly #account: MemoryAccount;
   readonly #scope: OutboxScope;
   readonly #routing: Routing;
   readonly #host: SessionHost;
@@ -69,7 +69,7 @@ export class MemoryStore implements Store {
   ) {
     this.#onWill = onWill;
     this.#clock = clock;
-    this.#account = new Account(limits);
+    this.#account = new MemoryAccount(limits);
     this.#scope = { account: this.#account, now: clock.now, onDrop, onFullQueue, mayRead };
     this.#routing = new Routing(this.#scope, (state) => this.#discard(state, 'quotaExceeded'));
     if (observer) this.#routing.retained.onChange = (kept, isRetained) => observer.retained(kept, isRetained);
@@ -169,7 +169,7 @@ export class MemoryStore implements Store {
     (state.unreleased ??= new Set()).add(packetId);
   }
 
-  restoreRetained(kept: Kept): void {
+  restoreRetained(kept: SharedMessage): void {
     this.#routing.retained.set(kept);
   }
 
@@ -202,7 +202,7 @@ export class MemoryStore implements Store {
 
   #create(client: SessionState['client']): SessionState {
     const state: SessionState = {
-      outbox: new Outbox(this.#scope),
+      outbox: new SessionOutbox(this.#scope),
       subscriptions: new Map(),
       client,
       connection: undefined,

@@ -6,7 +6,7 @@
 // A message leaves `waiting` when the socket takes data and the client's Receive Maximum allows it. Retained messages
 // are not queued: a replay reads them one by one, in the place that its subscription has among the waiting messages.
 
-import { ENTRY_BYTES, hasExpired, type Account, type Kept } from './kept.ts';
+import { ENTRY_BYTES, hasExpired, type MemoryAccount, type SharedMessage } from './kept.ts';
 import type { RetainedSearch } from './retained.ts';
 import type { Delivery, Message, QoS, Reader, Receiver, StoreOptions } from './store.ts';
 
@@ -20,7 +20,7 @@ export interface Terms {
 }
 
 export interface Entry {
-  readonly kept: Kept;
+  readonly kept: SharedMessage;
   readonly terms: Terms;
   /** `resend` and `resendRelease` were sent on an earlier connection. `released` awaits PUBCOMP. */
   state: 'waiting' | 'sent' | 'released' | 'resend' | 'resendRelease';
@@ -29,7 +29,7 @@ export interface Entry {
 }
 
 export interface OutboxScope {
-  readonly account: Account;
+  readonly account: MemoryAccount;
   readonly now: () => number;
   readonly onDrop: StoreOptions['onDrop'];
   readonly onFullQueue: StoreOptions['onFullQueue'];
@@ -49,7 +49,7 @@ const STEPS_PER_TURN = 1000;
 /** A connected client with less than this in its outbox is keeping up. */
 const KEEPING_UP_BYTES = 256 * 1024;
 
-export class Outbox {
+export class SessionOutbox {
   readonly #scope: OutboxScope;
   #receiver: Receiver | undefined;
   #reader: Reader | undefined;
@@ -112,14 +112,14 @@ export class Outbox {
     this.#send({ message, qos: 0, retain, packetId: 0, dup: false, identifiers: terms.identifiers });
   }
 
-  add(kept: Kept, terms: Terms): void {
+  add(kept: SharedMessage, terms: Terms): void {
     const entry = this.#hold(kept, terms);
     if (this.idle && this.hasQuota) this.#start(entry);
     else this.#wait(entry);
   }
 
   /** Adds a message that was saved before a restart. The outbox must not be attached. */
-  restore(kept: Kept, terms: Terms, packetId: number, isReleased: boolean): Entry {
+  restore(kept: SharedMessage, terms: Terms, packetId: number, isReleased: boolean): Entry {
     const entry = this.#hold(kept, terms);
     if (packetId === 0) {
       this.#wait(entry);
@@ -326,7 +326,7 @@ export class Outbox {
     return entry;
   }
 
-  #hold(kept: Kept, terms: Terms): Entry {
+  #hold(kept: SharedMessage, terms: Terms): Entry {
     this.#bytes += kept.bytes;
     this.#scope.account.hold(kept);
     const entry: Entry = { kept, terms, state: 'waiting', packetId: 0 };

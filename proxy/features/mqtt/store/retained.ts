@@ -1,25 +1,25 @@
 // The retained messages of the memory store (MQTT 5.0, 3.3.1.3).
 
-import { hasExpired, type Kept } from './kept.ts';
+import { hasExpired, type SharedMessage } from './kept.ts';
 import { LevelIndex } from './level-index.ts';
 import { insert, NODE_BYTES, prune, type Node } from './level-tree.ts';
 import type { Message, StoreLimits } from './store.ts';
 
 /** Yields `undefined` for each node without a match, so that the caller can pause a long search. */
-export type RetainedSearch = Generator<Kept | undefined, void>;
+export type RetainedSearch = Generator<SharedMessage | undefined, void>;
 
 export class RetainedMessages {
-  readonly #root: Node<Kept> = { children: undefined, value: undefined };
-  readonly #index = new LevelIndex<Node<Kept>>();
-  readonly #expiring = new Set<Kept>();
+  readonly #root: Node<SharedMessage> = { children: undefined, value: undefined };
+  readonly #index = new LevelIndex<Node<SharedMessage>>();
+  readonly #expiring = new Set<SharedMessage>();
   count = 0;
   bytes = 0;
   /** No message expires before this time. */
   nextExpiry = Infinity;
-  onChange: ((kept: Kept, isRetained: boolean) => void) | undefined;
+  onChange: ((kept: SharedMessage, isRetained: boolean) => void) | undefined;
 
   /** A message that deletes, or that replaces a message of at least its size, always fits. */
-  fits({ message, bytes }: Kept, limits: StoreLimits): boolean {
+  fits({ message, bytes }: SharedMessage, limits: StoreLimits): boolean {
     if (message.payload.length === 0) return true;
     const levels = message.topic.split('/');
     const old = this.#find(levels)?.value;
@@ -31,7 +31,7 @@ export class RetainedMessages {
   }
 
   /** An empty payload deletes the topic's message. */
-  set(kept: Kept): void {
+  set(kept: SharedMessage): void {
     const { message } = kept;
     if (message.payload.length === 0) return this.#delete(message);
     const levels = message.topic.split('/');
@@ -79,7 +79,7 @@ export class RetainedMessages {
     this.bytes -= prune(this.#root, levels, 0) * NODE_BYTES;
   }
 
-  #forget(kept: Kept | undefined): void {
+  #forget(kept: SharedMessage | undefined): void {
     if (!kept) return;
     this.onChange?.(kept, false);
     this.count--;
@@ -87,14 +87,14 @@ export class RetainedMessages {
     this.#expiring.delete(kept);
   }
 
-  #find(levels: readonly string[]): Node<Kept> | undefined {
-    let node: Node<Kept> | undefined = this.#root;
+  #find(levels: readonly string[]): Node<SharedMessage> | undefined {
+    let node: Node<SharedMessage> | undefined = this.#root;
     for (const level of levels) node = node?.children?.get(level);
     return node;
   }
 }
 
-function* matching(lists: readonly Iterable<Node<Kept>>[], filter: readonly string[]): RetainedSearch {
+function* matching(lists: readonly Iterable<Node<SharedMessage>>[], filter: readonly string[]): RetainedSearch {
   for (const list of lists) {
     for (const { value } of list) yield value && matches(filter, value.message.topic) ? value : undefined;
   }
@@ -107,7 +107,11 @@ function matches(filter: readonly string[], topic: string): boolean {
   return fits && filter.every((level, at) => level === '+' || level === '#' || level === levels[at]);
 }
 
-function* walk(node: Node<Kept>, filter: readonly string[], depth: number): Generator<Kept | undefined, void> {
+function* walk(
+  node: Node<SharedMessage>,
+  filter: readonly string[],
+  depth: number,
+): Generator<SharedMessage | undefined, void> {
   const level = depth >= filter.length && filter.at(-1) === '#' ? '#' : filter[depth];
   yield level === undefined || level === '#' ? node.value : undefined;
   if (level === undefined || !node.children) return;

@@ -2,7 +2,7 @@
 // message has room, so a message is either accepted for all subscribers or refused for all.
 
 import { RANK } from './group.ts';
-import { bytesOf, ENTRY_BYTES, keep, type Kept } from './kept.ts';
+import { bytesOf, ENTRY_BYTES, keep, type SharedMessage } from './kept.ts';
 import type { SessionState } from './memory-session.ts';
 import { lowerQos, qosOf, type Entry, type OutboxScope } from './outbox.ts';
 import { RetainedMessages } from './retained.ts';
@@ -78,7 +78,7 @@ export class Routing {
     const { length } = session.outbox.takeWaiting((entry) => qosOf(entry) === 0);
     if (length > 0) this.#scope.onDrop('sessionEnded', length);
     // The messages move after the queue is rebuilt, because sending may call back into the store.
-    const moves: [Kept, Target][] = [];
+    const moves: [SharedMessage, Target][] = [];
     const planned = new Map<SessionState, number>();
     session.outbox.takeWaiting(({ kept, terms }) => {
       const member = this.#successor(kept, terms.share, RANK.busy);
@@ -153,7 +153,7 @@ export class Routing {
     return outbox.idle && outbox.hasQuota ? RANK.ready : RANK.busy;
   }
 
-  #successor({ message, bytes }: Kept, share: string | undefined, worst: number): Target | undefined {
+  #successor({ message, bytes }: SharedMessage, share: string | undefined, worst: number): Target | undefined {
     if (share === undefined) return undefined;
     return this.subscriptions.member(share, (member) => {
       const itsRank = this.#rank(member, message, bytes);
@@ -161,7 +161,7 @@ export class Routing {
     });
   }
 
-  #move(kept: Kept, member: Target): void {
+  #move(kept: SharedMessage, member: Target): void {
     if (member.session.ended) this.#scope.onDrop('sessionEnded', 1);
     else member.session.outbox.add(kept, member);
   }

@@ -2,7 +2,7 @@
 
 import { FilterTree } from './filter-tree.ts';
 import { Group, type Rank } from './group.ts';
-import type { Account } from './kept.ts';
+import type { MemoryAccount } from './kept.ts';
 import { NODE_BYTES } from './level-tree.ts';
 import type { Terms } from './outbox.ts';
 import type { Subscription } from './store.ts';
@@ -23,10 +23,10 @@ const SET_BYTES = 300;
 
 export class Subscriptions<S extends { readonly subscriptions: Map<string, Subscriber<S>> }> {
   readonly #tree = new FilterTree<Audience<S>>();
-  readonly #account: Account;
+  readonly #account: MemoryAccount;
   count = 0;
 
-  constructor(account: Account) {
+  constructor(account: MemoryAccount) {
     this.#account = account;
   }
 

@@ -2,7 +2,7 @@
 
 import { claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
 
-/** Undefined for any other password. */
+/** The password as text, if it has the form of a JWT. Undefined for any other password. */
 export function tokenOf(password: Buffer | undefined): string | undefined {
   const text = password?.toString('latin1') ?? '';
   return /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(text) ? text : undefined;

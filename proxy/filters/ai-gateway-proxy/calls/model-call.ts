@@ -17,7 +17,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 import { decompressRequest } from '#proxy/toolkit/compression/gzip.ts';
 import { maxTotalsWaitMs } from '#proxy/toolkit/consumers/refusals.ts';
-import { type Budgets, type Reservation, unknownBudget } from '../budgets.ts';
+import { type Budgets, type BudgetReservation, unknownBudget } from '../budgets.ts';
 import { type Consumers, mayUse } from '../consumers.ts';
 import { type Api, ApiError, apiOf, chatApi, invalid } from '../formats/apis.ts';
 import { ClientRequest, maxRequestBytes } from '../formats/client-request.ts';
@@ -26,7 +26,7 @@ import { modelList } from '../formats/model-list.ts';
 import { Tokens } from '../formats/tokens.ts';
 import { orderTargets, type Model, type Models, type Target } from '../providers/models.ts';
 import { chatRequest } from '../translation/request.ts';
-import type { Recorder } from '../usage/recorder.ts';
+import type { UsageRecorder } from '../usage/recorder.ts';
 import { Attempt, type AttemptListener, type Failure } from './attempt.ts';
 import { jsonHeaders, Reply } from './reply.ts';
 
@@ -36,7 +36,7 @@ export interface Gateway {
   readonly consumers: Consumers;
   readonly budgets: Budgets;
   readonly keepAliveMs: number;
-  readonly record: Recorder;
+  readonly record: UsageRecorder;
 }
 
 export class ModelCall implements AttemptListener {
@@ -59,7 +59,7 @@ export class ModelCall implements AttemptListener {
   private targets: Target[] = [];
   private attempt: Attempt | null = null;
   private readonly failures: Failure[] = [];
-  private reservation: Reservation | null = null;
+  private reservation: BudgetReservation | null = null;
   private isFinished = false;
 
   constructor(gateway: Gateway, ctx: RequestContext, request: PipelineRequest) {

@@ -47,7 +47,7 @@ export function membersOf(
   return { members, end: afterSpace(bytes, at + 1) };
 }
 
-/** Undefined if it is missing or invalid. */
+/** Parses the value of one member of a JSON object. Undefined if it is missing or invalid. */
 export function valueAt(bytes: Buffer, member: Pick<Member, 'start' | 'end'> | undefined): unknown {
   return member && tryJson(bytes.toString('utf8', member.start, member.end));
 }

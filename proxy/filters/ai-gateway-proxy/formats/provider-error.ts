@@ -1,4 +1,4 @@
-// Reads a provider's error, and decides whose fault it is. The status alone does not tell: providers report an empty account
+// Reads a provider's error, and decides whose fault it is. The status alone is not enough: providers report an empty account
 // or a bad key with 400, an oversized request with 429, and errors in a stream without any status.
 
 import { isMapping, listOf, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';

@@ -6,7 +6,7 @@ import { ApiError } from '../formats/apis.ts';
 import { finishError } from '../formats/provider-error.ts';
 import type { Tokens } from '../formats/tokens.ts';
 
-/** Clients only send reasoning back if it has a signature. Ours tells in which field the provider sent it. */
+/** Clients only send reasoning back if it has a signature. Ours records in which field the provider sent it. */
 export const ownSignatures = { reasoning_content: 'easegress', reasoning: 'easegress-reasoning' };
 const extraMark = '__extra_';
 const encodedMark = 'encoded__';

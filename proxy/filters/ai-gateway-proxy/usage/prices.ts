@@ -60,7 +60,7 @@ export async function loadPrices({ providers, models, providerName }: AiGatewayS
   };
 }
 
-/** Any server can have the type `openai`, so only its URL tells whose prices apply. */
+/** Any server can have the type `openai`, so only its URL shows whose prices apply. */
 function priceListSelector(spec: ProviderSpec): { providerId: string } | { providerApiUrl: string } | null {
   const { providerType: type, service } = spec;
   if (service !== undefined || type === 'ollama') return null;

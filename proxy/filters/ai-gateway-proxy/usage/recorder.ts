@@ -10,11 +10,11 @@ import { operationOf } from './operation.ts';
 import type { CostOf } from './prices.ts';
 import { ProviderChecks } from './provider-checks.ts';
 
-export type Recorder = (call: FinishedCall) => void;
+export type UsageRecorder = (call: FinishedCall) => void;
 
 const reportMs = 1000;
 
-export function createRecorder(spec: AiGatewaySpec, scope: FilterScope, costOf: CostOf): Recorder {
+export function createRecorder(spec: AiGatewaySpec, scope: FilterScope, costOf: CostOf): UsageRecorder {
   const thread = scope.thread();
   if (thread.deps.index === 0) thread.once('ai-checks', () => new ProviderChecks(thread)).add(spec, scope);
   const rows = new Map<string, UsageRow>();

@@ -15,7 +15,7 @@ import { failures } from '../failures.ts';
 import type { FunctionState } from '../function-state.ts';
 import { liveGateOf, type Gate, type GateOwner } from '../gate.ts';
 import { Slots } from '../slots.ts';
-import { SlotQueue, type Line } from '../slot-queue.ts';
+import { SlotQueue, type WaitingRequests } from '../slot-queue.ts';
 
 /** Limit for all functions of a thread, capped at a quarter of its memory budget. One function may use half of it. */
 export const maxAsyncBytes = 128 * 1024 * 1024;
@@ -49,7 +49,7 @@ interface AsyncCall extends AsyncRequest {
   cancelExpiry: () => void;
 }
 
-export class AsyncQueue implements Line {
+export class AsyncQueue implements WaitingRequests {
   readonly slots: Slots;
   private readonly owner: AsyncOwner;
   private readonly state: FunctionState;

@@ -18,7 +18,7 @@ export const validationLimits = {
   errors: 20,
 } as const;
 
-export class TooCostly extends Error {}
+export class StepLimitExceeded extends Error {}
 
 export interface SchemaError {
   /** A JSON Pointer into the value. */
@@ -32,7 +32,7 @@ type Covered = Set<string | number> | null;
 /** The last serial number given to a value in this thread. The numbers serve to detect reference cycles. */
 let values = 0;
 
-/** Its methods throw TooCostly, and EffortError for patterns. */
+/** Its methods throw StepLimitExceeded, and EffortError for patterns. */
 export class Validation {
   private readonly schemas: Schemas;
   private steps: number;
@@ -51,7 +51,7 @@ export class Validation {
   }
 
   spend(steps: number): void {
-    if ((this.steps -= steps) < 0) throw new TooCostly();
+    if ((this.steps -= steps) < 0) throw new StepLimitExceeded();
   }
 
   accepts(id: SchemaId, value: unknown): boolean {
@@ -236,7 +236,7 @@ export class Validation {
   private combined(schema: Schema, value: unknown, covered: Covered): boolean {
     const { activeAt } = schema;
     if (activeAt === this.value) return true;
-    if (++this.depth > validationLimits.nestedSchemas) throw new TooCostly();
+    if (++this.depth > validationLimits.nestedSchemas) throw new StepLimitExceeded();
     schema.activeAt = this.value;
     try {
       return this.applyOthers(schema, value, covered);

@@ -21,7 +21,7 @@ const whoAmI = '1.3.6.1.4.1.4203.1.11.3';
 /** Requests no attributes (RFC 4511 4.5.1.8). */
 const noAttributes = ['1.1'];
 
-export class Directory {
+export class LdapDirectory {
   private readonly spec: LdapSpec;
   private readonly outbound: FilterScope['outbound'];
   private readonly tls: ConnectionOptions;

@@ -33,7 +33,7 @@ const searchMeanings: Readonly<Record<number, string>> = {
   53: needsAccount,
 };
 
-/** Null if the directory has not responded. */
+/** The LDAP result code of an error. Null if the directory has not responded. */
 export function resultCode(error: unknown): number | null {
   return error instanceof Error && 'code' in error && typeof error.code === 'number' ? error.code : null;
 }

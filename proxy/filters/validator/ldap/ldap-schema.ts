@@ -80,7 +80,7 @@ export interface LdapCertificates {
   readonly rootCertBase64: string;
 }
 
-/** Null if the certificates are usable. */
+/** Why the configured certificates cannot be used. Null if they can. */
 export function certificateFault({
   certBase64,
   keyBase64,

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
-import { BodyBuffer } from './body-buffer.ts';
+import { PluginBodyBuffer } from './body-buffer.ts';
 
 it('splices as a string would, and leaves the first chunk unchanged', () => {
   fc.assert(
     fc.property(fc.string(), fc.array(fc.tuple(fc.nat(20), fc.nat(20), fc.string())), (first, edits) => {
-      const [buffer, chunk] = [new BodyBuffer(), Buffer.from(first)];
+      const [buffer, chunk] = [new PluginBodyBuffer(), Buffer.from(first)];
       let model = first;
       buffer.append(chunk);
       for (const [start, count, text] of edits) {
@@ -18,7 +18,7 @@ it('splices as a string would, and leaves the first chunk unchanged', () => {
 });
 
 it('reallocates only a few times for 4,000 chunks', () => {
-  const buffer = new BodyBuffer();
+  const buffer = new PluginBodyBuffer();
   const places = new Set<unknown>();
   for (let i = 0; i < 4000; i++) {
     buffer.append(Buffer.alloc(1000));

@@ -3,7 +3,7 @@
 
 const empty = Buffer.alloc(0);
 
-export class BodyBuffer {
+export class PluginBodyBuffer {
   bytes: Buffer = empty;
   /**
    * The allocation behind `bytes`. It is empty while `bytes` is the first chunk, which is borrowed and must not be

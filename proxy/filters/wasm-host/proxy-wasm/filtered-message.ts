@@ -18,7 +18,7 @@ import { isStream } from '../messages.ts';
 import type { WasmHostSpec } from '../schema.ts';
 import type { Callbacks } from './abi.ts';
 import { type HeaderMap, countOf } from './header-maps.ts';
-import { BodyBuffer } from './body-buffer.ts';
+import { PluginBodyBuffer } from './body-buffer.ts';
 
 /** What a message needs from its proxy-wasm stream (stream.ts). */
 interface Owner {
@@ -47,7 +47,7 @@ export class FilteredMessage<M extends PipelineRequest | PipelineResponse> imple
   private failure: ProxyError | null = null;
   private trailerList: HeaderList | null = null;
   /** Body bytes that the module has not released yet. */
-  private readonly kept = new BodyBuffer();
+  private readonly kept = new PluginBodyBuffer();
   private held: HeldBytes | null = null;
   private bodyReads = 0;
   private isChanged = false;

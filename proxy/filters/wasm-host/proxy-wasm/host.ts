@@ -11,7 +11,7 @@ import type { WasmHostSpec } from '../schema.ts';
 import type { Callbacks } from './abi.ts';
 import { HttpCalls } from './http-calls.ts';
 import { PluginMemory } from './memory.ts';
-import { Metrics } from './metrics.ts';
+import { PluginMetrics } from './metrics.ts';
 import { FilteredMessage } from './filtered-message.ts';
 
 export interface PluginHost {
@@ -24,7 +24,7 @@ export interface PluginHost {
   /** Resolves when the filter goes live; null afterwards. */
   readonly activation: Promise<void> | null;
   readonly log: ModuleLog;
-  readonly metrics: Metrics;
+  readonly metrics: PluginMetrics;
   readonly lost: LostTime;
   readonly trouble: (error: unknown) => void;
 }

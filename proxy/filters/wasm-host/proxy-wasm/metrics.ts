@@ -19,7 +19,7 @@ interface Metric {
   readonly count: (() => void) | null;
 }
 
-export class Metrics {
+export class PluginMetrics {
   private readonly scope: FilterScope;
   private readonly log: ModuleLog;
   private readonly ids = new Map<string, number>();

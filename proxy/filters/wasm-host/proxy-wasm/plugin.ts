@@ -12,7 +12,7 @@ import { ModuleLog } from '../module-log.ts';
 import { type ResolvedSpec, timeoutOf } from '../schema.ts';
 import type { PluginHost } from './host.ts';
 import { Instance } from './instance.ts';
-import { Metrics } from './metrics.ts';
+import { PluginMetrics } from './metrics.ts';
 import { Stream, type StreamResult } from './stream.ts';
 
 export interface PluginDeps {
@@ -32,7 +32,7 @@ export class Plugin implements PluginHost {
   readonly configuration: Buffer;
   readonly pools: ReadonlyMap<string, Upstream>;
   readonly log: ModuleLog;
-  readonly metrics: Metrics;
+  readonly metrics: PluginMetrics;
   readonly lost: LostTime;
   readonly trouble: (error: unknown) => void;
   activation: Promise<void> | null;
@@ -50,7 +50,7 @@ export class Plugin implements PluginHost {
     this.pools = new Map(pools.map(({ name }, index) => [name, scope.upstream(`pools[${index}]`)]));
     this.activation = activation.then(() => void (this.activation = null));
     this.log = new ModuleLog(scope);
-    this.metrics = new Metrics(scope, this.log);
+    this.metrics = new PluginMetrics(scope, this.log);
     this.lost = new LostTime(() => scope.now(), timeoutOf(spec));
     this.trouble = scope.trouble('module', 'a WebAssembly module failed');
     this.instance = new Instance(this);

@@ -14,17 +14,17 @@ const threadMask = 0x3ff;
 const awaited = 0x400;
 const tagMask = ~(threadMask | awaited);
 
-export interface Flight {
+export interface PendingFetch {
   readonly at: number;
   readonly tag: number;
 }
 
-export function flightOf(key: string): Flight {
+export function flightOf(key: string): PendingFetch {
   const digest = sha256(key);
   return { at: digest.readUInt32LE(0) % flightCount, tag: digest.readInt32LE(4) & tagMask || tagMask };
 }
 
-export class Flights {
+export class PendingFetches {
   private readonly memory: CacheMemory;
   private readonly thread: number;
   private readonly waiting = new Map<number, Set<() => void>>();
@@ -35,27 +35,27 @@ export class Flights {
   }
 
   /** After `acquired`, the caller must call release() once. `collision`: another key occupies the slot. */
-  acquire({ at, tag }: Flight): 'acquired' | 'taken' | 'collision' {
+  acquire({ at, tag }: PendingFetch): 'acquired' | 'taken' | 'collision' {
     const lease = Atomics.compareExchange(this.memory.leases, at, 0, tag | this.thread);
     if (lease === 0) return 'acquired';
     return (lease & tagMask) === tag ? 'taken' : 'collision';
   }
 
-  release({ at }: Pick<Flight, 'at'>): void {
+  release({ at }: Pick<PendingFetch, 'at'>): void {
     Atomics.store(this.memory.leases, at, 0);
     Atomics.notify(this.memory.leases, at);
   }
 
-  isTaken({ at, tag }: Flight): boolean {
+  isTaken({ at, tag }: PendingFetch): boolean {
     return (Atomics.load(this.memory.leases, at) & tagMask) === tag;
   }
 
-  isAwaited({ at }: Flight): boolean {
+  isAwaited({ at }: PendingFetch): boolean {
     return (Atomics.load(this.memory.leases, at) & awaited) !== 0;
   }
 
   /** Calls `wake` asynchronously on release of the lease or timeout. Returns a function that cancels. */
-  wait({ at }: Flight, timeoutMs: number, wake: () => void): () => void {
+  wait({ at }: PendingFetch, timeoutMs: number, wake: () => void): () => void {
     const group = this.waiting.get(at) ?? new Set();
     group.add(wake);
     if (!this.waiting.has(at)) {
@@ -68,29 +68,29 @@ export class Flights {
     return () => void group.delete(wake);
   }
 
-  isUncacheable({ at, tag }: Flight): boolean {
+  isUncacheable({ at, tag }: PendingFetch): boolean {
     return Atomics.load(this.memory.uncacheable, at) === tag;
   }
 
-  setUncacheable({ at, tag }: Flight, isUncacheable: boolean): void {
+  setUncacheable({ at, tag }: PendingFetch, isUncacheable: boolean): void {
     if (isUncacheable) Atomics.store(this.memory.uncacheable, at, tag);
     else Atomics.compareExchange(this.memory.uncacheable, at, tag, 0);
   }
 
   /** Milliseconds since the last refresh failed; infinite if it succeeded. */
-  sinceFailure({ at, tag }: Flight, now: number): number {
+  sinceFailure({ at, tag }: PendingFetch, now: number): number {
     const { failures } = this.memory;
     if (Atomics.load(failures, 2 * at) !== tag) return Number.POSITIVE_INFINITY;
     // The time wraps around at 32 bits, and another thread may have read a slightly later one.
     return Math.abs((now - Atomics.load(failures, 2 * at + 1)) | 0);
   }
 
-  noteFailure({ at, tag }: Flight, now: number): void {
+  noteFailure({ at, tag }: PendingFetch, now: number): void {
     Atomics.store(this.memory.failures, 2 * at + 1, now);
     Atomics.store(this.memory.failures, 2 * at, tag);
   }
 
-  noteSuccess({ at, tag }: Flight): void {
+  noteSuccess({ at, tag }: PendingFetch): void {
     Atomics.compareExchange(this.memory.failures, 2 * at, tag, 0);
   }
 
@@ -98,7 +98,7 @@ export class Flights {
     Atomics.add(this.memory.changes, flightOf(key).at, 1);
   }
 
-  /** The returned function tells whether one of the keys has changed since this call. */
+  /** The returned function checks whether one of the keys has changed since this call. */
   watch(keys: readonly string[]): () => boolean {
     const places = keys.map((key) => flightOf(key).at);
     const count = (): number => places.reduce((sum, at) => sum + Atomics.load(this.memory.changes, at), 0);

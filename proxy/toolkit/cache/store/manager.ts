@@ -3,13 +3,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { PurgeRequest } from '#proxy/common/contract/reports/purge.ts';
 import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
-import { Flights } from './flights.ts';
+import { PendingFetches } from './flights.ts';
 import { type CacheMemory, createCacheMemory, segmentCount } from './memory.ts';
 import type { StoredResponse } from './records.ts';
 import { type Handle, Ring } from './ring.ts';
 import { ownerOf } from './store.ts';
 
-export interface Usage {
+export interface CacheUsage {
   readonly unit: string;
   responses: number;
   bytes: number;
@@ -25,12 +25,12 @@ export class CacheManager {
   readonly memory: CacheMemory;
   purged = 0;
   private readonly ring: Ring;
-  private readonly flights: Flights;
+  private readonly flights: PendingFetches;
 
   constructor(bytes: number) {
     this.memory = createCacheMemory(bytes);
     this.ring = new Ring(this.memory);
-    this.flights = new Flights(this.memory, 0);
+    this.flights = new PendingFetches(this.memory, 0);
   }
 
   get capacity(): number {
@@ -64,8 +64,8 @@ export class CacheManager {
   }
 
   /** By pipeline. Includes expired responses, which stay until their space is needed. */
-  usage(): Usage[] {
-    const byOwner = new Map<number, Usage>();
+  usage(): CacheUsage[] {
+    const byOwner = new Map<number, CacheUsage>();
     this.ring.forEach((handle, owner, length) => {
       if (owner === 0) return;
       const usage = byOwner.get(owner);

@@ -3,7 +3,7 @@
 
 import type { Handle } from './ring.ts';
 
-export interface Directory {
+export interface CacheDirectory {
   readonly key: string;
   readonly id: string;
   /** Request headers that select a variant, in lower case and sorted. */

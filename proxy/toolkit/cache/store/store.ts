@@ -3,16 +3,16 @@
 
 import { LRUCache } from 'lru-cache';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
-import { Flights } from './flights.ts';
+import { PendingFetches } from './flights.ts';
 import type { CacheMemory, Segment } from './memory.ts';
-import type { Directory, Entry, StoredResponse } from './records.ts';
+import type { CacheDirectory, Entry, StoredResponse } from './records.ts';
 import { type Handle, noBytes, Ring } from './ring.ts';
 
 /** Estimated size of the objects of a copy. */
 const bytesPerCopy = 600;
 
 export class CacheStore {
-  readonly flights: Flights;
+  readonly flights: PendingFetches;
   private readonly memory: CacheMemory;
   private readonly ring: Ring;
   private readonly copies: LRUCache<string, Entry<unknown>>;
@@ -20,7 +20,7 @@ export class CacheStore {
   constructor(memory: CacheMemory, thread: number) {
     this.memory = memory;
     this.ring = new Ring(memory);
-    this.flights = new Flights(memory, thread);
+    this.flights = new PendingFetches(memory, thread);
     this.copies = new LRUCache({ maxSize: memory.segmentBytes });
   }
 
@@ -28,8 +28,8 @@ export class CacheStore {
     return this.memory.segmentBytes;
   }
 
-  directory(key: string): Directory | null {
-    return this.get<Directory>(key)?.record ?? null;
+  directory(key: string): CacheDirectory | null {
+    return this.get<CacheDirectory>(key)?.record ?? null;
   }
 
   response(key: string): Entry | null {
@@ -47,7 +47,7 @@ export class CacheStore {
     this.copies.set(`${coding}\n${record.key}`, { slot, serial, record: null, body }, { size });
   }
 
-  putDirectory(directory: Directory): void {
+  putDirectory(directory: CacheDirectory): void {
     this.ring.write(sha256(directory.key), 0, { text: JSON.stringify(directory), body: noBytes });
   }
 

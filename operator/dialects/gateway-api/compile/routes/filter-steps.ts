@@ -135,8 +135,12 @@ function decoded(path: string): string {
 /** Omits a standard port, so that the redirect also suits a client whose TLS ended at a load balancer. */
 function redirectOf({ scheme, hostname, port, statusCode }: RedirectFilter, listener: PublicListener): Fields {
   const isStandard = listener.port === (listener.scheme === 'https' ? 443 : 80);
-  const stated = { scheme, hostname, port: port ?? (scheme !== undefined || isStandard ? undefined : listener.port) };
-  const given = Object.entries(stated).filter(([, value]) => value !== undefined);
+  const configured = {
+    scheme,
+    hostname,
+    port: port ?? (scheme !== undefined || isStandard ? undefined : listener.port),
+  };
+  const given = Object.entries(configured).filter(([, value]) => value !== undefined);
   return { ...Object.fromEntries(given), statusCode, always: true };
 }
 

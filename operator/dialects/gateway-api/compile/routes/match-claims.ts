@@ -1,5 +1,5 @@
 // Finds routes with identical matches, for findings only: the proxy chooses between them by age. Claims are keyed by
-// stated hostname and match, so that a change to one route does not affect the other routes of its host.
+// configured hostname and match, so that a change to one route does not affect the other routes of its host.
 
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';

@@ -18,7 +18,7 @@ import { observability } from './groups/observability.ts';
 import { redirects } from './groups/redirects.ts';
 import { snippets } from './groups/snippets.ts';
 import { webFirewall } from './groups/web-firewall.ts';
-import type { Catalogue } from './keys.ts';
+import type { AnnotationCatalogue } from './keys.ts';
 
 export const nginxPrefix = 'nginx.ingress.kubernetes.io/';
 
@@ -42,7 +42,7 @@ export const features: readonly Feature[] = [
   snippets,
 ];
 
-export const catalogue: Catalogue = {
+export const catalogue: AnnotationCatalogue = {
   keys: new Map(features.flatMap(({ keys }) => Object.entries(keys))),
   options: new Map(features.flatMap(({ options = {} }) => Object.entries(options))),
 };

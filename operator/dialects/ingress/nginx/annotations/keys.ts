@@ -55,7 +55,7 @@ export interface Context {
   readonly lookup?: Lookup;
 }
 
-export interface Catalogue {
+export interface AnnotationCatalogue {
   readonly keys: ReadonlyMap<string, KeyFacts>;
   readonly options: ReadonlyMap<string, string>;
 }
@@ -67,9 +67,9 @@ export class Keys {
   readonly verdicts: Verdict[] = [];
   /** The translation is only complete with a lookup. */
   needsObjects = false;
-  private readonly catalogue: Catalogue;
+  private readonly catalogue: AnnotationCatalogue;
 
-  constructor(configured: Annotations, context: Context, catalogue: Catalogue) {
+  constructor(configured: Annotations, context: Context, catalogue: AnnotationCatalogue) {
     this.configured = configured;
     this.context = context;
     this.catalogue = catalogue;

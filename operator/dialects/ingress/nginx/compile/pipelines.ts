@@ -14,7 +14,7 @@ import { readPipeline } from '#operator/resources/pipeline/read-pipeline.ts';
 import { digest, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
-import { anyService, compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
+import { placeholderService, compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
 import { serviceNamed, spokenOf } from '#operator/compile/tenancy/references.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import {
@@ -115,7 +115,7 @@ export class NginxPipelines {
       pools: Object.fromEntries(
         targets.map(([name, { fields, service }]) => [
           name,
-          service === undefined ? fields : { ...fields, service: anyService },
+          service === undefined ? fields : { ...fields, service: placeholderService },
         ]),
       ),
       canary: canary?.route,

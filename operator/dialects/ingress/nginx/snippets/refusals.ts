@@ -5,7 +5,7 @@ import { isBuiltIn, variablesIn } from '#proxy/filters/schemas.ts';
 import { blockDirectives, harmless, syntaxes, noOpDirectives } from './directives.ts';
 import { allDirectives, type Directive } from './parser.ts';
 
-/** Empty if the snippet refuses nothing. */
+/** Reduces a snippet to what may refuse a request. Empty if the snippet refuses nothing. */
 export function refusalsOf(directives: readonly Directive[]): Directive[] {
   const guarded = withLoginsRefused(directives, false);
   return allDirectives(guarded).some(mayRefuse) ? reduced(guarded) : [];

@@ -19,7 +19,7 @@ const pageSize = 2000;
 const base64 = (data: string | Buffer): string => Buffer.from(data).toString('base64');
 const bytes = z.string().transform((text) => Buffer.from(text, 'base64'));
 
-/** The header tells an empty result from the `{}` of some other server. */
+/** The header distinguishes an empty result from the `{}` of some other server. */
 const responseSchema = z.object({
   header: z.object({ revision: z.string() }),
   kvs: z.array(z.object({ key: bytes, value: bytes.optional() })).default([]),

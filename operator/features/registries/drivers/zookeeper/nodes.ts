@@ -27,7 +27,7 @@ export async function childrenOf(session: Session, path: string, watch: boolean)
   return exists ? childrenOf(session, path, watch) : [];
 }
 
-/** Empty if the node does not exist. */
+/** Reads the data of a ZooKeeper node. Empty if the node does not exist. */
 export function dataOf(session: Session, path: string, watch: boolean): Promise<string> {
   return session.request(operations.getData, [path, watch], ({ error, body }) =>
     succeeded(error, noNode, path) ? body.string() : '',

@@ -9,7 +9,7 @@ import { RegistryPorts } from './ports.ts';
 const outgoingRule = /^rule\/mesh\/([^/]+)\/([^/]+)\/(?:local|remote)$/;
 const loopbackOf: Readonly<Record<string, string>> = { '': '127.0.0.1', '0.0.0.0': '127.0.0.1', '::': '::1' };
 
-/** Null if it is off. */
+/** Starts the sidecar's emulated registry. Null if no port is configured for it. */
 export async function openRegistry(
   { registryPort, namespace, service, stateDir }: SidecarSettings,
   { runtime, metrics, log }: Proxy,

@@ -16,10 +16,10 @@ import { nacosGrpcOffset } from '../settings.ts';
 import { registryBounds } from './bounds.ts';
 import type { CatalogDeps } from './catalog.ts';
 import type { Emulation } from './emulation.ts';
-import { boundPort, type Relayed } from './service-port.ts';
+import { boundPort, type RelayedConnections } from './service-port.ts';
 
 /** Routes the requests that have come through the port of a service to that service. */
-export function byServicePort(relayed: Relayed, next: ExchangeHandler): ExchangeHandler {
+export function byServicePort(relayed: RelayedConnections, next: ExchangeHandler): ExchangeHandler {
   return (exchange) => {
     const from = relayed.get(exchange.peer.port);
     if (from?.address === exchange.peer.address) readdress(exchange, from.service);

@@ -8,13 +8,13 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 
 /** Connections to the outgoing listener that a ServicePort has made, by their source port. */
-export type Relayed = Map<number, { readonly address: string; readonly service: string }>;
+export type RelayedConnections = Map<number, { readonly address: string; readonly service: string }>;
 
 export interface PortDeps {
   readonly host: string;
   /** Null while the outgoing listener is closed. */
   readonly outgoing: () => Address | null;
-  readonly relayed: Relayed;
+  readonly relayed: RelayedConnections;
 }
 
 export class ServicePort implements Disposable {
