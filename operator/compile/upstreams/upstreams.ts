@@ -260,7 +260,7 @@ function upstreamOf(
 const verified = { verify: true, ca: '', certificate: '', key: '' };
 const unverified = { ...verified, verify: false };
 
-function tlsOf(
+export function tlsOf(
   mtls: NonNullable<Connections['mtls']>,
   verify: boolean,
   values: FilterValues | undefined,

@@ -45,6 +45,8 @@ export class Session implements OpenTunnel {
   readonly backend: string;
   /** The protocol that its Service declares, as an ALPN name. */
   readonly alpn: string | undefined;
+  /** Set if the connection to the backend has TLS of its own. */
+  readonly tls: StreamContent['backends'][number]['tls'];
   /** The endpoint that was tried last. */
   endpoint: Endpoint | null = null;
   end: () => void = () => undefined;
@@ -63,6 +65,7 @@ export class Session implements OpenTunnel {
     const picked = pickBackend(this.stream?.backends ?? []);
     this.backend = target.owner?.content.tls?.passthrough ?? picked?.endpoints ?? '';
     this.alpn = picked?.alpn;
+    this.tls = picked?.tls;
   }
 
   /** The endpoints to try in this order, or why the client is refused. finish() must follow in both cases. */

@@ -1,15 +1,20 @@
 // Connects a TCP or TLS connection to an endpoint of its route. If that fails, it tries another one of the same Service.
 // Endpoints that are silent or have left the Service are handled as for HTTP, by proxy/upstream/health.
 
+import type { SecureContext } from 'node:tls';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { StreamConnection, type StreamRoute } from '#proxy/listeners/stream-connection.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Outcome, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { Backends } from '#proxy/runtime/worker/thread-feature.ts';
-import { connect } from '#proxy/upstream/connections/connect.ts';
+import { connect, tlsContext, TlsTarget } from '#proxy/upstream/connections/connect.ts';
 import { relayHeader } from '#proxy/upstream/connections/relay-header.ts';
 import type { AwaitedCalls, AwaitingCall, Withdrawal } from '#proxy/upstream/health/awaited.ts';
 import { isUnanswered } from '#proxy/upstream/health/silent.ts';
 import { type Endpoint, maxAttempts, nameOf, Session } from './session.ts';
+
+/** By the TLS settings of a backend, which live as long as their owner. */
+const secureContexts = new WeakMap<object, SecureContext>();
 
 export class TcpRoute implements StreamRoute, AwaitingCall {
   earlier: AwaitingCall | null = null;
@@ -24,6 +29,8 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
   private connection: StreamConnection | null = null;
   private awaited: AwaitedCalls | null = null;
   private cancel: (() => void) | null = null;
+  /** The protocol that was agreed with the client. */
+  private protocol: string | undefined = undefined;
 
   constructor(session: Session, backends: Backends) {
     this.session = session;
@@ -35,8 +42,9 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
   /** If the Service declares no protocol, ALPN is only answered for clients that require it: gRPC and PostgreSQL. */
   chooseProtocol(offered: readonly string[]): string | undefined {
     const { alpn } = this.session;
-    if (alpn !== undefined) return offered.includes(alpn) ? alpn : undefined;
-    return offered.includes('http/1.1') ? undefined : offered.find((name) => name === 'h2' || name === 'postgresql');
+    const required = offered.includes('http/1.1') ? [] : ['h2', 'postgresql'];
+    this.protocol = offered.find((name) => (alpn === undefined ? required.includes(name) : name === alpn));
+    return this.protocol;
   }
 
   open(connection: StreamConnection): void {
@@ -92,7 +100,10 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
     const { host: address, port, outside = false, meshId } = endpoint;
     const version = session.stream?.proxyProtocol;
     const relay = version === undefined ? {} : { relay: relayHeader(version, connection.peer) };
-    const target = { address, port, outside, meshId, isOpaque: true, tls: null, protocol: 'http1', ...relay } as const;
+    const tls = this.tlsTarget();
+    if (tls instanceof ProxyError) return connection.failed(tls);
+    const alpn = this.protocol === undefined ? [] : [this.protocol];
+    const target = { address, port, outside, meshId, isOpaque: true, tls, alpn, protocol: 'http1', ...relay } as const;
     session.endpoint = endpoint;
     this.endpoint = nameOf(endpoint);
     this.cancel = connect(target, meshId === undefined ? connection.onread : null, this.backends.connectDeps, {
@@ -104,6 +115,19 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
       },
       failed: (error) => this.connectFailed(error),
     });
+  }
+
+  /** Null if the backend gets the decrypted bytes. */
+  private tlsTarget(): TlsTarget | ProxyError | null {
+    const { tls } = this.session;
+    if (tls === undefined) return null;
+    try {
+      const context = secureContexts.get(tls) ?? tlsContext(tls);
+      secureContexts.set(tls, context);
+      return new TlsTarget(context, tls.serverName ?? '', tls.verify, tls.subjectAltNames);
+    } catch (error) {
+      return new ProxyError('RouteUnavailable', `the backend's TLS settings are unusable: ${messageOf(error)}`);
+    }
   }
 
   private connectFailed(error: ProxyError): void {

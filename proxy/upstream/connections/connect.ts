@@ -63,6 +63,8 @@ export interface ConnectTarget {
   readonly tls: TlsTarget | null;
   /** The protocol, negotiated by ALPN over TLS. `auto` prefers HTTP/2 and also offers HTTP/1.1. */
   readonly protocol: UpstreamProtocol;
+  /** Replaces the ALPN names of `protocol`, for data that the gateway does not read. */
+  readonly alpn?: string[];
   /** See ConnectPolicy. */
   readonly outside?: boolean;
   /** The PROXY header, sent before anything else, including the TLS handshake. */
@@ -343,7 +345,7 @@ function openTls(target: ConnectTarget, tls: TlsTarget, onread: OnReadOpts | nul
     ...(tls.session === null ? {} : { session: tls.session }),
     rejectUnauthorized: tls.verify,
     ...(tls.checkIdentity === null ? {} : { checkServerIdentity: tls.checkIdentity }),
-    ALPNProtocols: offers[target.protocol],
+    ALPNProtocols: target.alpn ?? offers[target.protocol],
   };
   const socket = connectTls(options);
   socket.setNoDelay(true);

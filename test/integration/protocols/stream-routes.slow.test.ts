@@ -351,6 +351,24 @@ describe('TLSRoutes', () => {
     expect((await ask('web.test', request('ends.test'))).text).toMatch(/^HTTP\/1.1 421/);
   });
 
+  it('encrypt again for a Service with a BackendTLSPolicy, and verify its certificate', async () => {
+    const route = streamRoute('TLSRoute', 'ends', 'ends', { to: { secure: 1 }, hostnames: ['ends.test'] });
+    const ca = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'ca' }, data: { 'ca.crt': authority.ca } };
+    const policy = (hostname: string, bundle = 'ca') =>
+      gatewayObject('BackendTLSPolicy', { name: 'secure' }, {
+        targetRefs: [{ group: '', kind: 'Service', name: 'secure' }],
+        validation: { hostname, caCertificateRefs: [{ group: '', kind: 'ConfigMap', name: bundle }] },
+      });
+    await using world = await start([route, ca, policy('backend.test')]);
+    const received = () =>
+      askTls({ port: ports.tls, servername: 'ends.test', ca: authority.ca, send: '' }).then((got) => got.text, () => '');
+    expect(await received()).toBe('secure');
+    for (const wrong of [policy('other.test'), policy('backend.test', 'missing')]) {
+      await world.write('routes.yaml', manifest(route, ca, wrong));
+      expect(await received()).toBe('');
+    }
+  });
+
   it('negotiate the protocol of the Service by ALPN, and accept clients that offer others', async () => {
     await using world = await start([]);
     const [service, slice = {}] = streamService('app', (mute.address() as AddressInfo).port);

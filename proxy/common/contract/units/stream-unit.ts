@@ -2,6 +2,7 @@
 // and a path without a pipeline, which counts its connections and answers HTTP requests for those names with 503.
 
 import { z } from 'zod';
+import { upstreamTls } from './upstream-tls.ts';
 
 /** The port serves no HTTP. With `tls`, the server name selects the route. */
 export const listenerStreams = z.enum(['tcp', 'udp', 'tls']);
@@ -16,6 +17,8 @@ export const streamContent = z.strictObject({
       weight: z.number().int().min(1),
       /** With `terminate`: the protocol to agree to if the client offers it. */
       alpn: z.string().optional().meta({ since: 20 }),
+      /** With `terminate`: the connection to the backend is encrypted again. */
+      tls: upstreamTls.optional().meta({ since: 22, protects: true }),
     }),
   ),
   /** Server names that belong to more specific listeners: `a.io` or `*.a.io`. */

@@ -2,8 +2,10 @@
 // builds the rule's pipeline around the result.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { functionSchema } from '#proxy/filters/schemas.ts';
+import { tlsOf } from '#operator/compile/upstreams/upstreams.ts';
 import { holdEndpoints } from '#operator/compile/routes/stream-units.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
@@ -104,7 +106,7 @@ export function streamBackend(
   ref: BackendReference,
   use: BackendUse,
   terminates: boolean,
-): { readonly endpoints: string; readonly alpn?: string } | Invalid {
+): Omit<StreamContent['backends'][number], 'weight'> | Invalid {
   const { route, path } = use;
   const refuse = (reason: RouteReference, field: string, message: string): Invalid =>
     invalid(use, reason, diagnostic('BackendInvalid', route, `${path}.${field}`, message));
@@ -122,17 +124,21 @@ export function streamBackend(
   if (found.service.type === 'ExternalName') {
     return refuse('BackendNotFound', 'name', `${title} is of type ExternalName; use a Service with an EndpointSlice`);
   }
-  if (terminates && backendTlsOf(read, target, { port: port?.name ?? '', gateway: '' }) !== null) {
-    return refuse(
-      'UnsupportedProtocol',
-      'name',
-      `${title} has a BackendTLSPolicy, but a TLSRoute does not encrypt again; use a listener with \`mode: Passthrough\``,
-    );
+  const policy = terminates ? backendTlsOf(read, target, { port: port?.name ?? '', gateway: use.gateway }) : null;
+  if (policy !== null && 'closed' in policy) {
+    const message = `${title} gets no connections, because ${policy.closed}`;
+    return invalid(use, null, diagnostic('BackendTlsUnusable', route, path, message));
   }
-  const endpoints = holdEndpoints(read, target, number, route.kind === 'UDPRoute');
+  const backend = {
+    endpoints: holdEndpoints(read, target, number, route.kind === 'UDPRoute'),
+    // policy-trust.ts has checked the fields against the schema of `mtls`.
+    ...(policy !== null && { tls: tlsOf(policy.mtls as Parameters<typeof tlsOf>[0], true, undefined) }),
+  };
   const declared = appProtocolOf(port);
-  if (!terminates || declared === '' || declared === 'tcp') return { endpoints };
-  return { endpoints, alpn: http2Protocols.has(declared) ? 'h2' : (alpnNames.get(declared) ?? declared) };
+  if (!terminates || declared === '' || declared === 'tcp') return backend;
+  // These names describe the TLS to the backend, not a protocol inside it.
+  if (policy !== null && (tlsProtocols.has(declared) || declared === 'tls')) return backend;
+  return { ...backend, alpn: http2Protocols.has(declared) ? 'h2' : (alpnNames.get(declared) ?? declared) };
 }
 
 /** Other values of `appProtocol`, such as `postgresql` and `mqtt`, are ALPN names themselves. */

@@ -14,6 +14,7 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { rivalryKeys, streamRivals } from '../claims.ts';
 import type { Fault, RouteFacts, RouteReference } from '../facts.ts';
 import { hostMatchOf } from '../hostnames.ts';
+import { backendIdentity } from '../gateways/client-certificate.ts';
 import { attachmentCell } from './attach.ts';
 import type { AttachedListener, ServedListener } from './attachment.ts';
 import { streamBackend } from './backends.ts';
@@ -50,7 +51,7 @@ export const streamRouteCell: CellKind<Output> = {
     const listeners = route.spec.fault === null ? attachment.listeners : [];
     const units = listeners.flatMap((attached) => listenerUnits(compiling, attached));
     // Status reports on references even if the route is not served.
-    if (units.length === 0) backendsOf(compiling, false);
+    if (units.length === 0) backendsOf(compiling, false, '');
     const message =
       route.spec.fault ??
       route.spec.closed ??
@@ -81,7 +82,7 @@ function listenerUnits(compiling: Compiling, attached: AttachedListener): Compil
   });
   if (shares.length === 0) return [];
   const { settings, ipFilter, closed } = route.spec;
-  const found = backendsOf(compiling, mode === 'terminate');
+  const found = backendsOf(compiling, mode === 'terminate', backendIdentity(read, listener.gateway));
   const foreign = route.spec.rules.flatMap((rule) => foreignFindings(read, source.origin, listener, rule));
   diagnostics.push(...foreign);
   const backends = closed === null && foreign.every(({ severity }) => severity !== 'error') ? found : [];
@@ -105,10 +106,11 @@ function listenerUnits(compiling: Compiling, attached: AttachedListener): Compil
 function backendsOf(
   { read, route, source, diagnostics, unresolved }: Compiling,
   terminates: boolean,
+  gateway: string,
 ): StreamContent['backends'] {
   return route.spec.rules.flatMap(({ backendRefs }, rule) =>
     backendRefs.flatMap((ref, index) => {
-      const use = { route: source.origin, path: `spec.rules[${rule}].backendRefs[${index}]`, gateway: '' };
+      const use = { route: source.origin, path: `spec.rules[${rule}].backendRefs[${index}]`, gateway };
       const found = streamBackend(read, ref, use, terminates);
       if ('type' in found) {
         diagnostics.push(...found.diagnostics);
