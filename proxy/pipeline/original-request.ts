@@ -20,7 +20,7 @@ export interface PipelineTraits {
 }
 
 export function originalRequestOf(
-  { head, peer }: Exchange,
+  { head, peer }: Pick<Exchange, 'head' | 'peer'>,
   path: string,
   pipelines: readonly (PipelineTraits | null)[],
 ): OriginalRequest {

@@ -145,6 +145,7 @@ function firstAccepting<T>(entries: readonly Entry<T>[] | undefined, asked: Aske
 
 function accepts<T>({ rule, path }: Entry<T>, { head, host }: Asked): boolean {
   const { methods, headers, queries, chance } = path;
+  if (head.listenerFilters !== undefined && head.listenerFilters !== rule.listenerFilters) return false;
   if (methods.length > 0 && !methods.includes(head.method)) return false;
   // Unlike in an HTTPServer, a missing value differs from an empty value: `.*` tests for presence.
   if (headers !== null) {

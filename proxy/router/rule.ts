@@ -88,6 +88,8 @@ export class CompiledRule<T = unknown> {
   /** Identical for rules with the same hosts. */
   readonly hostsKey: string;
   readonly exceptHosts: readonly CompiledHost[];
+  /** The owner whose filters a request must have passed. */
+  readonly listenerFilters: string | undefined;
   readonly ipFilter: IpFilter | null;
   readonly paths: readonly CompiledPath<T>[];
   /** Pattern of a path without text; `` = such a path matches nothing. */
@@ -99,6 +101,7 @@ export class CompiledRule<T = unknown> {
     parts: {
       hosts: readonly CompiledHost[];
       exceptHosts?: readonly CompiledHost[] | undefined;
+      listenerFilters?: string | undefined;
       ipFilter: IpFilter | null;
       paths: readonly CompiledPath<T>[];
     },
@@ -111,6 +114,7 @@ export class CompiledRule<T = unknown> {
       .toSorted()
       .join('\n');
     this.exceptHosts = parts.exceptHosts ?? noHosts;
+    this.listenerFilters = parts.listenerFilters;
     this.ipFilter = parts.ipFilter;
     this.paths = parts.paths;
     this.openPattern = openPattern;
@@ -139,6 +143,7 @@ export function compileRule<T = unknown>(
     exceptHosts: content.exceptHosts?.map((host, i) =>
       buildAt(name, `exceptHosts[${i}].value`, () => compileHost(host)),
     ),
+    listenerFilters: content.listenerFilters,
     ipFilter: compileIpFilter(name, 'ipFilter', content.ipFilter),
     paths: content.paths.map((path, index) => compilePath(name, path, index, slot)),
   });

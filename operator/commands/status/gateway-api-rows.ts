@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
+import { inUseType } from '#operator/dialects/gateway-api/status/describe.ts';
 import { type ConditionRow, conditionRow } from '../input/read-debug.ts';
 
 const conditions = z.array(conditionRow).catch([]);
@@ -49,8 +50,10 @@ export function gatewayApiRow(
 
 /** A route or policy has conditions for each Gateway. For each type, a failing condition takes precedence. */
 function worstOf(all: readonly ConditionRow[]): ConditionRow[] {
+  const unused = all.find(({ type }) => type === inUseType);
   return ['Accepted', 'ResolvedRefs', 'Programmed'].flatMap((type) => {
     const some = all.filter((condition) => condition.type === type);
-    return some.find(({ status }) => status !== 'True') ?? some[0] ?? [];
+    const fallback = type === 'Programmed' && unused !== undefined ? { ...unused, type } : [];
+    return some.find(({ status }) => status !== 'True') ?? some[0] ?? fallback;
   });
 }

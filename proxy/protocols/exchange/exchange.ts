@@ -39,6 +39,8 @@ export interface RequestHead {
   caller?: string;
   /** For an intercepted request: the host by which it is routed. It stands for the address that the client dialled. */
   destination?: string;
+  /** For the router: the request has passed the listener filters of this owner, so only that listener's routes match. */
+  listenerFilters?: string | undefined;
   /** Proxy-Authorization is sent on, which is only right for a server that authenticates on behalf of the gateway. */
   readonly sendsProxyCredentials?: true;
   /** A sidecar has received the request for its own application, which is told who has called. */

@@ -6,8 +6,9 @@ import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { plainPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
-import { anyHost, type CompiledHost, compileHost, hostOf } from './host.ts';
+import { type CompiledHost, hostnamePattern, hostOf } from './host.ts';
 import { HostIndex, specificityOf } from './host-index.ts';
+import { ListenerFilterIndex } from './listener-filters.ts';
 import { MergedRoutes } from '../merged-routes.ts';
 import { comparePrecedence, type OwnerRouter } from '../owner.ts';
 import type { RouteMatch } from '../route-match.ts';
@@ -35,6 +36,7 @@ export class HostTable<T = unknown> {
    */
   private readonly serverNames = new Hostnames<T>();
   private readonly errorPages = new Hostnames<T>();
+  private readonly listenerFilters = new ListenerFilterIndex<T>();
 
   /** Adds the owner, or replaces the one with the same name. */
   set(owner: OwnerRouter<T>): void {
@@ -44,6 +46,7 @@ export class HostTable<T = unknown> {
     if (owner.content.merged === true) this.merged.add(owner);
     if (owner.content.serverNames !== undefined) this.serverNames.add(owner, owner.content.serverNames);
     if (owner.content.errorPages !== undefined) this.errorPages.add(owner, owner.content.errorPages.hostnames);
+    this.listenerFilters.add(owner);
     owner.takeChanges();
     const hosts = new Map(owner.hosts().map((host) => [host.key, host]));
     const index = this.indexOf(owner);
@@ -64,6 +67,7 @@ export class HostTable<T = unknown> {
     this.merged.remove(name);
     this.serverNames.remove(name);
     this.errorPages.remove(name);
+    this.listenerFilters.remove(name);
     this.entries.delete(name);
   }
 
@@ -122,7 +126,7 @@ export class HostTable<T = unknown> {
     realIp: string,
     out: RouteMatch<T>,
   ): ProxyErrorCode | null {
-    if (owner?.content.matchesAsSent === true) {
+    if (owner?.content.matchesAsSent === true && head.listenerFilters === undefined) {
       const host = hostOf(head.authority) ?? '';
       // An HTTPServer's `matchesAsSent` must not weaken the routes that compete with it.
       if (this.merged.specificity(host) <= this.owners.specificity(host)) return owner.route(head, realIp, out);
@@ -137,10 +141,30 @@ export class HostTable<T = unknown> {
     realIp: string,
     out: RouteMatch<T>,
   ): ProxyErrorCode | null {
-    if (owner === null) return this.merged.route(null, head, realIp, out);
+    if (owner === null || head.listenerFilters !== undefined) return this.merged.route(null, head, realIp, out);
     if (this.merged.isEmpty) return owner.route(head, realIp, out, out.text);
     const specificity = this.owners.specificity(hostOf(head.authority) ?? '');
     return this.merged.route({ owner, specificity }, head, realIp, out);
+  }
+
+  /**
+   * The name of the owner whose filters must run before the request is routed again, or null. `match` and `refusal` are
+   * the result of routing the request as the client sent it.
+   */
+  listenerFiltersOf(head: RequestHead, match: RouteMatch<T>, refusal: ProxyErrorCode | null): string | null {
+    if (this.listenerFilters.isEmpty || head.listenerFilters !== undefined) return null;
+    if (match.rule?.listenerFilters !== undefined) return match.rule.listenerFilters;
+    const host = hostOf(head.authority);
+    if (host === null || refusal === 'BadRequest') return null;
+    return this.listenerFilters.find(host, match, {
+      owner: this.owners.specificity(host),
+      ownerShares: this.owners.best(host)?.content.semantics === 'longest' && refusal !== 'IpDenied',
+      routes: this.merged.specificity(host),
+    });
+  }
+
+  named(name: string): OwnerRouter<T> | null {
+    return this.entries.get(name)?.owner ?? null;
   }
 
   /** Whether the host belongs to a different Gateway listener than the server name selected. */
@@ -222,7 +246,7 @@ class Hostnames<T> {
 
   /** An earlier owner with the same name must have been removed. */
   add(owner: OwnerRouter<T>, hostnames: readonly string[]): void {
-    const names = hostnames.map((hostname) => ({ host: patternOf(hostname), owner }));
+    const names = hostnames.map((hostname) => ({ host: hostnamePattern(hostname), owner }));
     for (const name of names) this.index.add(name.host, name);
     this.byOwner.set(owner.name, names);
   }
@@ -243,10 +267,4 @@ class Hostnames<T> {
   of(host: string): ServerName<T> | null {
     return this.byOwner.size === 0 ? null : this.index.best(host);
   }
-}
-
-function patternOf(hostname: string): CompiledHost {
-  if (hostname === '') return anyHost;
-  const isWildcard = hostname.startsWith('*.');
-  return compileHost(isWildcard ? { kind: 'suffix', value: hostname.slice(1) } : { kind: 'exact', value: hostname });
 }

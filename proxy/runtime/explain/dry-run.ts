@@ -50,15 +50,19 @@ export function streamOwnerOf(table: Table, streams: string | undefined, head: R
   return head.scheme === 'https' || streams !== undefined ? table.chooseStream(name) : null;
 }
 
-/** `solved` is true if the request goes to a route that answers ACME challenges. */
+/**
+ * `solved` is true if the request goes to a route that answers ACME challenges. `filters` is the owner whose listener
+ * filters run first. They are assumed to leave the request unchanged.
+ */
 export function routeHead(
   units: Units,
   table: Table,
   head: RequestHead,
   ip: string,
-): Routing & { readonly solved: boolean; readonly isPreflight: boolean } {
+): Routing & { readonly solved: boolean; readonly isPreflight: boolean; readonly filters: Router | null } {
   const match = new RouteMatch<PipelineContent>();
-  const solver = isPlainChallenge(head.target) ? table.chooseSolver(head, ip, match) : null;
+  const solver =
+    head.listenerFilters === undefined && isPlainChallenge(head.target) ? table.chooseSolver(head, ip, match) : null;
   const solved = solver !== null;
   let refusal = solved ? solver.route(head, ip, match) : table.route(table.choose(head.authority), head, ip, match);
   const preflight = preflightRoute(head, match, {
@@ -69,10 +73,18 @@ export function routeHead(
         ({ name, kind }) => kind === 'CORSAdaptor' && (flow.length === 0 || flow.some(({ filter }) => filter === name)),
       ),
   });
+  const isExempt = solved && match.rule?.listenerFilters === undefined;
+  const listenerFilters = isExempt ? null : table.listenerFiltersOf(head, preflight ?? match, refusal);
+  if (listenerFilters !== null) {
+    const filters = table.named(listenerFilters);
+    const routed = routeHead(units, table, { ...head, listenerFilters }, ip);
+    const isClosed = (filters?.content.listenerFilters?.pipelines ?? null) === null;
+    return { ...routed, refusal: isClosed ? 'RouteUnavailable' : routed.refusal, filters };
+  }
   // No encoding of the path of an ACME challenge reaches the rules of an HTTPServer.
   if (isAcmeChallenge(match.text) && (match.owner?.content.semantics ?? 'longest') !== 'longest')
     refusal = 'RouteUnavailable';
-  return { match, refusal, solved, isPreflight: preflight !== null && !solved };
+  return { match, refusal, solved, isPreflight: preflight !== null && !solved, filters: null };
 }
 
 /** What the route does before its pipeline. `leaves`: the rewritten path would leave its prefix, which is refused. */
@@ -94,7 +106,7 @@ export function routersOf(units: Units, listener: string, authority?: string): R
       const rule = contentOf(units.get(name), 'rule');
       return rule === null || authority === undefined || mayHaveHost(rule, authority);
     });
-    if (names.length === 0 && content.serverNames === undefined) return [];
+    if (names.length === 0 && (content.serverNames ?? content.listenerFilters) === undefined) return [];
     const rules = names.map((name) => ruleOf(units, name, { slot, semantics: content.semantics }));
     return [compileOwner(unit.name, content, rules)];
   });

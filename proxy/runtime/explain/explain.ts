@@ -20,7 +20,7 @@ import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { rawPathOf, targetOfUrl } from '#proxy/common/primitives/paths/request-path.ts';
 import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
-import { type CompiledHost, hostOf } from '#proxy/router/hosts/host.ts';
+import { type CompiledHost, coversHost, hostOf } from '#proxy/router/hosts/host.ts';
 import { HostTable } from '#proxy/router/hosts/host-table.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import {
@@ -97,14 +97,14 @@ function explainServing(units: Units, listener: string, question: Question): Exp
     return { ...nothing('no route takes the connection, so it is closed'), status: 404, listener };
   const refused = refusedAlways(question);
   if (refused !== null) return { ...nothing(refused.answer), status: refused.status, listener };
-  const { match, refusal, solved, isPreflight } = routeHead(units, table, head, question.ip);
+  const { match, refusal, solved, isPreflight, filters } = routeHead(units, table, head, question.ip);
   if (isPreflight) {
     const method = head.headers.get('access-control-request-method') ?? '';
     const announced = explainServing(units, listener, { ...question, method });
     return { ...announced, answer: `preflight for ${method}, for which only CORS filters run: ${announced.answer}` };
   }
   const sharing = routers.filter((router) => isMergedFor(router, head.authority));
-  const owner = routers.find((router) => router === match.owner) ?? sharing[0];
+  const owner = routers.find((router) => router === match.owner) ?? sharing[0] ?? filters ?? undefined;
   if (owner === undefined) {
     const code = isAcmeChallenge(head.target) ? 'RouteUnavailable' : 'NoRoute';
     const { status } = proxyErrors[code];
@@ -113,13 +113,31 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   }
   const certifier = hostOwnerOf(table, head.authority);
   const competing = new Set([owner, solved ? owner : (table.choose(head.authority) ?? owner), ...sharing]);
-  return explained({ ...asked, owner, certifier, competing: [...competing], match, refusal });
+  const explanation = explained({ ...asked, owner, certifier, competing: [...competing], match, refusal });
+  return filters === null ? explanation : withListenerFilters(units, explanation, filters);
+}
+
+function withListenerFilters(units: Units, explanation: Explanation, filters: Router): Explanation {
+  const { answer, pipeline } = explanation;
+  const names = filters.content.listenerFilters?.pipelines ?? null;
+  const holder = originsOf(units, filters.name).join(', ');
+  if (names === null) return { ...explanation, answer: `503: a listener of ${holder} has filters that cannot run` };
+  const steps = names.map(slotOf(units)).map(summaryOf);
+  return {
+    ...explanation,
+    answer: `${answer}; the listener's filters in ${holder} run first, and may respond or change the route`,
+    pipeline: pipeline && {
+      ...pipeline,
+      flow: [...steps, ...pipeline.flow],
+      through: [...names, ...(pipeline.through ?? [])],
+    },
+  };
 }
 
 function isMergedFor({ content, rules }: Router, authority: string): boolean {
   if (content.merged !== true) return false;
   const host = hostOf(authority) ?? '';
-  const has = ({ kind, value }: CompiledHost): boolean => (kind === 'exact' ? host === value : host.endsWith(value));
+  const has = (pattern: CompiledHost): boolean => coversHost(pattern, host);
   return rules.some(({ hosts, exceptHosts }) => hosts.some(has) && !exceptHosts.some(has));
 }
 
@@ -220,14 +238,17 @@ function pipelineOf(
   const pools = (slot.current?.filters ?? []).flatMap(({ upstreams }) => Object.values(upstreams));
   const through = path?.through ?? [];
   const after = path?.after?.map((each) => each.slot) ?? [];
-  const summary = ({ name, current }: Slot): string => `${current?.title ?? name} [${stepsOf(current).join(' → ')}]`;
   return {
     name: slot.name,
-    flow: [...through.map(summary), ...stepsOf(slot.current), ...after.map(summary)],
+    flow: [...through.map(summaryOf), ...stepsOf(slot.current), ...after.map(summaryOf)],
     ...(through.length > 0 && { through: through.map(({ name }) => name) }),
     ...(after.length > 0 && { after: after.map(({ name }) => name) }),
     upstreams: pools.map((name) => ({ ...upstreamOf(units, name), share: shares.get(name) })),
   };
+}
+
+function summaryOf({ name, current }: Slot): string {
+  return `${current?.title ?? name} [${stepsOf(current).join(' → ')}]`;
 }
 
 function stepsOf(pipeline: PipelineContent | null): string[] {

@@ -1,12 +1,12 @@
 // The pipelines that are attached to a request's path, and how far the request has come through them. Requests on
 // other paths have no such object. RequestRun runs the pipelines that it returns: `through` before the path's own
-// pipeline, and `after` once there is a response.
+// pipeline, and `after` once there is a response. The filters of a Gateway's listener are held in the same way.
 
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 
-type Path = CompiledPath<PipelineInstance>;
+type Path = Pick<CompiledPath<PipelineInstance>, 'through' | 'after'>;
 
 export class AttachedPipelines {
   readonly through: readonly PipelineInstance[];

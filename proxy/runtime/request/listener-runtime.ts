@@ -37,9 +37,16 @@ export interface ListenerRuntime {
   /** The current owners. The runtime replaces this object on changes. */
   readonly hosts: Pick<
     HostTable<PipelineInstance>,
-    'choose' | 'chooseSolver' | 'statesNotFound' | 'route' | 'isForOtherListener' | 'errorPagesOf'
+    | 'choose'
+    | 'chooseSolver'
+    | 'statesNotFound'
+    | 'route'
+    | 'isForOtherListener'
+    | 'errorPagesOf'
+    | 'listenerFiltersOf'
+    | 'named'
   >;
-  /** Pipelines that owners refer to in `before`, `after` and `errorPages`. */
+  /** Pipelines that owners refer to in `before`, `after`, `errorPages` and `listenerFilters`. */
   slot(name: string): PipelineSlot<PipelineInstance> | undefined;
   /** Finds the certificate for a host. Absent if the listener has no TLS. */
   readonly certificateOf?: (host: string) => string | null;

@@ -3,13 +3,14 @@
 // this object's fields, so that a request allocates nothing for them.
 //
 //   refuse, respondEmpty, respondEarly ──────────────────────┐
+//   startListenerFilters ─▶ request.ts routes the request    │
 //   start ─▶ before ─▶ through ─▶ main ─▶ after ─▶ answer ───┼─▶ exchange.onDone ─▶ record
 //              └ client gone, limit crossed ─▶ ctx.abort ────┘
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
-import type { Exchange, Outcome } from '#proxy/protocols/exchange/exchange.ts';
+import type { Exchange, Outcome, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { isGrpc, readTimeout } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type OriginalRequest, originalRequestOf } from '#proxy/pipeline/original-request.ts';
@@ -39,13 +40,24 @@ import { sendResponse } from './send-response.ts';
 export const defaultMaxBody = 4 * 1024 * 1024;
 const noLimit = -1;
 
-type Stage = 'before' | 'through' | 'main' | 'attachedAfter' | 'after';
+type Stage = 'listener' | 'before' | 'through' | 'main' | 'attachedAfter' | 'after';
 
 const noPipelines: readonly PipelineInstance[] = [];
 
 interface Fallthrough {
   readonly beforePipeline: boolean;
   readonly pipeline: boolean;
+}
+
+/** The filters of a Gateway's listener, which run before the request is routed. */
+export interface ListenerFilters {
+  /** The name of their owner. */
+  readonly name: string;
+  readonly pipelines: AttachedPipelines;
+  /** The request before the filters changed it. */
+  readonly sent: RequestHead;
+  /** Called if all filters let the request continue. */
+  readonly route: () => void;
 }
 
 export class RequestRun {
@@ -58,6 +70,9 @@ export class RequestRun {
   grpcNotFound = false;
   /** Set it before usePipelines(). */
   attached: AttachedPipelines | null = null;
+  /** The request that is routed: that of the exchange, or what the listener's filters made of it. */
+  head: RequestHead;
+  private listenerFilters: ListenerFilters | null = null;
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;
   readonly method: string;
@@ -105,6 +120,7 @@ export class RequestRun {
     const { head } = exchange;
     this.listener = listener;
     this.exchange = exchange;
+    this.head = head;
     this.realIp = realIp;
     this.method = head.method;
     this.target = head.target;
@@ -127,14 +143,14 @@ export class RequestRun {
     this.settersKey = path?.settersKey ?? '';
     this.ownerPolicy = owner?.content ?? null;
     this.path = path;
-    this.settledTarget = match.target;
+    this.settledTarget = match.target ?? this.settledTarget;
     this.matchesAsSent = owner?.content.matchesAsSent === true;
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
     this.ownerLog = owner?.content.accessLog;
     this.pathLog = path?.accessLog;
     const { exchange, listener } = this;
     this.trace ??= listener.tracing?.begin(exchange.head.headers, match) ?? null;
-    if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, listener.hosts, this.realIp);
+    if (exchange.tunnel !== null) this.tunnel = new RoutedTunnel(exchange, this.head, listener.hosts, this.realIp);
   }
 
   /** Acquires the pipelines. Returns false if one of them is not built, so that the request must be refused. */
@@ -154,10 +170,13 @@ export class RequestRun {
     this.fallthrough = fallthrough;
     before?.retain();
     after?.retain();
-    const through = this.attached?.through ?? noPipelines;
+    const { listenerFilters: filters, exchange } = this;
+    const own = this.attached?.through ?? noPipelines;
+    const through = filters === null ? own : [...filters.pipelines.through, ...own];
     const cachesEarlier = through !== noPipelines && through.some(({ caches }) => caches);
     if (main.caches || cachesEarlier || before?.caches === true || after?.caches === true) {
-      this.originalRequest = originalRequestOf(this.exchange, `${this.owner} ${this.settersKey}`, [
+      const sent = { head: filters?.sent ?? exchange.head, peer: exchange.peer };
+      this.originalRequest = originalRequestOf(sent, `${this.owner} ${this.settersKey}`, [
         before,
         ...through,
         main,
@@ -174,7 +193,14 @@ export class RequestRun {
   }
 
   respondEmpty(status: number, headers: HeaderList): void {
-    sendResponse(this, emptyResponse(status, headers));
+    this.send(emptyResponse(status, headers));
+  }
+
+  /** Filters of the listener that have already run see the response, for example to set a cookie. */
+  private send(response: PipelineResponse): void {
+    if (this.ctx === null) return sendResponse(this, response);
+    this.ctx.answer = response;
+    this.finish();
   }
 
   /** Like refuse() or respondEmpty(), with the headers that `pipelines` add to all responses. */
@@ -187,9 +213,9 @@ export class RequestRun {
     this.decorate(
       response,
       pipelines.filter((pipeline) => pipeline !== null && pipeline !== undefined),
-      prepared,
+      prepared ?? this.filteredRequest,
     );
-    sendResponse(this, response);
+    this.send(response);
   }
 
   private decorate(response: PipelineResponse, pipelines: PipelineInstance[], prepared: PipelineRequest | null): void {
@@ -216,9 +242,40 @@ export class RequestRun {
     sendResponse(this, ctx === null ? response : this.runHooks(ctx, response));
   }
 
+  /** The request has its response, which a filter of the listener may still be holding back. */
+  get isDecided(): boolean {
+    return this.answered || (this.ctx?.hold ?? null) !== null;
+  }
+
+  /** The request as the listener's filters have left it. Null if none have run. */
+  get filteredRequest(): PipelineRequest | null {
+    return this.ctx?.requests.get(defaultNamespace) ?? null;
+  }
+
+  startListenerFilters(request: PipelineRequest, filters: ListenerFilters): void {
+    this.listenerFilters = filters;
+    if (!filters.pipelines.isComplete) return this.refuse('RouteUnavailable');
+    if (request.body !== null && this.isGrpcCall) this.startGrpcDeadline(request);
+    this.ctx = this.contextOf(request);
+    this.ctx.shared.trace = this.trace ?? null;
+    this.runListenerFilters(filters);
+  }
+
+  private runListenerFilters({ name, pipelines, route }: ListenerFilters): void {
+    const request = this.filteredRequest;
+    if (request === null) return this.finish();
+    // The host has selected the listener, so filters must not change it (GEP-5224).
+    request.authority = this.authority;
+    const next = pipelines.nextThrough();
+    if (next !== null) return this.runStage('listener', next);
+    const { method, target, headers } = request;
+    this.head = { ...this.head, method, target, headers, listenerFilters: name };
+    route();
+  }
+
   start(request: PipelineRequest, maxBodySize: number): void {
     const grpc = request.body !== null && this.isGrpcCall;
-    if (grpc) this.startGrpcDeadline(request);
+    if (grpc && this.deadline === null) this.startGrpcDeadline(request);
     const limit = maxBodySize !== 0 ? maxBodySize : grpc ? noLimit : defaultMaxBody;
     if (declaredOver(request.body, limit)) {
       const pipelines = [this.before, ...(this.attached?.through ?? []), this.main];
@@ -230,7 +287,8 @@ export class RequestRun {
         exceeded: (error) => this.endEarly(error),
       });
     }
-    this.ctx = this.contextOf(request);
+    if (this.ctx === null) this.ctx = this.contextOf(request);
+    else this.shareRoute(this.ctx.shared);
     const { shared } = this.ctx;
     shared.maxBodySize = limit;
     shared.originalRequest = this.originalRequest;
@@ -243,11 +301,15 @@ export class RequestRun {
   private contextOf(request: PipelineRequest): Context {
     const shared = new SharedState(this.exchange, this.realIp, this);
     shared.requestId = this.requestId;
+    this.shareRoute(shared);
+    return new Context(request, shared);
+  }
+
+  private shareRoute(shared: SharedState): void {
     shared.settledTarget = this.settledTarget;
     shared.matchesAsSent = this.matchesAsSent;
     shared.routePath = this.path ?? anyPath;
     shared.isPreflightOnly = this.isPreflightOnly;
-    return new Context(request, shared);
   }
 
   /** A route's timeout also covers its logins and rate limits. The main pool enforces the remaining time. */
@@ -271,6 +333,11 @@ export class RequestRun {
   private next(end: FlowEnd): void {
     const passed = end === 'passed';
     if (end === 'aborted' || this.stage === 'after') return this.finish();
+    if (this.stage === 'listener') {
+      const filters = this.listenerFilters;
+      const continues = passed && filters?.pipelines.advance(this.ctx?.answer ?? null) === true;
+      return continues ? this.runListenerFilters(filters) : this.finish();
+    }
     if (this.stage === 'before') {
       if (passed || this.fallthrough?.beforePipeline === true) this.runRoute();
       else this.finish();
@@ -375,6 +442,8 @@ export class RequestRun {
     this.main?.release();
     this.after?.release();
     this.attached?.release();
+    this.listenerFilters?.pipelines.release();
+    this.listenerFilters = null;
     this.attached = null;
     this.before = null;
     this.main = null;

@@ -5,6 +5,8 @@
 //   ─▶ apply Max-Forwards ─▶ change the head ─▶ run the pipelines, respond and record (request-run.ts)
 //             204                 400           413; 503 without a response
 //
+// On a Gateway's listener with filters, those run once the route is found, and the route is then found again.
+//
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
 
@@ -24,12 +26,12 @@ import { RouteMatch } from '#proxy/router/route-match.ts';
 import { forwardedHost } from '#proxy/router/clients/forwarded.ts';
 import { realIp } from '#proxy/router/clients/real-ip.ts';
 import { newRequestId, requestIdOf } from '#proxy/router/clients/request-id.ts';
-import { laterRewrite } from '#proxy/router/apply.ts';
+import { applyRoute, laterRewrite } from '#proxy/router/apply.ts';
 import { AttachedPipelines } from './attached-pipelines.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
 import { emptyResponse, internalError } from './own-response.ts';
 import { RequestRun } from './request-run.ts';
-import { prepareRequest, schemeOf } from './request-head.ts';
+import { forwardedRequest, prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
 import { hasOtherClientPolicy, misdirected } from './misdirected.ts';
 
@@ -50,14 +52,18 @@ export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler
       const trusted = port.trustedPeers.size > 0 && port.trustedPeers.has(peer.address);
       run.requestId = trusted ? requestIdOf(head.headers) : newRequestId();
     }
-    try {
-      serve(run, match);
-    } catch (error) {
-      if (!(error instanceof EffortError)) return run.break(internalError(error));
-      run.noteRoute(match);
-      run.refuse('UriTooLong', undefined, error.message);
-    }
+    guarded(serve, run, match);
   };
+}
+
+function guarded(steps: (run: RequestRun, match: Match) => void, run: RequestRun, match: Match): void {
+  try {
+    steps(run, match);
+  } catch (error) {
+    if (!(error instanceof EffortError)) return run.break(internalError(error));
+    run.noteRoute(match);
+    run.refuse('UriTooLong', undefined, error.message);
+  }
 }
 
 /** Each step may answer the request, which ends it. */
@@ -66,16 +72,19 @@ function serve(run: RequestRun, reusedMatch: Match): void {
   if (run.answered) return;
   const isChallenge = isPlainChallenge(run.target);
   answerWithoutRoute(run, isChallenge);
-  if (run.answered) return;
+  if (!run.answered) serveRoute(run, reusedMatch, isChallenge);
+}
+
+function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false): void {
   const match = findRoute(run, reusedMatch, isChallenge);
-  if (run.answered || match.owner === null) return;
+  if (match === null || match.owner === null) return;
   const before = pipelineOf(run.listener, match.owner.content.before);
   if (!isChallenge) redirectToHttps(run, match, before);
-  if (run.answered) return;
+  if (run.isDecided) return;
   acquirePipelines(run, match, before);
-  if (run.answered) return;
+  if (run.isDecided) return;
   if (run.method === 'OPTIONS') applyMaxForwards(run, match, before);
-  if (run.answered) return;
+  if (run.isDecided) return;
   const request = changeHead(run, match, before);
   if (request !== null) run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
 }
@@ -111,10 +120,13 @@ function answerWithoutRoute(run: RequestRun, isChallenge: boolean): void {
   }
 }
 
-/** Finds owner, rule and path, and refuses the request if it may not take them. Only a CORS preflight gets a new match. */
-function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Match {
-  const { listener, exchange, method, target } = run;
-  const { head } = exchange;
+/**
+ * Finds owner, rule and path. Only a CORS preflight gets a new match. Null if the request was refused, or was handed to
+ * the filters of its listener.
+ */
+function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Match | null {
+  const { listener, exchange, head } = run;
+  const { method, target } = head;
   // A solver is an Ingress that answers ACME challenges, such as that of cert-manager.
   const solver = isChallenge ? listener.hosts.chooseSolver(head, run.realIp, ordinary) : null;
   const solved = solver !== null;
@@ -127,10 +139,25 @@ function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Matc
   const match = preflight ?? ordinary;
   const refusal = preflight === null ? code : null;
   const winner = match.owner;
+  const filters =
+    solved && match.rule?.listenerFilters === undefined ? null : listener.hosts.listenerFiltersOf(head, match, refusal);
+  if (filters !== null && !hasOtherClientPolicy(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
+    startListenerFilters(run, filters, match.target);
+    return null;
+  }
   if (refusal !== null) run.grpcNotFound = listener.hosts.statesNotFound(winner);
   if (winner === null) {
     run.refuse(isAcmeChallenge(target) ? 'RouteUnavailable' : (refusal ?? 'NoRoute'));
-  } else if (!solved && hasOtherClientPolicy(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
+  } else if (head.listenerFilters !== undefined && match.target !== null) {
+    run.refuse(
+      'BadRequest',
+      undefined,
+      'the path must be normalised for its route, but the filters of the listener have already run',
+    );
+  } else if (
+    (!solved || filters !== null) &&
+    hasOtherClientPolicy(exchange.peer.tls, owner?.content.tls?.clients?.id)
+  ) {
     run.refuse('Misdirected', undefined, 'the connection has other settings for client certificates than the host');
   } else {
     if (exchange.peer.relayedPort !== undefined && exchange.peer.relayedPort === winner.content.relayedHttpsPort)
@@ -138,7 +165,27 @@ function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Matc
     run.noteRoute(match);
     refuseForOwner(run, match, refusal);
   }
-  return match;
+  return run.isDecided ? null : match;
+}
+
+/** `normalisedTarget`: what the router has made of a path that servers read in different ways, or null. */
+function startListenerFilters(run: RequestRun, name: string, normalisedTarget: string | null): void {
+  const { listener, exchange } = run;
+  const owner = listener.hosts.named(name);
+  // The filters may wait, so the listener's reused match cannot serve this request.
+  const match = new RouteMatch<PipelineInstance>();
+  match.owner = owner;
+  match.target = normalisedTarget;
+  run.isPreflightOnly = false;
+  run.noteRoute(match);
+  const names = owner?.content.listenerFilters?.pipelines ?? null;
+  if (names === null) return run.refuse('RouteUnavailable');
+  const sent = { ...exchange.head, headers: exchange.head.headers.clone() };
+  const request = forwardedRequest(exchange, run, listener.port.trustedPeers);
+  request.target = normalisedTarget ?? request.target;
+  const through = names.map((each) => listener.slot(each) ?? { name: each, current: null });
+  const pipelines = new AttachedPipelines({ through, after: null });
+  run.startListenerFilters(request, { name, pipelines, sent, route: () => guarded(serveRoute, run, match) });
 }
 
 /** Sends the router's refusal, if any, for a request whose host has an owner. */
@@ -180,7 +227,7 @@ function acquirePipelines(run: RequestRun, match: Match, before: Before): void {
 
 /** RFC 9110 7.6.2: at 0 the gateway responds itself; otherwise the number is decremented. */
 function applyMaxForwards(run: RequestRun, match: Match, before: Before): void {
-  const { head } = run.exchange;
+  const { head } = run;
   const left = maxForwards(head.headers);
   if (left === 0) return run.respondEarly(emptyResponse(204, allowedMethods()), pipelinesOf(before, match));
   if (left > 0) head.headers.set('Max-Forwards', String(left - 1));
@@ -190,7 +237,13 @@ function applyMaxForwards(run: RequestRun, match: Match, before: Before): void {
 function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequest | null {
   const { listener, exchange, target } = run;
   const { path } = match;
-  const request = prepareRequest(exchange, match, run, listener.port.trustedPeers);
+  const filtered = run.filteredRequest;
+  const request =
+    filtered === null
+      ? prepareRequest(exchange, match, run, listener.port.trustedPeers)
+      : applyRoute(match, filtered, run.realIp, exchange)
+        ? filtered
+        : null;
   if (request === null) {
     run.respondEarly({ code: 'BadRequest', message: prefixEscapeMessage }, pipelinesOf(before, match));
   } else if (run.attached !== null && path?.rewritesLast === true) {

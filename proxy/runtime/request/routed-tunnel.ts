@@ -16,13 +16,13 @@ export class RoutedTunnel implements OpenTunnel {
   private readonly realIp: string;
   private readonly asked: RequestHead;
 
-  /** Must be created before the request is changed. */
-  constructor(exchange: Exchange, hosts: Hosts, realIp: string) {
-    const { head } = exchange;
+  /** Must be created before the route changes `head`, which is the request as it was routed. */
+  constructor(exchange: Exchange, head: RequestHead, hosts: Hosts, realIp: string) {
     this.exchange = exchange;
     this.hosts = hosts;
     this.realIp = realIp;
-    this.asked = { ...head, headers: head.headers.clone() };
+    // The tunnel keeps its route if the listener's filters are removed.
+    this.asked = { ...head, headers: head.headers.clone(), listenerFilters: undefined };
   }
 
   /** A route whose pipeline is not built still counts: only removed routes end tunnels. */

@@ -355,13 +355,20 @@ describe('TLSRoutes', () => {
     const route = streamRoute('TLSRoute', 'ends', 'ends', { to: { secure: 1 }, hostnames: ['ends.test'] });
     const ca = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'ca' }, data: { 'ca.crt': authority.ca } };
     const policy = (hostname: string, bundle = 'ca') =>
-      gatewayObject('BackendTLSPolicy', { name: 'secure' }, {
-        targetRefs: [{ group: '', kind: 'Service', name: 'secure' }],
-        validation: { hostname, caCertificateRefs: [{ group: '', kind: 'ConfigMap', name: bundle }] },
-      });
+      gatewayObject(
+        'BackendTLSPolicy',
+        { name: 'secure' },
+        {
+          targetRefs: [{ group: '', kind: 'Service', name: 'secure' }],
+          validation: { hostname, caCertificateRefs: [{ group: '', kind: 'ConfigMap', name: bundle }] },
+        },
+      );
     await using world = await start([route, ca, policy('backend.test')]);
     const received = () =>
-      askTls({ port: ports.tls, servername: 'ends.test', ca: authority.ca, send: '' }).then((got) => got.text, () => '');
+      askTls({ port: ports.tls, servername: 'ends.test', ca: authority.ca, send: '' }).then(
+        (got) => got.text,
+        () => '',
+      );
     expect(await received()).toBe('secure');
     for (const wrong of [policy('other.test'), policy('backend.test', 'missing')]) {
       await world.write('routes.yaml', manifest(route, ca, wrong));

@@ -84,6 +84,19 @@ describe('the Service of a Gateway', { timeout: 60_000 }, () => {
     await becomes('web', { spec: { selector: { app: 'edge' } } });
   });
 
+  it('loses its load balancer when the Gateway asks for the routability Cluster', async () => {
+    const services = start('internal');
+    want(services, 'private', { fleet: 'edge' });
+    await becomes('private', { spec: { type: 'LoadBalancer' } });
+    want(services, 'private', { fleet: 'edge', isClusterOnly: true });
+    await becomes('private', { spec: { type: 'ClusterIP' } });
+    expect(JSON.stringify(await serviceOf('private'))).not.toContain('"nodePort"');
+    const [ip] = services.clusterIpsOf(keyOf('private'));
+    await soon(() => expect(services.addressesOf(keyOf('private'))).toEqual([{ ip }]));
+    want(services, 'outside-range', { isClusterOnly: true, clusterIp: '198.51.100.1' });
+    await soon(() => expect(services.faultOf(keyOf('outside-range'))?.message).toContain('198.51.100.1'));
+  });
+
   it('stays while its Gateway is invalid, is deleted with it, and keeps its port under a new leader', async () => {
     const first = start('two');
     want(first, 'old');

@@ -13,6 +13,7 @@ import type {
   RuleContent,
 } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { isIdentityName } from '#proxy/common/primitives/text/credential-names.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
@@ -121,7 +122,11 @@ export class Port {
   versionOf(rules: readonly Rule[]): string {
     const versions = rules.map(({ name, owner: { content } }) => {
       const backends = content.stream?.backends.map(({ endpoints }) => endpoints) ?? [content.tls?.passthrough];
-      return [content, [name, content.before, content.after, ...backends].map((unit) => this.state.versionOf(unit))];
+      const filters = this.state.content(name, 'rule')?.listenerFilters;
+      return [
+        content,
+        [name, filters, content.before, content.after, ...backends].map((unit) => this.state.versionOf(unit)),
+      ];
     });
     return JSON.stringify([this.listener?.protocol, this.listener?.streams, versions]);
   }
@@ -177,10 +182,11 @@ export class Port {
         path?.share === undefined
           ? paths.slice(index, index + 1)
           : paths.slice(index).filter((one) => conditionsOf(one) === conditionsOf(path));
+      const filters = this.listenerFiltersOf(rule);
       let rest = 1;
       for (const one of split) {
         const fraction = rest * (one.share === undefined ? 1 : one.share.weight / (one.share.weight + one.share.rest));
-        if (fraction > 0) addPath(treatment, { owner: rule.owner.content, path: one, fraction });
+        if (fraction > 0) addPath(treatment, { owner: rule.owner.content, path: one, fraction, filters });
         rest -= fraction;
       }
       const text = path?.path || (path?.pathRegexp ? ` ~${path.pathRegexp}` : `${path?.pathPrefix || '/'}*`);
@@ -194,6 +200,11 @@ export class Port {
     });
   }
 
+  /** The pipelines that run before the rule is chosen. A name without a unit stands for a closed listener. */
+  private listenerFiltersOf({ content: { listenerFilters: name } }: Rule): readonly string[] {
+    return name === undefined ? [] : (this.state.content(name, 'owner')?.listenerFilters?.pipelines ?? [name]);
+  }
+
   private stream({ name, content: { stream, tls } }: Router): Outcome {
     const treatment = new Treatment(this.state);
     const { backends = [{ endpoints: tls?.passthrough, weight: 1 }], exceptHosts: _, ...rest } = stream ?? {};
@@ -201,6 +212,11 @@ export class Port {
     for (const { endpoints, weight } of backends) {
       treatment.begin(weight / total);
       treatment.addBackend(this.state.service(endpoints));
+    }
+    const encrypted = stream?.backends.flatMap((backend) => backend.tls ?? []) ?? [];
+    if (encrypted.length > 0) {
+      treatment.add('other-protection', { backendTls: shortDigest(JSON.stringify(encrypted)) });
+      treatment.protections.add('TLS to the backend');
     }
     treatment.add('other-settings', { mode: 'passthrough', ...rest });
     return { id: name, title: this.originOf(name), treatment, unit: name };
@@ -291,17 +307,19 @@ export function conditionsOf(path: PathContent): string {
   ]);
 }
 
-function addPath(
-  treatment: Treatment,
-  {
-    owner,
-    path,
-    fraction,
-  }: { readonly owner: Router['content']; readonly path: PathContent; readonly fraction: number },
-): void {
+interface WeightedPath {
+  readonly owner: Router['content'];
+  readonly path: PathContent;
+  readonly fraction: number;
+  /** The pipelines of the listener. */
+  readonly filters: readonly string[];
+}
+
+function addPath(treatment: Treatment, { owner, path, fraction, filters }: WeightedPath): void {
   const { before, after, fallthrough, xForwardedFor, normalizesPaths, matchesAsSent, grpcNotFound, tls } = owner;
   const { setHeaders, rewriteTarget } = path;
   treatment.begin(fraction, rewriteTarget === '');
+  for (const name of filters) treatment.addPipeline(name, 'before');
   treatment.addPipeline(before, fallthrough.beforePipeline ? 'passive' : 'before');
   for (const name of path.through ?? []) treatment.addPipeline(name, 'before');
   treatment.addPipeline(path.pipeline ?? '', 'main');

@@ -4,6 +4,7 @@
 // Facts record only faults, each with the specification's reason: if a fault is absent, its condition holds. Status
 // adds generations, times, addresses and Programmed, which depends on the proxies.
 
+import type { AddressRequest } from '../resources/routability.ts';
 import { gatewayApiKinds } from '../resources/shared.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 
@@ -32,6 +33,8 @@ export interface GatewayFacts {
   readonly unserved?: Fault<'Pending' | 'NoResources' | 'AddressNotAssigned' | 'AddressNotUsable'> | undefined;
   /** Whether it has a Service of its own. If not, its addresses are those that Ingresses get. */
   readonly ownAddresses: boolean;
+  /** `spec.addresses`, if one of them has a `routability`. */
+  readonly addressRequests?: readonly AddressRequest[];
   /** The desired Service. Absent while the Gateway is refused; an existing Service is then left unchanged. */
   readonly service?: WantedService | undefined;
   /** Some port accepts clients without a valid certificate (AllowInsecureFallback). */
@@ -61,6 +64,10 @@ export interface WantedService {
   readonly udpOnly?: readonly number[];
   /** The values in `spec.addresses`, all of type IPAddress. Entries without a value are left out. */
   readonly addresses: readonly string[];
+  /** The value of an address with `routability: Cluster`. It is not among `addresses`. */
+  readonly clusterIp?: string;
+  /** All addresses have `routability: Cluster`, so the Service is of type ClusterIP whatever its fleet configures. */
+  readonly isClusterOnly?: true;
   /** From `spec.infrastructure`. */
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
@@ -91,11 +98,13 @@ export type ListenerRefusal =
   | 'TooManyListeners'
   | 'UnsupportedProtocol'
   | 'NoValidCACertificate'
+  | 'InvalidListenerFilter'
   | 'UnsupportedValue';
 
 export type ListenerReference =
   | 'InvalidCertificateRef'
   | 'InvalidRouteKinds'
+  | 'InvalidListenerFilterRef'
   | 'RefNotPermitted'
   | 'InvalidCACertificateRef'
   | 'InvalidCACertificateKind';

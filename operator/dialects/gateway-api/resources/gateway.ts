@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import { selectorSchema } from '#operator/resources/builtin/label-selector.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
+import { type ListenerFilterFault, listenerFiltersSchema } from './listener-filters.ts';
 import {
   type Faulty,
   gatewayApi,
@@ -45,6 +46,7 @@ export const listenerSchema = z.strictObject({
         .default([]),
     })
     .prefault({}),
+  filters: listenerFiltersSchema.optional().meta({ protects: true }),
 });
 
 const clientTlsSchema = z.strictObject({
@@ -108,6 +110,8 @@ export const gatewaySchema = z.strictObject({
 export type GatewayListener = z.infer<typeof listenerSchema> & {
   /** The path of an unknown field that may restrict access. The listener is not served then. */
   readonly unknownField?: string;
+  /** Set instead of `filters` if those cannot be read. The listener is not served then. */
+  readonly filterFault?: ListenerFilterFault;
 };
 /** With a `fault`, the Gateway keeps its class and has no listeners. */
 export interface GatewaySpec extends Omit<z.infer<typeof gatewaySchema>, 'listeners'>, Faulty {

@@ -1,14 +1,16 @@
 // Reads GatewayClasses, Gateways, ListenerSets and BackendTLSPolicies. An invalid object is kept so that it gets a status.
 // An invalid policy is also kept so that its Services are not reached without TLS.
 
-import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import type { z } from 'zod';
+import { isMapping, listOf } from '#proxy/common/primitives/mapping.ts';
 import { type Finding, formatPath, type Reading } from '#operator/resources/validation/finding.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { backendTlsPolicySchema, type BackendTlsPolicySpec, policyTargetSchema } from './backend-tls-policy.ts';
 import { gatewayClassSchema, type GatewayClassSpec } from './gateway-class.ts';
 import { type GatewayListener, gatewaySchema, type GatewaySpec } from './gateway.ts';
+import { checkListenerFilters, hasFilterField } from './listener-filters.ts';
 import { listenerSetSchema, type ListenerSetSpec, parentGatewaySchema } from './listener-set.ts';
-import { faultOf, readableEntries, readStrictly, type StrictRead } from './read-strictly.ts';
+import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
 
 export function readGatewayClass(spec: RawObject['spec']): Reading<GatewayClassSpec> {
   const { known, findings } = readStrictly(gatewayClassSchema, spec, ['spec']);
@@ -16,7 +18,7 @@ export function readGatewayClass(spec: RawObject['spec']): Reading<GatewayClassS
 }
 
 export function readGateway(spec: RawObject['spec']): Reading<GatewaySpec> {
-  const { value, fault, findings } = withListenerFaults(readStrictly(gatewaySchema, spec, ['spec']));
+  const { value, fault, findings } = readWithListeners(gatewaySchema, spec);
   if (value !== null) return { value: { ...value, fault }, findings };
   const { gatewayClassName } = spec;
   if (typeof gatewayClassName !== 'string') return { value: null, findings };
@@ -24,23 +26,42 @@ export function readGateway(spec: RawObject['spec']): Reading<GatewaySpec> {
 }
 
 export function readListenerSet(spec: RawObject['spec']): Reading<ListenerSetSpec> {
-  const { value, fault, findings } = withListenerFaults(readStrictly(listenerSetSchema, spec, ['spec']));
+  const { value, fault, findings } = readWithListeners(listenerSetSchema, spec);
   if (value !== null) return { value: { ...value, fault }, findings };
   const [parentRef] = readableEntries(parentGatewaySchema, [spec['parentRef']]);
   return { value: parentRef === undefined ? null : { parentRef, listeners: [], fault }, findings };
 }
 
-/** An unknown field of a listener only closes that listener, as the specification demands for unsupported filters. */
-function withListenerFaults<T extends { readonly listeners: GatewayListener[] }>({ known, findings }: StrictRead<T>) {
+/** Invalid filters and unknown fields of a listener only close that listener, as the specification demands. */
+function readWithListeners<T extends { readonly listeners: GatewayListener[] }>(
+  schema: z.ZodType<T>,
+  spec: RawObject['spec'],
+) {
+  const written = listOf(spec['listeners']);
+  const invalidFilters = written.map((listener, index) =>
+    hasFilterField(listener) ? checkListenerFilters(listener.filters, ['spec', 'listeners', index]) : null,
+  );
+  const withValidFilters = written.map((listener, index) => {
+    if (!isMapping(listener) || (hasFilterField(listener) && invalidFilters[index] === null)) return listener;
+    const { filters: _, ...rest } = listener;
+    return rest;
+  });
+  const read = readStrictly(schema, written.length === 0 ? spec : { ...spec, listeners: withValidFilters }, ['spec']);
+  const findings = [...read.findings, ...invalidFilters.flatMap((invalid) => invalid?.findings ?? [])];
   const isOfListener = ({ code, path }: Finding): boolean =>
     code === 'UnknownProtectingField' && path[1] === 'listeners' && path.length > 3;
-  const fault = faultOf(findings.filter((finding) => !isOfListener(finding)));
-  if (known === null || fault !== null) return { value: null, fault, findings };
-  const listeners = known.listeners.map((listener, index) => {
-    const unknown = findings.find((finding) => isOfListener(finding) && finding.path[2] === index);
-    return unknown === undefined ? listener : { ...listener, unknownField: formatPath(unknown.path.slice(3)) };
+  const fault = faultOf(read.findings.filter((finding) => !isOfListener(finding)));
+  if (read.known === null || fault !== null) return { value: null, fault, findings };
+  const listeners = read.known.listeners.map((listener, index): GatewayListener => {
+    const unknown = read.findings.find((finding) => isOfListener(finding) && finding.path[2] === index);
+    const filterFault = invalidFilters[index]?.fault;
+    return {
+      ...listener,
+      ...(unknown !== undefined && { unknownField: formatPath(unknown.path.slice(3)) }),
+      ...(filterFault !== undefined && { filterFault }),
+    };
   });
-  return { value: { ...known, listeners }, fault, findings };
+  return { value: { ...read.known, listeners }, fault, findings };
 }
 
 export function readBackendTlsPolicy(object: Pick<RawObject, 'spec' | 'namespace'>): Reading<BackendTlsPolicySpec> {

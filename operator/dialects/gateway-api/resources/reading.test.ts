@@ -121,9 +121,16 @@ describe('an unknown field', () => {
     readHttpRoute({ rules: [{ backendRefs }], ...more }).value?.fault !== null,
   ];
 
-  it.each(['filters', 'httpFilters', 'externalAuth', 'JWTProviders', 'allowedSources', 'rateLimit', 'ip_allowlist'])(
-    'closes what it covers if it is called %s',
-    (name) => expect(closes({ [name]: [{ type: 'A' }] })).toEqual([true, true, true]),
+  it.each([
+    'requestFilters',
+    'httpFilters',
+    'externalAuth',
+    'JWTProviders',
+    'allowedSources',
+    'rateLimit',
+    'ip_allowlist',
+  ])('closes what it covers if it is called %s', (name) =>
+    expect(closes({ [name]: [{ type: 'A' }] })).toEqual([true, true, true]),
   );
 
   it.each([

@@ -42,6 +42,7 @@ export interface PresentService {
   readonly ports: readonly MappedPort[];
   readonly requested: readonly string[];
   readonly addresses: readonly PublishedAddress[];
+  readonly clusterIps: readonly string[];
 }
 
 export interface Manifest {
@@ -68,8 +69,9 @@ export function manifestOf(gateway: string, { release, wanted, fleet, ports, has
     [managedByLabel]: managedByOperator,
   };
   const annotations = { ...fleet.annotations, ...wanted.annotations, [gatewayAnnotation]: `${namespace}/${name}` };
+  const type = wanted.isClusterOnly === true ? 'ClusterIP' : fleet.type;
   const spec = {
-    type: fleet.type,
+    type,
     selector: fleet.selector,
     ports: ports.flatMap((each) => [
       ...(wanted.udpOnly?.includes(each.port) === true
@@ -79,7 +81,8 @@ export function manifestOf(gateway: string, { release, wanted, fleet, ports, has
         ? [{ name: `port-${each.port}-udp`, protocol: 'UDP', ...each }]
         : []),
     ]),
-    ...exposure(fleet, wanted.addresses),
+    ...exposure({ ...fleet, type }, wanted.addresses),
+    ...(wanted.clusterIp !== undefined && { clusterIP: wanted.clusterIp }),
   } satisfies Json<V1ServiceSpec>;
   // The alias is only written when the hash changes.
   const hash = shortDigest(
@@ -149,5 +152,6 @@ export function readService(object: ApiObject): PresentService {
       .map(({ port, targetPort }) => ({ port, targetPort: Number(targetPort) || 0 })),
     requested: [...(spec.externalIPs ?? []), ...(spec.loadBalancerIP ? [spec.loadBalancerIP] : [])],
     addresses: serviceAddresses(object),
+    clusterIps: (spec.clusterIPs ?? []).filter((ip) => ip !== 'None'),
   };
 }

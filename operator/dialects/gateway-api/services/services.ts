@@ -105,6 +105,11 @@ export class GatewayServices implements AsyncDisposable {
     return present === undefined || present.terminating ? [] : present.addresses;
   }
 
+  clusterIpsOf(gateway: string): readonly string[] {
+    const present = this.watch.present.get(gateway);
+    return present === undefined || present.terminating ? [] : present.clusterIps;
+  }
+
   /** Why the Gateway does not have the Service that it requests. Null if it has the Service or is about to. */
   faultOf(gateway: string): ServiceFault | null {
     const wanted = this.gateways.get(gateway);

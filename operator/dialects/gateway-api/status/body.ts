@@ -13,7 +13,7 @@ import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { gatewayGroup } from '../resources/shared.ts';
 import { type Condition, conditionReasons, conditionTypes, shortened } from '#operator/control/status/conditions.ts';
-import type { EntryStatus, GatewayDetails, ListenerStatus } from './describe.ts';
+import { type EntryStatus, type GatewayDetails, inUseType, type ListenerStatus } from './describe.ts';
 
 export interface Stored {
   readonly present: Mapping;
@@ -30,6 +30,8 @@ export interface Controllers {
 export interface GatewayAddress {
   readonly type: 'IPAddress' | 'Hostname';
   readonly value: string;
+  /** Only the experimental CRDs of Gateway API 1.7 and later have this field. */
+  readonly routability?: string;
 }
 
 /** The `status` to apply, or null if it is up to date. `features` is null if the CRD has no such field. */
@@ -173,6 +175,8 @@ const ourTypes: ReadonlySet<unknown> = new Set([
   'PartiallyInvalid',
   'InsecureFrontendValidationMode',
   'SupportedVersion',
+  'AddressesAssigned',
+  inUseType,
 ]);
 
 /** `holder` is a status, a listener or an entry. */

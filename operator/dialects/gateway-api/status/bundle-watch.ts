@@ -1,4 +1,5 @@
-// Reads which release of the Gateway API the installed CRDs come from, for the condition SupportedVersion of our classes.
+// Reads which release of the Gateway API the installed CRDs come from, for the condition SupportedVersion and the
+// features of our classes, and for the fields of a Gateway's status.
 // Only the leader reads, and only their metadata. CRDs of any release are served as far as their fields are known.
 
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
@@ -10,7 +11,21 @@ import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts'
 import { gatewayGroup } from '../resources/shared.ts';
 
 /** `unknown`: the CRDs could not be read, for example without the permission. */
-export type BundleVerdict = 'reading' | 'unknown' | { readonly fault: Fault<'UnsupportedVersion'> | undefined };
+export type BundleVerdict = 'reading' | 'unknown' | Bundle;
+
+interface Bundle {
+  readonly fault: Fault<'UnsupportedVersion'> | undefined;
+  /** The channel of the CRD of Gateway, if that CRD is of version 1.7 or later. */
+  readonly channel17?: 'standard' | 'experimental';
+}
+
+interface Crd {
+  readonly name: string;
+  readonly version: unknown;
+  /** NaN unless the version is of release 1. */
+  readonly minor: number;
+  readonly isExperimental: boolean;
+}
 
 interface BundleDeps {
   readonly client: Pick<ApiClient, 'request'>;
@@ -19,7 +34,7 @@ interface BundleDeps {
 }
 
 /** Minor versions of release 1. */
-const supported = { oldest: 0, newest: 6 };
+const supported = { oldest: 0, newest: 7 };
 const intervalMs = 300_000;
 
 export class BundleWatch {
@@ -46,10 +61,9 @@ export class BundleWatch {
   }
 
   private async read(signal: AbortSignal): Promise<void> {
-    const plurals = gatewayKinds.map(({ plural }) => plural);
-    const faults = Promise.all(plurals.map((plural) => this.faultOf(`${plural}.${gatewayGroup}`, signal)));
-    const verdict = await faults.then(
-      (all): BundleVerdict => ({ fault: all.find((fault) => fault !== undefined) }),
+    const crds = Promise.all(gatewayKinds.map(({ plural }) => this.readCrd(`${plural}.${gatewayGroup}`, signal)));
+    const verdict = await crds.then(
+      (all) => verdictOn(all.filter((crd) => crd !== null)),
       // The condition is optional, so a failed request must not hold back the rest of the status.
       (): BundleVerdict => (this.verdict === 'reading' ? 'unknown' : this.verdict),
     );
@@ -60,28 +74,35 @@ export class BundleWatch {
     this.deps.changed();
   }
 
-  private async faultOf(crd: string, signal: AbortSignal): Promise<Fault<'UnsupportedVersion'> | undefined> {
+  /** Null if the CRD is missing: older releases have fewer kinds. */
+  private async readCrd(name: string, signal: AbortSignal): Promise<Crd | null> {
     try {
-      const answer = await this.deps.client.request({
-        path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${crd}`,
+      const response = await this.deps.client.request({
+        path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
         accept: 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',
         signal,
       });
-      const annotations = mappingOf(mappingOf(mappingOf(answer)['metadata'])['annotations']);
-      return versionFault(crd, annotations[`${gatewayGroup}/bundle-version`]);
+      const annotations = mappingOf(mappingOf(mappingOf(response)['metadata'])['annotations']);
+      const version = annotations[`${gatewayGroup}/bundle-version`];
+      const minor = typeof version === 'string' ? Number(/^v1\.(\d+)\./.exec(version)?.[1]) : NaN;
+      return { name, version, minor, isExperimental: annotations[`${gatewayGroup}/channel`] === 'experimental' };
     } catch (error) {
-      // Older releases have fewer kinds.
-      if (error instanceof ApiError && error.status === 404) return undefined;
+      if (error instanceof ApiError && error.status === 404) return null;
       throw error;
     }
   }
 }
 
-function versionFault(crd: string, version: unknown): Fault<'UnsupportedVersion'> | undefined {
+function verdictOn(crds: readonly Crd[]): BundleVerdict {
+  const { minor = 0, isExperimental = false } = crds.find(({ name }) => name.startsWith('gateways.')) ?? {};
+  const fault = crds.map(versionFault).find((each) => each !== undefined);
+  return minor >= 7 ? { fault, channel17: isExperimental ? 'experimental' : 'standard' } : { fault };
+}
+
+function versionFault({ name, version, minor }: Crd): Fault<'UnsupportedVersion'> | undefined {
   const { oldest, newest } = supported;
-  const minor = typeof version === 'string' ? Number(/^v1\.(\d+)\./.exec(version)?.[1]) : NaN;
   if (minor >= oldest && minor <= newest) return undefined;
   const found = typeof version === 'string' ? `is of version ${version}` : 'has no bundle-version annotation';
-  const message = `The CRD ${crd} ${found}. Versions v1.${oldest} to v1.${newest} are supported; others are served as far as their fields are known.`;
+  const message = `The CRD ${name} ${found}. Versions v1.${oldest} to v1.${newest} are supported; others are served as far as their fields are known.`;
   return { reason: 'UnsupportedVersion', message };
 }

@@ -33,7 +33,7 @@ export type GatewayApiStatus =
 
 type HolderFacts = GatewayFacts | ListenerSetFacts;
 
-export interface GatewayDetails extends Pick<GatewayFacts, 'attachedSets'> {
+export interface GatewayDetails extends Pick<GatewayFacts, 'attachedSets' | 'addressRequests'> {
   readonly kind: 'gateway';
   readonly ownAddresses: boolean;
   /** Conditions besides those of the summary. */
@@ -70,10 +70,11 @@ export function describeGateway(facts: GatewayFacts, input: ConditionInput): Des
   const unresolved = facts.unresolved ?? aboutListeners(facts, 'ListenersNotResolved', (each) => each.unresolved);
   const notices =
     facts.insecureFrontend === true ? [condition('InsecureFrontendValidationMode', 'True', insecure, generation)] : [];
+  const requests = facts.addressRequests === undefined ? {} : { addressRequests: facts.addressRequests };
   const sets = facts.attachedSets === undefined ? {} : { attachedSets: facts.attachedSets };
   return {
     conditions: [accepted, unless(unresolved, 'ResolvedRefs', generation), gatewayProgrammed(facts, listeners, input)],
-    gatewayApi: { kind: 'gateway', ownAddresses: facts.ownAddresses, notices, listeners, ...sets },
+    gatewayApi: { kind: 'gateway', ownAddresses: facts.ownAddresses, notices, listeners, ...sets, ...requests },
   };
 }
 
@@ -187,7 +188,9 @@ export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[],
       if (ref === undefined) return [];
       const diagnostics = input.diagnostics.filter(({ path }) => concerns(path, index));
       const served =
-        refused === undefined ? [routeProgrammed({ ...input, diagnostics, idle }, isOfMesh), ...partly] : [];
+        refused === undefined
+          ? [forParent(routeProgrammed({ ...input, diagnostics, idle }, isOfMesh), ref), ...partly]
+          : [];
       const conditions = withFindings([unless(refused, 'Accepted', generation), resolved, ...served], diagnostics);
       return [{ ref, parent: index, controller, conditions }];
     },
@@ -202,6 +205,19 @@ export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[],
     conditions: [unless(refusal, 'Accepted', generation), resolved, runs],
     gatewayApi: { kind: 'parents', entries },
   };
+}
+
+/** In a route's entry for a parent, this condition is False in place of Programmed while the route is not in use. */
+export const inUseType = 'easegress.megaease.com/InUse';
+
+/**
+ * Tools such as Argo CD wait until no parent of a route has a Programmed condition other than True. They would wait
+ * forever for a state that is no fault and may never end: other routes get the requests, or no sidecar calls the service.
+ */
+function forParent(runs: Condition, parentRef: Mapping): Condition {
+  const lacksCallers = parentRef['kind'] === 'Service' && runs.reason === conditionReasons.noProxy;
+  const isUnused = runs.reason === conditionReasons.unused || lacksCallers;
+  return isUnused ? condition(inUseType, 'False', runs, runs.observedGeneration) : runs;
 }
 
 function routeProgrammed(input: ConditionInput, isOfMesh: boolean): Condition {

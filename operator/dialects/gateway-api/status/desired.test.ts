@@ -100,7 +100,7 @@ describe('the status of Gateway API objects', () => {
     const both = route({ hostnames: ['a.io'], parentRefs: [{ name: 'edge' }, { name: 'other' }] });
     using world = await running([gatewayClass, gateway(), other, service, server, both]);
     const programmed = (): unknown[] => parents(world).map((entry) => lines(entry)[2]);
-    expect(programmed()).toEqual(['Programmed=False Unused 1', served[2]]);
+    expect(programmed()).toEqual(['easegress.megaease.com/InUse=False Unused 1', served[2]]);
     expect(JSON.stringify(parents(world)[0])).toContain('HTTPServer default/web also serves a.io');
     await change(world, { ...service, spec: { ports: [{ port: 81 }] } });
     expect(programmed()).toEqual(['Programmed=False Refused 1', 'Programmed=False Refused 1']);
@@ -125,6 +125,16 @@ describe('the status of Gateway API objects', () => {
     expect(parents(world)).toMatchObject([{ controllerName }]);
     expect(lines(parents(world)[0])).toEqual(served);
     expect(world.statusOf(keys.policy)['ancestors']).toMatchObject([{ controllerName }]);
+  });
+
+  it('has no address while the class cannot provide the requested routability', async () => {
+    using world = await running(all);
+    await change(world, gateway({ addresses: [{ routability: 'Cluster' }] }, 2));
+    expect(world.statusOf(keys.gateway)['addresses']).toEqual([]);
+    expect(lines(world.statusOf(keys.gateway)).slice(2)).toEqual([
+      'Programmed=False AddressNotAssigned 2',
+      'AddressesAssigned=False NotAssigned 2',
+    ]);
   });
 
   it('is not written to objects of other controllers', async () => {
@@ -283,6 +293,14 @@ describe('the status of a GatewayClass', () => {
     expect(features).toEqual(features.toSorted());
     expect(features).toEqual(expect.arrayContaining(['Gateway', 'HTTPRoute', 'GRPCRoute', 'ReferenceGrant']));
     expect(features).not.toContain('GatewayStaticAddresses');
+    world.bundleVersion = 'v1.7.1';
+    await world.settle(300_000);
+    expect(lines(world.statusOf(keys.class))).toEqual([served[0], 'SupportedVersion=True SupportedVersion 1']);
+    const renamed = mappingsIn(world.statusOf(keys.class)['supportedFeatures']).map(({ name }) => String(name));
+    expect([features, renamed].map((names) => names.filter((name) => /Retry(?:Codes)?$/.test(name)))).toEqual([
+      ['HTTPRouteRetry'],
+      ['HTTPRouteRetryCodes'],
+    ]);
     world.bundleVersion = 'v1.9.0';
     await world.settle(300_000);
     expect(lines(world.statusOf(keys.class))).toEqual([served[0], 'SupportedVersion=False UnsupportedVersion 1']);

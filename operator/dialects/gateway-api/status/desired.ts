@@ -17,6 +17,8 @@ import {
   type Stored,
 } from './body.ts';
 import { type GatewayDetails, unless } from './describe.ts';
+import { assignAddresses, type AvailableAddresses } from './addresses.ts';
+import { supportedFeatures } from './features.ts';
 import { withFindings } from './findings.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import type { PublishedAddress } from '#operator/control/status/writing/addresses.ts';
@@ -28,6 +30,7 @@ export interface GatewayAddresses {
   /** Some namespaces get a Service for each Gateway. */
   readonly hasAliases?: boolean;
   addressesOf(gateway: string): readonly PublishedAddress[];
+  clusterIpsOf(gateway: string): readonly string[];
   /** Why the Gateway lacks an address that it needs, if the cause is known. */
   faultOf(gateway: string): Fault<'AddressNotAssigned' | 'AddressNotUsable' | 'NoResources'> | null;
   onChange(listener: (gateway: string) => void): () => void;
@@ -79,8 +82,10 @@ export function gatewayApiWrite(
     const verdict = deps.bundle === undefined ? 'unknown' : deps.bundle.verdict;
     if (verdict === 'reading') return null;
     const version = verdict === 'unknown' ? [] : [unless(verdict.fault, 'SupportedVersion', generation)];
+    const hasAliases = deps.ownAddresses?.hasAliases === true;
+    const has17 = verdict !== 'unknown' && verdict.channel17 !== undefined;
     const features = deps.listsFeatures
-      ? supportedFeatures(details.ownAddresses, deps.ownAddresses?.hasAliases === true)
+      ? supportedFeatures({ ownAddresses: details.ownAddresses, hasAliases, has17 })
       : null;
     return writeOf(classBody([...conditions, ...version], features, stored), 'none');
   }
@@ -101,23 +106,60 @@ function gatewayWrite(
 ): GatewayApiWrite | null {
   const key = keyOf(object);
   const before = stored.owned ? mappingsIn(stored.present['addresses']) : [];
-  const known = details.ownAddresses ? (deps.ownAddresses?.addressesOf(key) ?? []) : deps.sharedAddresses;
   const refused = conditions.some(({ type, status }) => type === conditionTypes.accepted && status === 'False');
-  // As on an Ingress, the stored shared address stays while the current one is unknown. Without an address,
-  // external-dns deletes the hosts.
-  const kept = known.length === 0 && !details.ownAddresses ? before : known.map(addressOf);
-  const addresses = refused ? [] : kept;
-  const stated = details.ownAddresses && !refused ? (deps.ownAddresses?.faultOf(key) ?? undefined) : undefined;
-  const fault = stated ?? (details.ownAddresses && known.length === 0 ? noAddress : undefined);
+  // Compile reports a routability that the class cannot provide.
+  const isClosed = refused || conditions.some(({ reason }) => reason === noAddress.reason);
+  const available = isClosed ? { defaults: [], clusterIps: [] } : availableAddresses(key, details, before, deps);
+  const assignment = hasRoutability(details, stored.present, deps)
+    ? assignAddresses(details.addressRequests, available, conditions[0]?.observedGeneration ?? 0)
+    : null;
+  const addresses = assignment?.addresses ?? available.defaults;
+  const notices = assignment === null ? details.notices : [...details.notices, assignment.condition];
+  const serviceFault = details.ownAddresses && !isClosed ? (deps.ownAddresses?.faultOf(key) ?? undefined) : undefined;
+  const lacksAddress = details.ownAddresses && addresses.length === 0;
+  const fault =
+    lacksAddress && details.addressRequests !== undefined && serviceFault !== undefined
+      ? { ...serviceFault, reason: noAddress.reason }
+      : (serviceFault ?? (lacksAddress ? noAddress : undefined));
   const withAddress = conditions.map((condition) => {
     const replaced =
-      condition.type === conditionTypes.programmed && (condition.status === 'True' || stated !== undefined);
+      condition.type === conditionTypes.programmed && (condition.status === 'True' || serviceFault !== undefined);
     return replaced ? unless(fault, 'Programmed', condition.observedGeneration) : condition;
   });
-  const body = gatewayBody({ ...details, conditions: withAddress, addresses }, stored);
-  if (!refused && addresses.length === 0 && before.length > 0) return writeOf(body, 'missing');
+  const body = gatewayBody({ ...details, conditions: withAddress, addresses, notices }, stored);
+  if (!isClosed && addresses.length === 0 && before.length > 0) return writeOf(body, 'missing');
   const doubt = doubtAbout(withAddress);
-  return writeOf(body, doubt === 'none' && !refused && fault === noAddress ? 'pending' : doubt);
+  return writeOf(body, doubt === 'none' && !isClosed && fault === noAddress ? 'pending' : doubt);
+}
+
+/** `stored`: the addresses that we have written before. */
+function availableAddresses(
+  gateway: string,
+  details: GatewayDetails,
+  stored: readonly Mapping[],
+  { ownAddresses, sharedAddresses }: GatewayApiDeps,
+): AvailableAddresses {
+  if (details.ownAddresses) {
+    const defaults = (ownAddresses?.addressesOf(gateway) ?? []).map(addressOf);
+    return { defaults, clusterIps: ownAddresses?.clusterIpsOf(gateway) ?? [] };
+  }
+  // As on an Ingress, the stored shared address stays while the current one is unknown. Without an address,
+  // external-dns deletes the hosts.
+  const kept = stored.map(({ type, value }): GatewayAddress => ({
+    type: type === 'Hostname' ? type : 'IPAddress',
+    value: String(value),
+  }));
+  return { defaults: sharedAddresses.length === 0 ? kept : sharedAddresses.map(addressOf), clusterIps: [] };
+}
+
+/**
+ * Whether the CRD has the field `routability`; the API server refuses a status with an unknown field. The object itself
+ * shows it too, which helps while the CRD has not been read yet.
+ */
+function hasRoutability({ addressRequests }: GatewayDetails, present: Mapping, { bundle }: GatewayApiDeps): boolean {
+  if (addressRequests !== undefined) return true;
+  if (typeof bundle?.verdict === 'object' && bundle.verdict.channel17 === 'experimental') return true;
+  return mappingsIn(present['addresses']).some((address) => 'routability' in address);
 }
 
 const noAddress = { reason: 'AddressNotAssigned', message: "The Gateway's Service has no address yet." } as const;
@@ -136,61 +178,4 @@ function writeOf(body: Mapping | null, doubt: GatewayApiWrite['doubt']): Gateway
   if (body === null) return null;
   const timeless = JSON.stringify(body, (name, value: unknown) => (name === 'lastTransitionTime' ? undefined : value));
   return { body, id: shortDigest(timeless), doubt };
-}
-
-// The features that a GatewayClass lists in its status. The conformance suite runs the tests of each one listed.
-const ofEveryClass = [
-  'BackendTLSPolicy',
-  'BackendTLSPolicySANValidation',
-  'GRPCRoute',
-  'GRPCRouteNamedRouteRule',
-  'Gateway',
-  'GatewayBackendClientCertificate',
-  'GatewayFrontendClientCertificateValidation',
-  'GatewayFrontendClientCertificateValidationInsecureFallback',
-  'GatewayHTTPListenerIsolation',
-  'GatewayHTTPSListenerDetectMisdirectedRequests',
-  'HTTPRoute',
-  'HTTPRoute303RedirectStatusCode',
-  'HTTPRoute307RedirectStatusCode',
-  'HTTPRoute308RedirectStatusCode',
-  'HTTPRouteBackendProtocolH2C',
-  'HTTPRouteBackendProtocolWebSocket',
-  'HTTPRouteBackendRequestHeaderModification',
-  'HTTPRouteBackendTimeout',
-  'HTTPRouteCORS',
-  'HTTPRouteDestinationPortMatching',
-  'HTTPRouteHostRewrite',
-  'HTTPRouteMethodMatching',
-  'HTTPRouteNamedRouteRule',
-  'HTTPRouteParentRefPort',
-  'HTTPRoutePathRedirect',
-  'HTTPRoutePathRewrite',
-  'HTTPRoutePortRedirect',
-  'HTTPRouteQueryParamMatching',
-  'HTTPRouteRequestMirror',
-  'HTTPRouteRequestMultipleMirrors',
-  'HTTPRouteRequestPercentageMirror',
-  'HTTPRouteRequestTimeout',
-  'HTTPRouteResponseHeaderModification',
-  'HTTPRouteRetry',
-  'HTTPRouteRetryBackendTimeout',
-  'HTTPRouteRetryConnectionError',
-  'HTTPRouteSchemeRedirect',
-  'ListenerSet',
-  'ReferenceGrant',
-  'TCPRoute',
-  'TLSRoute',
-  'TLSRouteModeMixed',
-  'TLSRouteModeTerminate',
-  'UDPRoute',
-];
-
-/** These need a Service for each Gateway. */
-const withOwnAddresses = ['GatewayAddressEmpty', 'GatewayPort8080', 'GatewayStaticAddresses'];
-
-/** Sorted by name, as the specification requires. */
-function supportedFeatures(ownAddresses: boolean, hasAliases: boolean): readonly string[] {
-  const own = [...withOwnAddresses, ...(hasAliases ? ['GatewayInfrastructure'] : [])];
-  return [...ofEveryClass, ...(ownAddresses ? own : [])].toSorted();
 }

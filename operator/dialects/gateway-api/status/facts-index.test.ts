@@ -40,6 +40,7 @@ function written(table: StatusTable, given: Partial<GatewayAddresses> = {}) {
   if (status === undefined) throw new Error('the Gateway has no status');
   const ownAddresses = {
     addressesOf: () => [{ ip: '192.0.2.1' }],
+    clusterIpsOf: () => ['10.96.0.7'],
     faultOf: () => null,
     onChange: () => () => undefined,
   };
@@ -80,6 +81,17 @@ describe('Programmed of a Gateway', () => {
       programmed: ['False AddressNotAssigned', 'True Programmed'],
       doubt: 'pending',
     });
+  });
+
+  it('needs a cluster IP if the Gateway requests one, and says so whatever keeps the Service from getting it', () => {
+    const table = tableOf({ addressRequests: [{ value: '', routability: 'Cluster' }] });
+    ack(table, 'a');
+    expect(written(table, { addressesOf: () => [] }).programmed[0]).toBe('True Programmed');
+    const faultOf = () => ({ reason: 'NoResources', message: 'not in the range' }) as const;
+    expect(written(table, { clusterIpsOf: () => [], faultOf }).conditions.slice(2)).toMatchObject([
+      { type: 'Programmed', status: 'False', reason: 'AddressNotAssigned', message: 'not in the range' },
+      { type: 'AddressesAssigned', status: 'False', reason: 'NotAssigned' },
+    ]);
   });
 
   it('reports why there is no Service, rather than that it is pending', () => {

@@ -10,10 +10,12 @@ import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/co
 
 export function gatewayWriter(deps: WriterDeps, options: Omit<GatewayApiOptions, 'bundle'>): KindWriter {
   const { client, clock, statuses, recheck } = deps;
-  const recheckClasses = (): void => {
-    for (const [key, { gatewayApi }] of statuses.all) if (gatewayApi?.kind === 'class') recheck(key);
+  const recheckGateways = (): void => {
+    for (const [key, { gatewayApi }] of statuses.all) {
+      if (gatewayApi?.kind === 'class' || gatewayApi?.kind === 'gateway') recheck(key);
+    }
   };
-  const bundle = new BundleWatch({ client, clock, changed: recheckClasses });
+  const bundle = new BundleWatch({ client, clock, changed: recheckGateways });
   // The GatewayClass of an older bundle has no `supportedFeatures`.
   let listsFeatures = true;
   const failed = ({ message }: Error): void => {

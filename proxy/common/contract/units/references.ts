@@ -20,9 +20,10 @@ export function unitReferences(unit: AnyUnit): string[] {
     case 'challenge':
       return [];
     case 'owner': {
-      const { rules, before, after, certificates = [], tls, stream, errorPages } = unit.content;
+      const { rules, before, after, certificates = [], tls, stream, errorPages, listenerFilters } = unit.content;
       const endpoints = new Set(stream?.backends.map((backend) => backend.endpoints));
-      const optional = [before, after, tls?.passthrough, ...endpoints, ...(errorPages?.pipelines ?? [])];
+      const pipelines = [...(errorPages?.pipelines ?? []), ...new Set(listenerFilters?.pipelines)];
+      const optional = [before, after, tls?.passthrough, ...endpoints, ...pipelines];
       return [...rules, ...optional.flatMap((name) => name ?? []), ...certificates];
     }
     case 'rule':

@@ -26,6 +26,7 @@ import { hostTls } from './host-tls.ts';
 import { meshFields } from '../mesh-identity.ts';
 import { listenerStreams, streamContent } from './stream-unit.ts';
 import { upstreamRate } from './upstream-rate.ts';
+import { upstreamTls } from './upstream-tls.ts';
 import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
 import { endpointsContent, upstreamProtocol } from './endpoints-unit.ts';
 import { pathTracing, tracingContent } from './tracing.ts';
@@ -147,6 +148,17 @@ const ownerContent = z.strictObject({
     .strictObject({ hostnames: strings, pipelines: z.array(unitName) })
     .optional()
     .meta({ since: 21 }),
+  /** For an owner without rules: the filters of a Gateway's listener, which run before a route is chosen. */
+  listenerFilters: z
+    .strictObject({
+      /** In order. null = requests get 503 (fail closed). */
+      pipelines: z.array(unitName).nullable(),
+      /** Written like `serverNames`. The filters also run for these hosts if they have no route. */
+      hostnames: strings,
+      exceptHostnames: strings,
+    })
+    .optional()
+    .meta({ since: 22, protects: true }),
   /** Live units; set only on an https listener. */
   certificates: z.array(unitName).optional(),
   tls: hostTls.optional().meta({ since: 12, protects: true }),
@@ -240,6 +252,8 @@ const ruleContent = z.strictObject({
   hosts: z.array(hostMatch),
   /** For merged owners: exact names and suffixes among `hosts` that the rule does not serve. */
   exceptHosts: z.array(hostMatch).optional().meta({ since: 14, protects: true }),
+  /** For merged owners: the owner whose `listenerFilters` a request must pass first. While it is missing, requests get 503. */
+  listenerFilters: unitName.optional().meta({ since: 22, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   paths: z.array(pathContent),
 });
@@ -343,22 +357,6 @@ const upstreamServer = z.strictObject({
   weight: z.number().int(),
   keepHost: z.boolean(),
   tags: strings,
-});
-
-const upstreamTls = z.strictObject({
-  verify: z.boolean(),
-  /** PEM; `` = the system's roots. All three fields are secret, because Secrets may have any content. */
-  ca: z.string().meta({ secret: true }),
-  certificate: z.string().meta({ secret: true }),
-  key: z.string().meta({ secret: true }),
-  /** Sent as SNI and expected in every server's certificate; absent = the server's own name or address. */
-  serverName: z.string().optional(),
-  /**
-   * The certificate must have one of these names, and `serverName` is only sent. A name with a colon is a URI, such as a
-   * SPIFFE ID. Any other is a DNS name.
-   */
-  subjectAltNames: strings.min(1).optional().meta({ since: 14, protects: true }),
-  mesh: meshFields.upstream,
 });
 
 /** Stops sending requests when too many have failed or were slow. Rates are in percent, and both are inclusive. */

@@ -6,6 +6,7 @@ import { streamListener } from '#operator/compile/routes/stream-units.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { defaultFleet } from '#operator/dialects/gateway-api/resources/placement.ts';
+import { acceptsDefault, isClusterOnly, wantsClusterIp } from '#operator/dialects/gateway-api/resources/routability.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
@@ -23,6 +24,7 @@ import { noValidation } from './client-validation.ts';
 import { type GatewayState, gatewayStateCell, isAccepted, type ListenerState, waitingForPorts } from './gateways.ts';
 import { certificateName, listenerCertificates, orderedCertificates } from './listener-certificates.ts';
 import { listenerFacts, lostHostname } from './listener-facts.ts';
+import { withListenerFilters } from './listener-filters.ts';
 import { terminatesTls } from './listener-rules.ts';
 import { findGateway, ownPortSettings, portOfGateways } from './port-settings.ts';
 import { sharedStreamPortCell } from './ports.ts';
@@ -57,6 +59,7 @@ export const gatewayCell: CellKind<Output> = {
       unserved: state.unserved ?? (state.refused === undefined ? waitingForPorts(state.placement, all) : undefined),
       ownAddresses: state.placement.kind === 'separate',
       service: serviceOf(read, { ...state, listeners: all }, spec),
+      ...(spec.addresses.some(({ routability = '' }) => routability !== '') && { addressRequests: spec.addresses }),
       insecureFrontend: all.some(({ clients }) => clients.clientAuth === 'requested'),
       listeners,
       ...(attachedSets === 0 ? {} : { attachedSets }),
@@ -68,7 +71,7 @@ export const gatewayCell: CellKind<Output> = {
     }
     diagnostics.push(...sharedAddressFindings(read, parsed.source.origin));
     if (fault !== null) diagnostics.push(fault.diagnostic);
-    return { units: [], diagnostics, facts };
+    return withListenerFilters(read, parsed, state.listeners, { units: [], diagnostics, facts });
   },
 };
 
@@ -97,9 +100,20 @@ function serviceOf(read: Reader, state: GatewayState, spec: GatewaySpec): Wanted
   ];
   const ports = portsOf(() => true);
   if (placement.kind === 'shared' || refused !== undefined || ports.length === 0) return undefined;
+  if (state.unserved?.reason === 'AddressNotAssigned') return undefined;
   const { labels = {}, annotations = {} } = spec.infrastructure ?? {};
-  const addresses = spec.addresses.map(({ value }) => value).filter((value) => value !== '');
-  const service = { fleet: placement.fleet, ports, addresses, labels, annotations };
+  const chosen = spec.addresses.filter(({ value }) => value !== '');
+  const addresses = chosen.filter(acceptsDefault).map(({ value }) => value);
+  const clusterIp = chosen.find(wantsClusterIp)?.value;
+  const service: WantedService = {
+    fleet: placement.fleet,
+    ports,
+    addresses,
+    labels,
+    annotations,
+    ...(clusterIp !== undefined && { clusterIp }),
+    ...(isClusterOnly(spec.addresses) && { isClusterOnly: true }),
+  };
   const { http3 } = read.get(ingressOptions, '');
   const udpPorts = portsOf((protocol) => protocol === 'UDP' || (http3 && protocol === 'HTTPS'));
   const tcpPorts = portsOf((protocol) => protocol !== 'UDP');

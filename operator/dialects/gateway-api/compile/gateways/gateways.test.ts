@@ -30,6 +30,15 @@ const secured = (reference: Fields) => ({
   tls: { certificateRefs: [{ name: 'tls', ...reference }] },
 });
 const https = secured({});
+const filtered = (...requests: Fields[]) => ({ ...http, filters: { requests } });
+const externalAuth = (reference: Fields = {}) => ({
+  type: 'ExternalAuth',
+  externalAuth: {
+    protocol: 'HTTP',
+    backendRef: { name: 'auth', port: 80, ...reference },
+    http: { allowedResponseHeaders: ['X-User'] },
+  },
+});
 const verifying = (reference: Fields = {}, mode = 'AllowValidOnly') => ({
   tls: {
     frontend: {
@@ -122,7 +131,8 @@ describe('a GatewayClass', () => {
 describe('a Gateway', () => {
   it.each<[Fields, Partial<Record<keyof GatewayFacts, unknown>>]>([
     [{ addresses: [{ type: 'Hostname', value: 'a.test' }] }, { refused: { reason: 'UnsupportedAddress' } }],
-    [{ addresses: [{ routability: 'Cluster' }] }, { refused: { reason: 'UnsupportedAddress' } }],
+    [{ addresses: [{ routability: 'Cluster' }] }, { refused: undefined, unserved: { reason: 'AddressNotAssigned' } }],
+    [{ addresses: [{}, { routability: 'example.com/vpc' }] }, { unserved: { reason: 'AddressNotAssigned' } }],
     [{ infrastructure: { routability: 'Private' } }, { refused: { reason: 'Invalid' } }],
     [{ filters: [{ type: 'ExternalAuth' }] }, { refused: { reason: 'Invalid' } }],
     [{ addresses: [{ value: '10.0.0.1' }] }, { refused: undefined, unserved: { reason: 'AddressNotUsable' } }],
@@ -143,14 +153,52 @@ describe('a Gateway', () => {
 });
 
 describe('a listener', () => {
-  it('with filters is refused alone, and leaves its host to no other listener', () => {
+  it('with invalid filters is refused alone, and leaves its host to no other listener', () => {
     const admin = { ...http, name: 'admin', hostname: 'admin.test', filters: { requests: [{ type: 'ExternalAuth' }] } };
     const route = rawObject('HTTPRoute', 'all', { parentRefs: [{ name: 'web' }], hostnames: ['admin.test', 'b.test'] });
     const made = world([gateway([http, admin], { addresses: [{ routability: 'External' }] }), route]);
-    expect(made.listeners()).toEqual(['served', 'UnsupportedValue']);
-    expect(made.findings()).toContain('UnknownProtectingField spec.listeners[1].filters');
+    expect(made.listeners()).toEqual(['served', 'InvalidListenerFilter']);
+    expect(made.findings()).toContain('ListenerNotAccepted spec.listeners[1].filters.requests[0].externalAuth');
     const rules = JSON.stringify(made.names('rule/').map(made.content));
     expect([rules.includes('b.test'), rules.includes('admin.test')]).toEqual([true, false]);
+  });
+
+  it('needs a grant for an authorization server in another namespace, and serves nothing until then', () => {
+    const server = rawObject('Service', 'auth', { ports: [{ port: 80 }] }, { namespace: 'other' });
+    const made = world([server, gateway([filtered(externalAuth({ namespace: 'other' }))])]);
+    const owner = 'owner/Gateway/default/web/filters/http';
+    expect([made.listeners(), made.content(owner)]).toMatchObject([
+      ['RefNotPermitted'],
+      { listenerFilters: { pipelines: null } },
+    ]);
+    const from = [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', namespace: 'default' }];
+    made.update(
+      rawObject('ReferenceGrant', 'auth', { from, to: [{ group: '', kind: 'Service' }] }, { namespace: 'other' }),
+    );
+    expect([made.listeners(), made.findings()]).toEqual([['served'], []]);
+    expect(made.content(owner)).toMatchObject({ listenerFilters: { pipelines: made.names('pipeline/') } });
+  });
+
+  it.each([[null], [[]], [{}], [{ requests: [] }]])('with the empty filters %j is served', (filters) => {
+    const made = world([gateway([{ ...http, filters }])]);
+    expect([made.listeners(), made.findings(), made.names('owner/')]).toEqual([['served'], [], []]);
+  });
+
+  it.each<[Fields, string]>([
+    [filtered({ type: 'URLRewrite', urlRewrite: {} }), 'UnsupportedValue'],
+    [{ ...http, filters: { connection: [{ type: 'Block' }] } }, 'UnsupportedValue'],
+    [{ ...http, filters: [externalAuth()] }, 'InvalidListenerFilter'],
+    [filtered(externalAuth({ port: 'eighty' })), 'InvalidListenerFilter'],
+    [{ ...filtered(externalAuth()), protocol: 'TCP' }, 'InvalidListenerFilter InvalidListenerFilterRef'],
+    [filtered(externalAuth()), 'InvalidListenerFilterRef'],
+    [
+      filtered({ type: 'ExtensionRef', extensionRef: { group: 'x.io', kind: 'X', name: 'x' } }),
+      'InvalidListenerFilterRef',
+    ],
+  ])('%j is %s, and the message names the filter', (listener, reasons) => {
+    const made = world([gateway([listener, { ...http, name: 'good', port: 81 }])]);
+    expect(made.listeners()).toEqual([reasons, 'served']);
+    expect(JSON.stringify(made.gateway().listeners[0])).toMatch(/"message":"filters[.:]/);
   });
 
   it.each<[Fields, string, string]>([
@@ -274,6 +322,17 @@ describe('a separate Gateway', () => {
     { ...http, port: 81 },
     { ...http, name: 'tcp', protocol: 'SCTP' },
   ]);
+
+  it('with the routability Cluster binds no port until its Service is internal', () => {
+    const addresses = [{ routability: 'Cluster', value: '10.96.0.7' }];
+    const internal = service(20_000);
+    const balanced = { ...internal, spec: { ...internal.spec, type: 'LoadBalancer' } };
+    const made = world([edge, { ...web, spec: { ...web.spec, addresses } }, balanced], cluster());
+    expect(made.gateway().service).toMatchObject({ isClusterOnly: true, clusterIp: '10.96.0.7', addresses: [] });
+    expect(made.names('listener/edge')).toEqual([]);
+    made.update(internal);
+    expect(made.names('listener/edge')).toEqual(['listener/edge/*:20000']);
+  });
 
   it('asks for a Service, and binds the port that it records', () => {
     const made = world([edge, web], cluster());

@@ -29,7 +29,9 @@ import {
   type Listeners,
   narrowerThan,
   overlapOf,
+  hasFilters,
   hasTls,
+  routabilityObstacle,
   streamModeOf,
   terminatesTls,
   managerOf,
@@ -146,7 +148,10 @@ function validateGateway(read: Reader, gateway: string): ValidationContext | nul
   if (found.state !== 'ours' && found.state !== 'refused') return null;
   const placement: Placement = found.state === 'ours' ? placed(read, found.placement, gateway) : { kind: 'shared' };
   const refusal = found.state === 'ours' ? gatewayRefusal(spec) : classRefusal(spec, found.finding);
-  const obstacle = refusal === null ? obstacleOf(read, spec, placement) : null;
+  const obstacle =
+    refusal === null
+      ? (routabilityObstacle(spec, placement.kind === 'separate') ?? obstacleOf(read, spec, placement))
+      : null;
   const diagnostics = [refusal ?? obstacle].flatMap((fault) =>
     fault === null ? [] : [diagnostic('GatewayNotAccepted', origin, fault.field, fault.message)],
   );
@@ -281,6 +286,7 @@ function validateListener(
           hostname,
           narrower: narrowerThan(listener, rivals),
           ...(!isApart && hasRivalsBelow(read, gateway, listener) && { yieldsToSets: true }),
+          ...(hasFilters(listener) && { hasFilters: true }),
         };
   return { spec: listener, facts, served, bindPort, clients, secrets };
 }

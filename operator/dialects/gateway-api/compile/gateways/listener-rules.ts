@@ -3,6 +3,7 @@
 
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { GatewayListener, GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
+import { acceptsDefault, wantsClusterIp } from '#operator/dialects/gateway-api/resources/routability.ts';
 import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { autoCertAnnotation, autoCertOf } from '#operator/resources/auto-cert.ts';
 import type { Fault, GatewayFacts, ListenerFacts, ListenerRefusal } from '../facts.ts';
@@ -36,6 +37,10 @@ export function hasTls({ protocol }: GatewayListener): boolean {
   return protocol === 'HTTPS' || protocol === 'TLS';
 }
 
+export function hasFilters({ filters }: GatewayListener): boolean {
+  return filters !== undefined && filters.requests.length > 0;
+}
+
 export function terminatesTls(listener: GatewayListener): boolean {
   return hasTls(listener) && streamModeOf(listener) !== 'passthrough';
 }
@@ -55,12 +60,7 @@ export function gatewayRefusal(spec: GatewaySpec): FieldFault<NonNullable<Gatewa
     const message = `parameters (${parameters.kind} ${parameters.name}) are not supported; remove \`parametersRef\`, and choose the placement with \`gatewayClassName\``;
     return { reason: 'InvalidParameters', field: 'spec.infrastructure.parametersRef', message };
   }
-  for (const [index, { type, routability = '' }] of spec.addresses.entries()) {
-    // Any other value asks for an address that fewer clients can reach (GEP-5093).
-    if (routability !== '' && routability !== 'External') {
-      const message = `the routability ${routability} is not supported; use a GatewayClass with the placement \`separate\` whose Service is internal, then remove the field`;
-      return { reason: 'UnsupportedAddress', field: `spec.addresses[${index}].routability`, message };
-    }
+  for (const [index, { type }] of spec.addresses.entries()) {
     if (type === 'IPAddress') continue;
     const message = `addresses of type ${type} are not supported; use IPAddress`;
     return { reason: 'UnsupportedAddress', field: `spec.addresses[${index}].type`, message };
@@ -72,18 +72,34 @@ export function gatewayRefusal(spec: GatewaySpec): FieldFault<NonNullable<Gatewa
   return { reason: 'Invalid', field: `spec.listeners[${twice}].name`, message };
 }
 
+/** The specification forbids another scope in place of the requested one, so such a Gateway is not served at all. */
+export function routabilityObstacle(
+  { addresses }: GatewaySpec,
+  hasService: boolean,
+): FieldFault<'AddressNotAssigned'> | null {
+  const index = addresses.findIndex((address) => !acceptsDefault(address) && !(hasService && wantsClusterIp(address)));
+  const address = addresses[index];
+  if (address === undefined) return null;
+  const message = wantsClusterIp(address)
+    ? 'the routability Cluster needs a Service for this Gateway alone; in a cluster, use a GatewayClass with the placement `separate`'
+    : `the routability ${address.routability} is not supported; use \`Cluster\`, or a GatewayClass whose Service is internal and no \`routability\``;
+  return { reason: 'AddressNotAssigned', field: `spec.addresses[${index}].routability`, message };
+}
+
 export function listenerRefusal(listener: GatewayListener): FieldFault<ListenerRefusal> | null {
-  const { protocol, tls, allowedRoutes, unknownField } = listener;
+  const { protocol, tls, allowedRoutes, unknownField, filterFault } = listener;
+  if (filterFault !== undefined) return filterFault;
   if (unknownField !== undefined) {
-    const remedy = /filters$/i.test(unknownField)
-      ? 'move the filters to the rules of its routes, or to a GlobalFilter whose `targetRefs` names this listener'
-      : 'correct the field';
-    const message = `\`${unknownField}\` is not supported and may restrict access, so the listener is not served; ${remedy}`;
+    const message = `\`${unknownField}\` is not supported and may restrict access, so the listener is not served; correct the field`;
     return unsupported(unknownField, message);
   }
   if (!kindsByProtocol.has(protocol)) {
     const message = `protocol ${protocol} is not supported; use HTTP, HTTPS, TLS, TCP or UDP`;
     return { reason: 'UnsupportedProtocol', field: 'protocol', message };
+  }
+  if (hasFilters(listener) && streamModeOf(listener) !== undefined) {
+    const message = `protocol ${protocol} has no requests to filter; use HTTP or HTTPS`;
+    return { reason: 'InvalidListenerFilter', field: 'filters', message };
   }
   if (!hasTls(listener) && tls !== undefined) {
     const other = protocol === 'HTTP' ? 'HTTPS' : 'TLS';

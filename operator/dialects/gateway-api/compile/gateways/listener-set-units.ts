@@ -10,6 +10,7 @@ import { gatewayOf } from '../claims.ts';
 import { certificateUnits } from './gateway-units.ts';
 import { type GatewayState, gatewayStateCell, type HolderState, setStateCell } from './gateways.ts';
 import { listenerFacts } from './listener-facts.ts';
+import { withListenerFilters } from './listener-filters.ts';
 
 /** Key: the object key. */
 export const listenerSetCell: CellKind<Output> = {
@@ -32,7 +33,12 @@ export const listenerSetCell: CellKind<Output> = {
     const diagnostics = [...parsed.diagnostics, ...(set?.diagnostics ?? []), ...lost];
     if (refusal !== undefined)
       diagnostics.push(diagnostic('ListenerSetNotAttached', origin, 'spec.parentRef', refusal.message));
-    return { units: certificateUnits(read, parsed, set?.listeners ?? []), diagnostics, facts };
+    const states = set?.listeners ?? [];
+    return withListenerFilters(read, parsed, states, {
+      units: certificateUnits(read, parsed, states),
+      diagnostics,
+      facts,
+    });
   },
 };
 

@@ -13,7 +13,14 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { gatewayPorts } from '../claims.ts';
 import { classOf } from './classes.ts';
 import { type ClientValidation, clientValidationOf, lacksAuthority, noValidation } from './client-validation.ts';
-import { conflictOf, gatewayRefusal, listenerRefusal, hasTls, terminatesTls } from './listener-rules.ts';
+import {
+  conflictOf,
+  gatewayRefusal,
+  routabilityObstacle,
+  listenerRefusal,
+  hasTls,
+  terminatesTls,
+} from './listener-rules.ts';
 import { admittedListeners, firstOverLimit } from './listener-sets.ts';
 
 /** `key`: `namespace/name`. */
@@ -51,7 +58,7 @@ export function portOfGateways(
     const { spec } = object;
     const found = classOf(read, spec.gatewayClassName);
     if (found.state !== 'ours' || found.placement.kind === 'separate' || gatewayRefusal(spec) !== null) continue;
-    if (spec.addresses.some(({ value }) => value !== '')) continue;
+    if (spec.addresses.some(({ value }) => value !== '') || routabilityObstacle(spec, false) !== null) continue;
     const listener = firstListenerOn(read, object, Number(port));
     if (listener === undefined) continue;
     const https = hasTls(listener);

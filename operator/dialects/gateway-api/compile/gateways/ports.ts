@@ -24,6 +24,7 @@ import { hasStreamServiceCell } from '#operator/dialects/ingress/nginx/compile/s
 import { allocatedPorts } from '../claims.ts';
 import type { ClientValidation } from './client-validation.ts';
 import { hasTls, streamModeOf } from './listener-rules.ts';
+import { isClusterOnly } from '../../resources/routability.ts';
 import { gatewayOptions } from '../options.ts';
 
 export interface WantedPort {
@@ -104,7 +105,10 @@ export function allocatedPort(read: Reader, gateway: Origin, port: number): numb
   const name = gatewayServiceName(gateway.namespace, gateway.name);
   const service = find(read, 'Service', servicesIn, name)?.object ?? null;
   if (service === null || !isGatewayService(service)) return null;
-  const { ports } = service.spec;
+  const { ports, type } = service.spec;
+  // A Gateway that was public serves nothing until its Service has become internal.
+  const { addresses = [] } = find(read, 'Gateway', gateway.namespace, gateway.name)?.object?.spec ?? {};
+  if (type !== 'ClusterIP' && isClusterOnly(addresses)) return null;
   const target = ports.find((each) => each.port === port)?.targetPort;
   if (typeof target !== 'number' || target < 1 || target > 65_535) return null;
   // A Service that was edited by hand must not take a port that is in use.

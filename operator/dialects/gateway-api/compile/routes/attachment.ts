@@ -35,6 +35,8 @@ export interface ServedListener {
   readonly narrower: readonly string[];
   /** Listeners of ListenerSets have more specific hostnames too. They may be thousands, so set-rivals.ts looks them up. */
   readonly yieldsToSets?: true;
+  /** Requests must pass the listener's filters before a route is chosen (gateways/listener-filters.ts). */
+  readonly hasFilters?: true;
 }
 
 export interface AttachedListener {

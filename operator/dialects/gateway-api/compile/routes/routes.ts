@@ -21,6 +21,7 @@ import { covered, coverFindings } from '#operator/compile/pipelines/global-filte
 import { targetsWithPolicies } from '#operator/compile/backend-policies/merge.ts';
 import { listenerCover, listenerTargets } from '../gateways/filter-targets.ts';
 import { backendIdentity } from '../gateways/client-certificate.ts';
+import { listenerFiltersOwner } from '../gateways/listener-filters.ts';
 import { serviceParents, type ServiceParents } from '../hooks.ts';
 import { hostMatchOf } from '../hostnames.ts';
 import { foreignFindings } from './foreign.ts';
@@ -135,7 +136,12 @@ function solverUnits(compiling: Compiling, unit: string, listeners: readonly Att
     });
     if (hosts.length === 0) return [];
     const paths = (forwardsUnchanged(route) ? pathsOf : coveredPaths)(compiling, listener, wholeHost);
-    const content: RuleContent = { hosts, ipFilter: null, paths };
+    const content: RuleContent = {
+      hosts,
+      ipFilter: null,
+      paths,
+      ...(!forwardsUnchanged(route) && filtersOf(listener)),
+    };
     if (isWorking(compiling, wholeHost)) compiling.serving.add(listener);
     return [emit('rule', `${ruleName(route, listener)}/challenges`, content, [parsed.source])];
   });
@@ -182,12 +188,21 @@ function listenerRules(compiling: Compiling, { listener, hostnames }: AttachedLi
     const share = group[0]?.share;
     if (share === undefined) return [];
     const hosts = group.flatMap(({ hostname }) => hostMatchOf(hostname) ?? []);
-    const content: RuleContent = { hosts, ipFilter: null, paths: coveredPaths(compiling, listener, share) };
+    const content: RuleContent = {
+      hosts,
+      ipFilter: null,
+      paths: coveredPaths(compiling, listener, share),
+      ...filtersOf(listener),
+    };
     if (share.except.length > 0) content.exceptHosts = share.except.flatMap((other) => hostMatchOf(other) ?? []);
     if (group.some(({ isTaken }) => isTaken !== true) && isWorking(compiling, share)) compiling.serving.add(listener);
     const name = ruleName(route, listener);
     return [emit('rule', index === 0 ? name : `${name}/hosts-${index}`, content, [parsed.source])];
   });
+}
+
+function filtersOf(listener: ServedListener): Pick<RuleContent, 'listenerFilters'> {
+  return listener.hasFilters === true ? { listenerFilters: listenerFiltersOwner(listener) } : {};
 }
 
 function coveredPaths(compiling: Compiling, listener: ServedListener, share: HostShare): PathContent[] {

@@ -1,0 +1,224 @@
+// The filters of a Gateway's listener, which run before a route is chosen (GEP-5224), on a port that others share.
+
+import { writeFile } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { diffCommand } from '#operator/commands/diff/diff.ts';
+import { explainRequest } from '#proxy/runtime/explain/explain.ts';
+import { get } from '#test/support/clients/answers.ts';
+import { compile } from '#test/support/extensions.ts';
+import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, object, proxying } from '#test/support/fixtures/manifests.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { gatewayObject } from '#test/support/fixtures/stream-manifests.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
+import { startWorld } from '#test/support/gateway/world.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { serveLocally } from '#test/support/servers/spans.ts';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const resources = new AsyncDisposableStack();
+const group = 'easegress.megaease.com';
+let asked: IncomingMessage[] = [];
+let world: Awaited<ReturnType<typeof startWorld>>;
+let port = 0;
+let appPort = 0;
+let authPort = 0;
+let served = 0;
+
+const auth = (name = 'auth') => ({
+  type: 'ExternalAuth',
+  externalAuth: { protocol: 'HTTP', backendRef: { name, port: 80 }, http: { allowedResponseHeaders: ['X-Tenant'] } },
+});
+const extension = (name: string) => ({ type: 'ExtensionRef', extensionRef: { group, kind: 'Filter', name } });
+const listener = (hostname: string, ...requests: Fields[]) => ({
+  name: hostname.replace('*', 'any'),
+  protocol: 'HTTP',
+  port,
+  hostname,
+  filters: { requests },
+});
+const gateway = (name: string, ...listeners: Fields[]) =>
+  gatewayObject(
+    'Gateway',
+    { name },
+    {
+      gatewayClassName: 'easegress',
+      allowedListeners: { namespaces: { from: 'Same' } },
+      listeners,
+    },
+  );
+/** The backend learns which rule has matched. */
+const rule = (name: string, match: Fields = {}, backend: Fields = { name: 'app', port: 80 }) => ({
+  matches: [match],
+  filters: [{ type: 'RequestHeaderModifier', requestHeaderModifier: { set: [{ name: 'X-Rule', value: name }] } }],
+  backendRefs: [backend],
+});
+const route = (host: string, rules: Fields[], parent: Fields = { name: 'edge' }) =>
+  gatewayObject('HTTPRoute', { name: host }, { parentRefs: [parent], hostnames: [host], rules });
+const ofTenant = (value: string) => rule(value, { headers: [{ name: 'X-Tenant', value }] });
+const setsTenant = (value: string) =>
+  object('Filter', value, { kind: 'RequestAdaptor', header: { set: { 'X-Tenant': value } } });
+
+function objects(guard: Fields[] = [auth()]): Fields[] {
+  const cached = { memoryCache: { expiration: '1m', maxEntryBytes: 1000, codes: [200], methods: ['GET'] } };
+  return [
+    gateway(
+      'edge',
+      listener('*.shop.test', ...guard),
+      listener('open.shop.test'),
+      listener('red.test', extension('blue'), extension('red')),
+      listener('blue.test', extension('red'), extension('blue')),
+      listener('moved.test', extension('moves'), extension('stamps')),
+      listener('lost.test', auth('missing')),
+    ),
+    gateway('other', { name: 'http', protocol: 'HTTP', port }),
+    gatewayObject(
+      'ListenerSet',
+      { name: 'team' },
+      { parentRef: { name: 'edge' }, listeners: [listener('team.test', auth())] },
+    ),
+    route('a.shop.test', [ofTenant('red'), ofTenant('blue')]),
+    route('cached.shop.test', [rule('cached', {}, { group, kind: 'Pipeline', name: 'cached' })]),
+    route('open.shop.test', [rule('open', { path: { value: '/open' } })]),
+    route('red.test', [ofTenant('red'), ofTenant('blue')]),
+    route('blue.test', [ofTenant('red'), ofTenant('blue')]),
+    route('moved.test', [rule('old', { path: { value: '/old' } }), rule('new', { path: { value: '/new/page' } })]),
+    route('lost.test', [rule('lost')]),
+    route('team.test', [rule('team')], { kind: 'ListenerSet', name: 'team' }),
+    route('other.shop.test', [rule('other', { path: { value: '/other' } })], { name: 'other' }),
+    ingress('site', { rules: [hostRule('site.shop.test', { '/site': 'app' })] }),
+    setsTenant('red'),
+    setsTenant('blue'),
+    object('Filter', 'moves', { kind: 'RequestAdaptor', host: 'a.shop.test', path: { addPrefix: '/new' } }),
+    object('Filter', 'stamps', { kind: 'ResponseAdaptor', finalHeader: { set: { 'X-Stamp': 'listener' } } }),
+    proxying('cached', appPort, cached),
+    ...service('app', appPort),
+    ...service('auth', authPort),
+  ];
+}
+
+beforeAll(async () => {
+  // The header Authorization names the tenant.
+  const server = await serveLocally((request, response) => {
+    asked.push(request);
+    const tenant = request.headers.authorization;
+    response.writeHead(tenant === undefined ? 401 : 200, { 'X-Tenant': tenant ?? '' }).end('verdict');
+  });
+  const app = await serveLocally((request, response) => {
+    const { url, headers } = request;
+    const seen = {
+      rule: headers['x-rule'],
+      url,
+      host: headers.host,
+      from: headers['x-forwarded-for'],
+      count: ++served,
+    };
+    let body = '';
+    request.on('data', (data) => (body += data)).on('end', () => response.end(JSON.stringify({ ...seen, body })));
+  });
+  [authPort, appPort, port] = [resources.use(server).port, resources.use(app).port, await reservePort()];
+  const operatorFlags = { 'ingress-ports': `${port},${await reservePort()}` };
+  world = resources.use(await startWorld({ manifests: { 'all.yaml': manifest(...objects()) }, operatorFlags }));
+});
+beforeEach(() => void (asked = []));
+afterAll(() => resources.disposeAsync());
+
+const visit = (host: string, path: string, ...fields: string[]) => world.ask(port, get(path, host, ...fields));
+
+/** What the backend has seen, or the status if the request did not reach it. */
+async function seen(host: string, path: string, ...fields: string[]): Promise<unknown> {
+  const { status, body } = await visit(host, path, ...fields);
+  return status === 200 ? JSON.parse(body) : status;
+}
+
+describe("a listener's filters", () => {
+  it('choose the route by what the authorization server says, and not by what the client claims', async () => {
+    expect(await seen('a.shop.test', '/', 'Authorization: red')).toMatchObject({ rule: 'red', from: '127.0.0.1' });
+    expect(await seen('a.shop.test', '/', 'Authorization: blue', 'X-Tenant: red')).toMatchObject({ rule: 'blue' });
+    expect(await seen('a.shop.test', '/', 'Authorization: green', 'X-Tenant: red')).toBe(404);
+    expect(await visit('a.shop.test', '/', 'X-Tenant: red')).toMatchObject({ status: 401, body: 'verdict' });
+    expect(asked).toHaveLength(4);
+  });
+
+  it('run for a host without a route, and in a ListenerSet', async () => {
+    expect([await seen('none.shop.test', '/'), await seen('none.shop.test', '/', 'Authorization: red')]).toEqual([
+      401, 404,
+    ]);
+    expect([await seen('team.test', '/'), await seen('team.test', '/', 'Authorization: red')]).toMatchObject([
+      401,
+      { rule: 'team' },
+    ]);
+  });
+
+  it('never see the requests of another listener, another Gateway or an Ingress', async () => {
+    for (const name of ['open', 'other', 'site']) {
+      expect(await seen(`${name}.shop.test`, `/${name}`)).toMatchObject({ url: `/${name}` });
+      expect(await seen(`${name}.shop.test`, '/unknown')).toBe(404);
+    }
+    expect(asked).toEqual([]);
+  });
+
+  it('run in the order of their list', async () => {
+    expect([await seen('red.test', '/'), await seen('blue.test', '/')]).toMatchObject([
+      { rule: 'red' },
+      { rule: 'blue' },
+    ]);
+  });
+
+  it('may change the path but not the host, and see a 404', async () => {
+    expect(await seen('moved.test', '/page')).toMatchObject({ rule: 'new', url: '/new/page', host: 'moved.test' });
+    const { status, headers } = await visit('moved.test', '/old');
+    expect([status, headers.get('x-stamp')]).toEqual([404, ['listener']]);
+  });
+
+  it('judge the same path as the route', async () => {
+    expect(await seen('team.test', '/public/../admin', 'Authorization: red')).toMatchObject({ url: '/admin' });
+    expect(asked.map(({ url }) => url)).toEqual(['/admin']);
+    // Without the header that selects the route, the path could not be normalised before the filters ran.
+    expect(await seen('a.shop.test', '/public/../admin', 'Authorization: red')).toBe(400);
+  });
+
+  it('leave the body to the backend', async () => {
+    const head =
+      'POST / HTTP/1.1\r\nHost: team.test\r\nAuthorization: red\r\nConnection: close\r\nTransfer-Encoding: chunked';
+    const { body } = await world.ask(port, `${head}\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n`);
+    expect(JSON.parse(body)).toMatchObject({ body: 'abc' });
+  });
+
+  it("keep a route's cache from giving one client's response to another", async () => {
+    const before = served;
+    for (const tenant of ['red', 'blue']) await seen('cached.shop.test', '/', `Authorization: ${tenant}`);
+    expect([served - before, await seen('cached.shop.test', '/')]).toEqual([2, 401]);
+  });
+
+  it('close their listener while a reference is unresolved', async () => {
+    expect(await seen('lost.test', '/', 'Authorization: red')).toBe(503);
+    const { reason, message } = world.condition('Gateway edge', 'ResolvedRefs');
+    expect(`${reason} ${message}`).toMatch(
+      /^ListenersNotResolved.*filters\.requests\[0\].*default\/missing does not exist/,
+    );
+  });
+
+  it('are shown by `explain`', () => {
+    const { upserts } = compile(objectsFromYaml(manifest(...objects())));
+    const all = new Map(upserts.map(({ unit }) => [unit.name, unit]));
+    const explained = (host: string) => explainRequest(all, 0, { url: `http://${host}:${port}/` });
+    expect(explained('team.test')).toMatchObject({
+      answer: expect.stringContaining('filters in ListenerSet default/team run first'),
+      pipeline: { flow: expect.arrayContaining([expect.stringContaining('(ForwardAuth)')]) },
+    });
+    expect(explained('none.shop.test')).toMatchObject({ status: 404, answer: expect.stringContaining('run first') });
+    expect(explained('lost.test')).toMatchObject({ status: 503, answer: expect.stringContaining('cannot run') });
+  });
+
+  it('count as a protection for `diff`, and can be removed while the gateway runs', async () => {
+    const [before, after] = [`${world.dir}/before.yaml`, `${world.manifests}/all.yaml`];
+    await writeFile(before, manifest(...objects()));
+    await world.write('all.yaml', manifest(...objects([])));
+    expect(await seen('a.shop.test', '/', 'X-Tenant: red')).toMatchObject({ rule: 'red' });
+    const { out } = await runCommand(diffCommand, ['--from', before, '-f', after]);
+    expect(out).toMatch(/less.protected[^]*a\.shop\.test[^]*ForwardAuth/i);
+  });
+});
