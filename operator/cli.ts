@@ -29,6 +29,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
   diff: async (argv) => (await import('./commands/diff/diff.ts')).diffCommand(argv, terminal),
   status: async (argv) => (await import('#operator/commands/status/status.ts')).statusCommand(argv, terminal),
   top: showTop,
+  changes: async (argv) => (await import('./commands/changes/changes.ts')).changesCommand(argv, terminal),
   usage: async (argv) => (await import('./commands/usage.ts')).usageCommand(argv, terminal),
   explain: explainRequest,
   console: runConsoleCommand,
@@ -56,6 +57,7 @@ const commands: Readonly<Record<string, (argv: readonly string[]) => Promise<num
 const localCommands: Readonly<Record<string, () => Promise<LocalCommand>>> = {
   status: async () => ({ fields: (await import('./commands/status/status.ts')).statusFields, wordsBeforePaths: 0 }),
   top: async () => ({ fields: (await import('./commands/top/top.ts')).topSettings.shape }),
+  changes: async () => ({ fields: (await import('./commands/changes/changes.ts')).changesSettings.shape }),
   usage: async () => ({ fields: (await import('./commands/usage.ts')).usageSettings.shape }),
   console: async () => ({ fields: (await import('./commands/console.ts')).consoleSettings.shape }),
   report: async () => ({ fields: (await import('./commands/report/report.ts')).reportSettings.shape }),
@@ -120,7 +122,9 @@ async function main(argv: readonly string[]): Promise<number> {
     const { withLocalGateway } = await import('./commands/input/local.ts');
     return await command(await withLocalGateway(local, rest, terminal));
   } catch (error) {
-    return faultOf(name, error);
+    const code = await faultOf(name, error);
+    // Scripts roll back if `changes` exits with 1, so the command's own failures must have another code.
+    return name === 'changes' && code === 1 ? (await import('./commands/changes/wait.ts')).exitCodes.unknown : code;
   }
 }
 

@@ -23,6 +23,7 @@ import type { PushServer } from '#operator/fleet/publish/server.ts';
 import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
 import type { OperatorSettings } from '#operator/startup/settings/settings.ts';
 import { registerWatchMetrics } from '#operator/control/sources/watch-metrics.ts';
+import { registerChangeMetrics } from '#operator/control/changes/change-metrics.ts';
 import { startControl, type Control, type ControlOptions } from '#operator/control/control.ts';
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
 import { watchDefaultCertificate } from './startup/default-certificate-watch.ts';
@@ -161,6 +162,7 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, 
   const { client, cluster, control, admin, metrics, log, run } = deps;
   if (client !== null && cluster !== null) registerWatchMetrics(metrics, cluster, client);
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
+  registerChangeMetrics(metrics, control.history);
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
   const certificateDeps = { store: control.store, metrics, clock: systemClock, wallClock, log };
   if (defaultCertificate !== '') run.use(watchDefaultCertificate(defaultCertificate, certificateDeps));

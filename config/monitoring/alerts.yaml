@@ -9,6 +9,13 @@ groups:
         annotations:
           summary: "More than 5 % of the requests of a route get a 5xx response."
           description: "Route {{ $labels.route }} fails {{ $value | humanizePercentage }} of its requests. The console shows the last failures with their cause."
+      - alert: EasegressBadChange
+        expr: max by (namespace, object_namespace, kind, name) (easegress_operator_bad_change) > 0
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "Errors rose right after an object was changed."
+          description: "Errors rose after {{ $labels.kind }} {{ $labels.object_namespace }}/{{ $labels.name }} was changed. `easegress changes` shows the host, the fields and who wrote them."
       - alert: EasegressRouteSlow
         expr: 1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m])) / (sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="+Inf"}[5m])) > 1) > 0.1
         for: 15m

@@ -46,6 +46,15 @@ const alerts: readonly Alert[] = [
       'Route {{ $labels.route }} fails {{ $value | humanizePercentage }} of its requests. The console shows the last failures with their cause.',
   },
   {
+    alert: 'EasegressBadChange',
+    expr: 'max by (namespace, object_namespace, kind, name) (easegress_operator_bad_change{}) > 0',
+    for: '0m',
+    severity: 'warning',
+    summary: 'Errors rose right after an object was changed.',
+    description:
+      'Errors rose after {{ $labels.kind }} {{ $labels.object_namespace }}/{{ $labels.name }} was changed. `easegress changes` shows the host, the fields and who wrote them.',
+  },
+  {
     alert: 'EasegressRouteSlow',
     expr:
       '1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m])) / ' +

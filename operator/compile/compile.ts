@@ -51,6 +51,10 @@ export interface Compiler {
   isLive(kind: string): boolean;
   /** By name. */
   units(): ReadonlyMap<string, CompiledUnit>;
+  /** A unit as it was before the last update. */
+  formerUnit(name: string): CompiledUnit | undefined;
+  /** An object as compile reads it, without unused annotations. It keeps its identity until something relevant changes. */
+  object(key: string): RawObject | undefined;
   /** By object key; objects without findings are absent. */
   diagnostics(): ReadonlyMap<string, readonly Diagnostic[]>;
 }
@@ -130,6 +134,8 @@ export function createCompiler(options: CompilerOptions): Compiler {
     preview: (object, maxSteps) => preview(object, { graph, cells, options }, maxSteps),
     isLive: (kind) => kind === hostRecordKind || inputs.has(kind) || kinds.get(kind)?.live === true,
     units: () => outputs.units,
+    formerUnit: (name) => outputs.formerUnit(name),
+    object: (key) => knownObject(graph, key)?.raw,
     diagnostics: () => outputs.diagnostics,
   };
 }
@@ -192,8 +198,11 @@ const findingsCell: CellKind<Output> = {
 function createOutputs() {
   const units = new Map<string, CompiledUnit>();
   const diagnostics = new Map<string, readonly Diagnostic[]>();
+  /** What the last update has replaced or removed; undefined for a unit that it has added. Null if there were no units. */
+  let replaced: Map<string, CompiledUnit | undefined> | null = null;
   return {
     units,
+    formerUnit: (name: string) => (replaced?.has(name) === false ? units : replaced)?.get(name),
     diagnostics,
     take(changes: readonly CellChange[]): CompileDelta {
       const upserts = new Map<string, CompiledUnit>();
@@ -211,11 +220,18 @@ function createOutputs() {
         if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
       }
       for (const name of removes) if (upserts.has(name)) removes.delete(name);
-      for (const name of removes) units.delete(name);
+      replaced = units.size === 0 ? null : new Map();
+      for (const name of removes) {
+        replaced?.set(name, units.get(name));
+        units.delete(name);
+      }
       for (const [name, unit] of upserts) {
         const former = units.get(name);
         if (former !== undefined && sameUnit(former, unit)) upserts.delete(name);
-        else units.set(name, unit);
+        else {
+          replaced?.set(name, former);
+          units.set(name, unit);
+        }
       }
       for (const [key, now] of found) {
         if (now.length === 0) diagnostics.delete(key);

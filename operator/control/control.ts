@@ -2,7 +2,7 @@
 // front of it; `easegress run` hands its sessions to a proxy in the same process.
 
 import { build } from '#proxy/common/process/build.ts';
-import { systemClock } from '#proxy/common/process/clock.ts';
+import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
 import { trimAfter, trimHeap } from '#proxy/common/process/trim.ts';
@@ -20,6 +20,7 @@ import type { CreateWriter } from '#operator/control/status/writing/kind-writer.
 import type { StatusWriting } from '#operator/control/status/writing/open-writing.ts';
 import type { StatusWriter } from '#operator/control/status/writing/status-writer.ts';
 import { createStore, type Store } from './store.ts';
+import { ChangeHistory } from './changes/history.ts';
 import { RecentChanges } from './recent-changes.ts';
 import type { UsageRow } from './usage/usage-rows.ts';
 
@@ -33,6 +34,7 @@ export interface Control extends AsyncDisposable {
   readonly compiling: CompilerOptions;
   readonly statuses: StatusTable;
   readonly changes: RecentChanges;
+  readonly history: ChangeHistory;
   readonly loop: Loop;
   /** What all consumers have used, sorted by name. Rejects if the totals cannot be read. */
   readonly usage: () => Promise<UsageRow[]>;
@@ -73,7 +75,9 @@ export interface ControlOptions {
   readonly onHostClaims?: (claims: NonNullable<CompileDelta['hostClaims']>) => void;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;
-  /** Called with a line for each object whose conditions changed. */
+  /** The clock by which changes are grouped and watched. Default: the system's. */
+  readonly historyClock?: Clock | undefined;
+  /** Called with a line for each object whose conditions changed, and for each bad verdict. */
   readonly print: (line: string) => void;
 }
 
@@ -111,12 +115,26 @@ export async function startControl(options: ControlOptions): Promise<Control> {
   run.use(extended);
   const questions = new FleetQuestions(sessions, systemClock);
   const recent = new RecentChanges(() => systemClock.now());
+  const history = run.use(
+    new ChangeHistory({
+      compiler,
+      kinds,
+      askFleet: questions.askFleet,
+      clock: options.historyClock ?? systemClock,
+      log,
+      onBad(text, objects, { id }) {
+        print(text);
+        writer?.badChange(objects, text, id);
+      },
+    }),
+  );
   run.use(source);
   const loop = run.use(
     startLoop({
       source,
       store,
       compile(changes) {
+        history.compiling(changes);
         const delta = compiler.update(changes);
         if (delta.hostClaims !== undefined) onHostClaims?.(delta.hostClaims);
         for (const part of added) part.compiled?.(delta);
@@ -129,6 +147,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
         sessions.publish(delta);
         for (const part of added) part.published?.(delta);
         recent.published(delta);
+        history.published(delta);
         // A proxy's first ack changes the status of every object, which leaves new garbage.
         trimAfter(delta.upserts.length, trimMemory, () => sessions.opened().some(({ ackedSeq }) => ackedSeq === -1));
       },
@@ -139,6 +158,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
   );
   await unlessAborted(loop.started, signal);
   recent.start();
+  history.start();
   const parts = run.move();
   return {
     sessions,
@@ -149,6 +169,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     compiling,
     statuses,
     changes: recent,
+    history,
     usage: async () =>
       (await Promise.all(added.flatMap((part) => part.usage?.() ?? [])))
         .flat()

@@ -34,6 +34,8 @@ export interface RawObject extends ObjectKey {
   readonly writtenAs?: 'GRPCServer';
   /** The files that its kind's `readsFiles` names, by their path as written. Only compile adds them. */
   readonly files?: Readonly<Record<string, FileValue | undefined>>;
+  /** The field manager that last wrote it, other than its status. Only set in a cluster. */
+  readonly manager?: string;
   /** It has `ownerReferences`. Only set for kinds that are selected by a label. */
   readonly owned?: true;
   /** Errors of the newest version, if this previous one is served instead. */
@@ -46,4 +48,9 @@ export const noMetadata = { createdAt: '', generation: 0, labels: {}, annotation
 /** The key of an object, such as `HTTPServer/default/web`. */
 export function keyOf(object: ObjectKey): string {
   return `${object.kind}/${object.namespace}/${object.name}`;
+}
+
+/** For messages, such as `Pipeline shop/api`. */
+export function titleOf({ kind, namespace, name }: ObjectKey): string {
+  return `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`;
 }

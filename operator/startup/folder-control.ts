@@ -11,7 +11,7 @@ import { folderSource } from './open-source.ts';
 
 export async function startFolderControl(
   settings: OperatorSettings,
-  { proxy, ...output }: Pick<StartContext, 'proxy'> & Pick<ControlOptions, 'log' | 'print'>,
+  { proxy, ...output }: Pick<StartContext, 'proxy'> & Pick<ControlOptions, 'log' | 'print' | 'historyClock'>,
 ): Promise<{ readonly control: Control; readonly extended: RunningExtensions }> {
   const compiling = compilerOptionsOf(settings);
   const extended = new RunningExtensions(extensions, {

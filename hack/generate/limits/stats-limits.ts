@@ -3,7 +3,9 @@
 import { fleetAnswerMs, maxPerProxy, maxShared } from '#operator/fleet/publish/ask-fleet.ts';
 import { keptMs, maxKept } from '#operator/fleet/publish/sessions/departures.ts';
 import { maxPerUnit, maxUnits } from '#operator/control/recent-changes.ts';
-import { maxStatsBytes } from '#proxy/telemetry/traffic/open-stats.ts';
+import { changeLimits } from '#operator/control/changes/change.ts';
+import { historyLimits } from '#operator/control/changes/history.ts';
+import { maxCountedHosts, maxStatsBytes } from '#proxy/telemetry/traffic/open-stats.ts';
 import { maxStatusCodes } from '#proxy/telemetry/traffic/period.ts';
 
 export function statsLimitRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
@@ -31,6 +33,24 @@ export function statsLimitRows(size: (bytes: number) => string): (readonly [stri
       `${maxKept}, for ${keptMs / 60_000} minutes`,
       'none',
       'the oldest are forgotten',
+    ],
+    [
+      'hosts whose requests are counted for verdicts on changes, per data thread',
+      `${maxCountedHosts.toLocaleString('en')}, or fewer with little memory`,
+      '`--memory-budget`',
+      'quiet hosts are dropped, and their changes cannot be judged; `easegress_figures_dropped_total`',
+    ],
+    [
+      'hosts that an operator watches after changes',
+      `${historyLimits.watches.toLocaleString('en')}, and ${historyLimits.watchesPerNamespace} per namespace`,
+      'none',
+      'the verdict says how many hosts were not judged',
+    ],
+    [
+      'changes that `easegress changes` lists',
+      `${historyLimits.changes.toLocaleString('en')}, and ${historyLimits.changesPerNamespace} per namespace, each with ${changeLimits.objects} objects`,
+      'none',
+      'the oldest changes are forgotten, and further objects are only counted',
     ],
     [
       'changes that `top` remembers',

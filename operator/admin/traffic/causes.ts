@@ -5,7 +5,8 @@ import type { TrafficStats } from './stats.ts';
 import type { RateWindow } from '#proxy/common/contract/reports/traffic.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { amount, duration, percent } from './amounts.ts';
-import { objectOf, pipelinesOfRoute, titleOf, unitOf, type Units } from './names.ts';
+import { objectOf, pipelinesOfRoute, unitOf, type Units } from './names.ts';
+import { titleOf } from '#operator/resources/object.ts';
 import type { Problem } from './page.ts';
 import { clientsLeave, failureWindow } from './symptoms.ts';
 

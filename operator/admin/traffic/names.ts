@@ -42,11 +42,6 @@ export function pipelinesOfRoute(
   return [...new Set(names)].flatMap((name) => unitOf(units, name, 'pipeline') ?? []);
 }
 
-/** `Pipeline shop/api`. */
-export function titleOf({ kind, namespace, name }: Origin): string {
-  return `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`;
-}
-
 /** Returns the id of a row whose unit no longer exists. */
 export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats, 'id' | 'unit' | 'part'>): string {
   const unit = units.get(name)?.unit;

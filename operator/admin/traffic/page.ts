@@ -130,6 +130,8 @@ export const topPage = z.object({
   /** All listeners together, whatever the query selects. Null without requests in the last 15 minutes. */
   total: traffic.nullable(),
   problems: z.array(problem),
+  /** The verdicts on changes whose errors have not stopped, newest first. An older operator sends none. */
+  badChanges: z.array(z.object({ object: objectKey, text: z.string() })).default([]),
   /**
    * The routes with requests in the last 15 minutes, which `problems` is about. `many`: only the busiest and slowest were
    * compared with their history. An older operator does not tell.

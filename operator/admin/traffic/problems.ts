@@ -14,7 +14,8 @@ import {
 import { maxRows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { causeOf } from './causes.ts';
-import { nameOf, objectOf, pipelinesOfRoute, titleOf, unitOf, type Units } from './names.ts';
+import { nameOf, objectOf, pipelinesOfRoute, unitOf, type Units } from './names.ts';
+import { titleOf } from '#operator/resources/object.ts';
 import { problemKinds, sortNames, type Problem } from './page.ts';
 import type { RecentChanges } from '#operator/control/recent-changes.ts';
 import { readRows, type Scope } from './scope.ts';

@@ -63,6 +63,7 @@ function gateway() {
     askFleet,
     compiler,
     changes,
+    history: { list: () => [], now: clock.now },
     readStates,
     store: { list: () => objects, placeDiagnostics: () => new Map() },
     statuses: { all: new Map() },

@@ -17,6 +17,8 @@ import { withConsoleLabels } from './label-page.ts';
 import { nameOf, objectOf, type Units } from './names.ts';
 import { kindOfView, type MeshCall, topQuery, type TopPage, type TopQuery, type Traffic } from './page.ts';
 import { candidates, readListeners, readProblems } from './problems.ts';
+import type { ChangeHistory } from '#operator/control/changes/history.ts';
+import { verdictText } from '#operator/control/changes/verdict-text.ts';
 import type { RecentChanges } from '#operator/control/recent-changes.ts';
 import { matcherOf, readRows, scopeOf } from './scope.ts';
 
@@ -26,6 +28,7 @@ export interface TopSources {
   readonly store: Pick<Store, 'list' | 'placeDiagnostics'>;
   readonly statuses: { readonly all: ReadonlyMap<string, ObjectStatus> };
   readonly changes: Pick<RecentChanges, 'secondsAgo'>;
+  readonly history: Pick<ChangeHistory, 'list' | 'now'>;
   readonly readStates: () => Promise<StatesPage>;
 }
 
@@ -72,6 +75,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     isPartial: listeners.isPartial || table.isPartial,
     total: total === null ? null : trafficOf(total),
     problems,
+    badChanges: badChangesOf(sources, matches),
     activeRoutes: active === 0 ? 'none' : active < candidates ? 'few' : 'many',
     live: { ...live, states: states.filter(({ degraded }) => degraded) },
     brokers: states.filter(({ kind, degraded }) => kind === 'broker' && !degraded),
@@ -86,6 +90,16 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
     isCut: table.isCut,
   };
   return query.names === 'labels' ? withConsoleLabels(page, units) : page;
+}
+
+/** A change matches by its own objects, and by those that route its failing host. */
+function badChangesOf({ history }: TopSources, matches: ((object: Origin) => boolean) | null): TopPage['badChanges'] {
+  return history.list().flatMap((change) => {
+    const { isProblem, blame, edits } = change;
+    if (!isProblem || blame === null) return [];
+    if (matches !== null && ![...edits.values(), ...blame.watch.effect.routedBy].some(matches)) return [];
+    return [{ object: originOf(blame.edit), text: verdictText(change, history.now()) }];
+  });
 }
 
 function brokenOf({ store, statuses }: TopSources, matches: ((object: Origin) => boolean) | null): TopPage['broken'] {

@@ -11,7 +11,7 @@ import {
   unlistedService,
 } from '#operator/features/mesh/resources/service-mesh.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { type FieldChange, fieldChanges } from './behaviour/field-changes.ts';
+import { type FieldChange, fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
 import { addSettings, type Difference, settingDifferences, type Settings } from './behaviour/settings.ts';
 import type { State } from './behaviour/state.ts';
 import { type Change, changeOf } from './change.ts';

@@ -22,6 +22,7 @@ import { testSettings } from '../test/settings.ts';
 import { topSettings } from '../top/top.ts';
 import { wasmSettings } from '../wasm-data.ts';
 import { consumerSettings } from '../new/consumer.ts';
+import { changesSettings } from '../changes/changes.ts';
 import { usageSettings } from '../usage.ts';
 
 export interface CommandHelp {
@@ -158,6 +159,14 @@ or of the named object. At a terminal it refreshes until you press q. In a clust
 operator. Exit code 1 if a proxy is missing from the statistics.`,
     examples: ['top --local', 'top pipeline/cart -n shop --once'],
     flags: [local, ...flagLines(topSettings)],
+  },
+  changes: {
+    usage: ['changes [flags]'],
+    about: `Lists recent changes of the objects that you may get, each with a verdict on what it did to the traffic of its hosts.
+In a cluster it needs the console. With --wait, the exit code is 0 if errors did not rise, 1 if they rose, 3 if there is
+no verdict, and 4 if they rose after a change that touches a protection or removes a route. Roll back only on code 1.`,
+    examples: ['changes --local', 'changes -n shop --wait --since 2m'],
+    flags: [local, ...flagLines(changesSettings)],
   },
   usage: {
     usage: ['usage [CONSUMER …] [flags]'],

@@ -19,6 +19,7 @@ Check a change:
 Watch and manage a gateway:
   easegress status                  show which objects are served, and which proxies are behind
   easegress top                     show what fails and what is slow, since when, and why
+  easegress changes                 list recent changes, and what each did to the traffic
   easegress console                 print a link to the web console
   easegress purge NAME --url URL    remove cached responses of a Pipeline from all proxies
   easegress hosts                   list which namespace holds each host; also assign and release

@@ -9,7 +9,7 @@ import { type ConsoleSettings, exposedUrl, forwardConsole, newLink } from '../co
 import type { Terminal } from '../terminal.ts';
 
 /** Resolves with the JSON of a GET request to a path such as `/api/proxies`. */
-export type ConsoleReader = (path: string) => Promise<unknown>;
+export type ConsoleReader = (path: string, query?: Record<string, string>) => Promise<unknown>;
 
 /** A forwarded port stays open until `connections` is disposed. */
 export async function openConsoleReader(
@@ -19,7 +19,8 @@ export async function openConsoleReader(
 ): Promise<ConsoleReader> {
   const answer =
     settings.debug === '' ? await inCluster(settings, terminal, connections) : await byLink(settings.debug);
-  return async (path) => tryJson(await answer({ method: 'GET', path, query: new URLSearchParams(), body: null }));
+  return async (path, query) =>
+    tryJson(await answer({ method: 'GET', path, query: new URLSearchParams(query), body: null }));
 }
 
 async function inCluster(settings: ConsoleSettings, terminal: Terminal, connections: AsyncDisposableStack) {

@@ -30,6 +30,7 @@ export async function reportCommand(argv: readonly string[], terminal: Terminal)
     status: () => readStatus(settings, terminal),
     proxies: fromConsole('/api/proxies'),
     problems: fromConsole('/api/problems'),
+    changes: fromConsole('/api/changes'),
     failures: fromConsole('/api/failures'),
   };
   const parts: Record<string, unknown> = {};

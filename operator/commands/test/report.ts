@@ -1,7 +1,7 @@
 // What `easegress test` says about flows and routes, and its results as JUnit XML.
 
-import { routeName, titleOf, unitOf, type Units } from '#operator/admin/traffic/names.ts';
-import type { RawObject } from '#operator/resources/object.ts';
+import { routeName, unitOf, type Units } from '#operator/admin/traffic/names.ts';
+import { type RawObject, titleOf } from '#operator/resources/object.ts';
 import { mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import type { Redacted } from '#proxy/telemetry/samples/redact.ts';

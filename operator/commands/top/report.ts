@@ -1,7 +1,7 @@
 // The upper part of `top`: the totals, and the problems in sentences.
 
 import { amount, duration, percent } from '#operator/admin/traffic/amounts.ts';
-import { titleOf } from '#operator/admin/traffic/names.ts';
+import { titleOf } from '#operator/resources/object.ts';
 import type { Problem, TopPage } from '#operator/admin/traffic/page.ts';
 import { rateWindows } from '#proxy/common/contract/reports/traffic.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
@@ -63,8 +63,12 @@ export function problemLines(page: TopPage, now: number): Line[] {
   const count = broken.count - (broken.objects.length - unexplained.length);
   const objects = unexplained.map(({ object, message }) => `${titleOf(object)}: ${message}`);
   const rest = 'are listed by `easegress status`';
-  const none = proxies === 0 ? [] : [noProblemsLine(page)];
+  const changes = page.badChanges.map(({ text }) => text);
+  const none = proxies === 0 || changes.length > 0 ? [] : [noProblemsLine(page)];
   return [
+    ...shortened(changes, changes.length, 'are listed by `easegress changes`').map((text) =>
+      labelled('CHANGE', text, 'red'),
+    ),
     ...(problems.length === 0 ? none : problems.flatMap((problem) => linesOf(problem, now))),
     ...shortened(states, states.length, 'are listed by `easegress status --debug`').map((text) =>
       labelled('STATE', text),

@@ -1,7 +1,7 @@
 // The table of `top`, and the details of one row.
 
 import { amount, bytes, duration, percent } from '#operator/admin/traffic/amounts.ts';
-import { titleOf } from '#operator/admin/traffic/names.ts';
+import { titleOf } from '#operator/resources/object.ts';
 import type { MeshCall, TopPage, TopQuery, TopRow } from '#operator/admin/traffic/page.ts';
 import type { Line } from './report.ts';
 

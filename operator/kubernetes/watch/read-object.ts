@@ -2,7 +2,8 @@
 // an object is managedFields, the last-applied copy and status.
 
 import { Compactor } from '#proxy/common/primitives/compact.ts';
-import { isMapping, type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, listOf, type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { ApiObject } from './watch-lines.ts';
@@ -41,6 +42,7 @@ export function readKept(kind: ResourceKind, object: ApiObject): KeptObject {
       spec: bodyOf(kind, object),
       location: '',
       imported: false,
+      ...(kind.live !== true && lastManager(metadata['managedFields'])),
       ...(kind.label !== undefined && metadata['ownerReferences'] !== undefined && { owned: true }),
     },
     observed:
@@ -108,6 +110,16 @@ function wholeBodyOf(kind: ResourceKind, object: ApiObject): Mapping {
   if (kind.body === 'spec') return mappingOf(object['spec']);
   const { apiVersion: _version, kind: _kind, metadata: _metadata, status: _status, ...body } = object;
   return kind.trim === undefined ? body : kind.trim(body);
+}
+
+/** Times have whole seconds, so of two writers within a second the one that is listed last counts. */
+function lastManager(managedFields: unknown): Pick<RawObject, 'manager'> {
+  const last = listOf(managedFields)
+    .filter(isMapping)
+    .filter(({ subresource }) => subresource === undefined)
+    .toSorted((a, b) => compareText(textOf(a['time']), textOf(b['time'])))
+    .at(-1);
+  return last === undefined ? {} : { manager: textOf(last['manager']) };
 }
 
 const noManagers: readonly string[] = Object.freeze([]);

@@ -1,5 +1,5 @@
 // The terms in which each field of a filter or pool declares whether it bears on who can get what, and which direction is
-// weaker. `easegress diff` applies them (operator/commands/diff/behaviour/field-changes.ts):
+// weaker. `easegress diff` applies them (operator/compile/pipelines/field-changes.ts):
 //
 //   access: { ...harmless('timeout'), policy: noDirection, insecure: weakerIfSet, jwt: group(weakerIfUnset, { … }) }
 //

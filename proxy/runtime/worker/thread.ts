@@ -213,7 +213,10 @@ function assemblePlane(
       series.assign(name, slot);
     },
     takeTable: (id, table) => tables.take(id, table),
-    answers: Object.assign(thread.answers, requests.answers, plane.answers, { traffic: figures.answer }),
+    answers: Object.assign(thread.answers, requests.answers, plane.answers, {
+      traffic: figures.answer,
+      hostTraffic: figures.hostTraffic,
+    }),
     reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);

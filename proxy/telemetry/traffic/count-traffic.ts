@@ -2,14 +2,15 @@
 // when a meter is created or grows.
 
 import { bucketOf } from '#proxy/common/contract/reports/histogram.ts';
-import type { StatsKind } from '#proxy/common/contract/reports/traffic.ts';
+import { type StatsKind, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { isGrpcFailure } from '#proxy/protocols/exchange/grpc.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import type { HostTrafficTable } from './host-traffic.ts';
 import type { MeterTable } from './meter-table.ts';
-import type { Sample } from './meter.ts';
+import type { TrafficMeter, Sample } from './meter.ts';
 
 /** Custom filters can return any text as their result. */
 const maxResultLength = 64;
@@ -17,6 +18,7 @@ const noSlots = [] as const;
 
 export class TrafficCounter implements RequestObserver {
   private readonly table: MeterTable;
+  private readonly hosts: HostTrafficTable | null;
   /** Reused for every sample. */
   private readonly sample: Sample = {
     step: 0,
@@ -29,13 +31,15 @@ export class TrafficCounter implements RequestObserver {
     bytesOut: 0,
   };
 
-  constructor(table: MeterTable) {
+  constructor(table: MeterTable, hosts: HostTrafficTable | null = null) {
     this.table = table;
+    this.hosts = hosts;
   }
 
   done(record: RequestRecord): void {
     const { sample } = this;
-    sample.step = Math.floor(this.table.now());
+    const now = this.table.now();
+    sample.step = Math.floor(now);
     this.setOutcome(record, record.grpcStatus);
     sample.bytesIn = record.bytesIn;
     sample.bytesOut = record.bytesOut;
@@ -44,8 +48,7 @@ export class TrafficCounter implements RequestObserver {
       sample.durationMs = 0;
       sample.bucket = -1;
     }
-    this.addToUnit('listener', record.listener, '');
-    if (record.owner !== '') this.addToUnit('owner', record.owner, record.listener);
+    this.addToHost(record, now * stepSeconds);
     if (record.rule !== '' && record.pathIndex >= 0) this.addToRoute(record);
     const responder = earlyResponder(record);
     if (record.pipeline !== '' && responder === '') this.addToUnit('pipeline', record.pipeline, '');
@@ -81,11 +84,31 @@ export class TrafficCounter implements RequestObserver {
     this.sample.bucket = bucketOf(this.sample.durationMs);
   }
 
-  private addToUnit(kind: StatsKind, unit: string, from: string): void {
+  /** Also adds to the listener and the owner. */
+  private addToHost(record: RequestRecord, seconds: number): void {
+    const { listener, owner } = record;
+    const host = this.hosts?.add(record, seconds, this.sample.errors) ?? null;
+    const listenerMeter = this.addToKnown(host?.listenerMeter) ?? this.addToUnit('listener', listener, '');
+    const ownerMeter =
+      owner === '' ? null : (this.addToKnown(host?.ownerMeter) ?? this.addToUnit('owner', owner, listener));
+    if (host === null) return;
+    host.listenerMeter = listenerMeter;
+    host.ownerMeter = ownerMeter;
+  }
+
+  /** Returns null for a meter without a request in this step, because the table may have removed it. */
+  private addToKnown(meter: TrafficMeter | null = null): TrafficMeter | null {
+    if (meter === null || meter.step !== this.sample.step) return null;
+    meter.add(this.sample);
+    return meter;
+  }
+
+  private addToUnit(kind: StatsKind, unit: string, from: string): TrafficMeter | null {
     const { table, sample } = this;
     const meter =
       table.find(unit, '') ?? table.create({ kind, unit, part: '', from, owner: '', pipeline: '' }, sample.step);
     meter?.add(sample);
+    return meter;
   }
 
   private addToPart(kind: StatsKind, unit: string, part: string): void {

@@ -1,15 +1,18 @@
 // Wires up the traffic stats of one data thread: the observer's callback and the replies to the main thread.
 
-import type { FullQuery, TrafficAnswer } from '#proxy/common/contract/reports/traffic.ts';
-import { threadCell, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import type { HostTraffic, HostTrafficQuery } from '#proxy/common/contract/reports/host-traffic.ts';
+import { type FullQuery, stepSeconds, type TrafficAnswer } from '#proxy/common/contract/reports/traffic.ts';
+import { addToCell, threadCell, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import { answerTraffic } from './answer-traffic.ts';
 import { TrafficCounter } from './count-traffic.ts';
+import { HostTrafficTable } from './host-traffic.ts';
 import { MeterTable, type MeterTableDeps } from './meter-table.ts';
 
 export interface ThreadStats {
   readonly counter: RequestObserver;
   readonly answer: (query: FullQuery) => Promise<TrafficAnswer>;
+  readonly hostTraffic: (query: HostTrafficQuery) => HostTraffic[];
 }
 
 export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
@@ -19,17 +22,32 @@ export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
 }
 
 export const maxStatsBytes = 64 * 1024 * 1024;
+/** The counts by host may use an additional quarter of the memory for stats. */
+export const maxCountedHosts = 20_000;
+const hostBytes = 800;
 
 export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now, timer }: StatsDeps): ThreadStats {
   const { cells, base } = series.thread;
+  const budgetBytes = Math.min(maxStatsBytes, memoryBudget / 4);
+  const countDropped = (count: number): void => addToCell(series.thread, threadCell.statsDropped, count);
   const table = new MeterTable({
     now,
     timer,
-    budgetBytes: Math.min(maxStatsBytes, memoryBudget / 4),
+    budgetBytes,
     counted(bytes, dropped) {
       cells[base + threadCell.statsBytes] = bytes;
-      cells[base + threadCell.statsDropped] = (cells[base + threadCell.statsDropped] as number) + dropped;
+      countDropped(dropped);
     },
   });
-  return { counter: new TrafficCounter(table), answer: (query) => answerTraffic({ table, series }, query) };
+  const hosts = new HostTrafficTable({
+    now: () => table.now() * stepSeconds,
+    timer,
+    maxHosts: Math.min(maxCountedHosts, budgetBytes / 4 / hostBytes),
+    dropped: countDropped,
+  });
+  return {
+    counter: new TrafficCounter(table, hosts),
+    answer: (query) => answerTraffic({ table, series }, query),
+    hostTraffic: (query) => hosts.answer(query),
+  };
 }

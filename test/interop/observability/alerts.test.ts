@@ -22,6 +22,9 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_route_requests_total{route="a",code_class="5xx"}': ['0+6', '0+5'],
     'easegress_route_requests_total{route="quiet",code_class="5xx"}': '0+1',
   },
+  EasegressBadChange: {
+    'easegress_operator_bad_change{object_namespace="a",kind="Ingress",name="b"}': ['1+0', '1 1 stale'],
+  },
   EasegressRouteSlow: {
     'easegress_route_request_duration_seconds_bucket{route="a",le="+Inf"}': '0+100',
     'easegress_route_request_duration_seconds_bucket{route="a",le="2.5"}': ['0+89', '0+91'],

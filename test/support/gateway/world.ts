@@ -11,7 +11,7 @@ import path from 'node:path';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import { startProxy } from '#proxy/main.ts';
-import { systemClock } from '#proxy/common/process/clock.ts';
+import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
 import { logTo, type Log, type LogLevel } from '#proxy/common/process/log.ts';
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
@@ -20,7 +20,7 @@ import type { Extension } from '#operator/extension.ts';
 import { startOperator, type Operator } from '#operator/main.ts';
 import { Purges } from '#operator/features/purge/purges.ts';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
-import type { Control } from '#operator/control/control.ts';
+import { type Control, startControl } from '#operator/control/control.ts';
 import { startFolderControl } from '#operator/startup/folder-control.ts';
 import { localSource } from '#operator/commands/run/local-source.ts';
 import type { Condition } from '#operator/control/status/conditions.ts';
@@ -51,6 +51,8 @@ export interface WorldOptions {
   readonly retryMs?: number;
   /** Milliseconds for which a removed port keeps serving. */
   readonly graceMs?: number;
+  /** The clock by which changes are grouped and watched. */
+  readonly historyClock?: Clock;
   /** Returns the port of a relay that proxies use instead of the operator's own port. */
   readonly relay?: (operatorPort: number) => Promise<number>;
 }
@@ -123,10 +125,10 @@ export class World implements AsyncDisposable {
       this.printed.push(line);
       this.changed();
     };
-    const { operatorFlags } = this.options;
+    const { operatorFlags, historyClock } = this.options;
     if (this.options.via === 'in-process') {
       const settings = readOperatorSettings(argv({ files: this.manifests, ...operatorFlags }), {});
-      this.running = (await startFolderControl(settings, { proxy: null, log, print })).control;
+      this.running = (await startFolderControl(settings, { proxy: null, log, print, historyClock })).control;
     } else {
       if (this.operatorPort === 0) {
         this.operatorPort = await reservePort();
@@ -142,6 +144,7 @@ export class World implements AsyncDisposable {
       const listen = `127.0.0.1:${this.operatorPort}`;
       this.operator = await startOperator(readOperatorSettings(argv({ ...flags, listen }), {}), {
         ...(this.options.extensions && { extensions: this.options.extensions }),
+        control: (options) => startControl({ ...options, historyClock }),
         loadRouter,
         log,
         print,

@@ -53,6 +53,11 @@ export class Catalogue {
       }
       for (const name of unitReferences(unit)) append(this.referrers, name, unit);
     }
+    // The objects of a change may have been deleted.
+    for (const { edits, watches } of control.history.list()) {
+      for (const edit of edits.values()) addScope(edit);
+      for (const { effect } of watches.values()) effect.routedBy.forEach(addScope);
+    }
     this.scopes = scopes;
     this.routes = this.all('rule').flatMap((rule) => this.routesOf(rule));
   }

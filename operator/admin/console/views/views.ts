@@ -9,7 +9,7 @@ import { TimeShares } from '#proxy/common/process/time-shares.ts';
 import type { ConsoleReads } from '../api.ts';
 import { aiQuery, listAiUsage } from './ai-view.ts';
 import { Catalogue } from './catalogue.ts';
-import { listChanges } from './changes-view.ts';
+import { changesQuery, listChanges } from './changes-view.ts';
 import { explainBody, explainRequest } from './explain-view.ts';
 import { listApiProblems } from './api-problems-view.ts';
 import { listHits } from './firewall-view.ts';
@@ -47,7 +47,7 @@ const reads: { readonly [P in Path]: View<ConsoleReads[P]['response']> } = {
   '/api/failures': view(failuresQuery, listFailures),
   '/api/sample': view(sampleQuery, listSample),
   '/api/problems': view(noQuery, listProblems),
-  '/api/changes': view(listQuery, listChanges),
+  '/api/changes': view(changesQuery, listChanges),
   '/api/troubles': view(noQuery, async (context) => firstTroubles(await readTroubles(context))),
   '/api/proxies': view(noQuery, listProxies),
   '/api/mesh': view(listQuery, listMesh),

@@ -9,7 +9,7 @@ import {
 } from '#proxy/common/contract/units/consumers-unit.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { consumerAccess, planAccess } from '#proxy/filters/schemas.ts';
-import { fieldChanges } from './field-changes.ts';
+import { fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
 import type { Difference } from './settings.ts';
 
 export interface Directory {

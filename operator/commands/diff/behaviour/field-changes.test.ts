@@ -6,7 +6,7 @@ import { type Access, harmless } from '#proxy/common/contract/access.ts';
 import { upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 import { filterSchemas, upstreamAccess, wafSchema } from '#proxy/filters/schemas.ts';
-import { fieldChanges } from './field-changes.ts';
+import { fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
 
 function undeclared(schema: z.ZodType, access: Access | undefined, path: string): string[] {
   if (typeof access !== 'object') return access === undefined ? [path] : [];

@@ -8,7 +8,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { upstreamAccess } from '#proxy/filters/schemas.ts';
 import { expressionOf } from '../requests/expression.ts';
 import { type Directory, directoryDifferences } from './consumers.ts';
-import { entryPairs, fieldChanges, paired } from './field-changes.ts';
+import { entryPairs, fieldChanges, paired } from '#operator/compile/pipelines/field-changes.ts';
 import type { Difference, GuardedPath } from './settings.ts';
 
 export interface RouteFilter extends KnownFilter {

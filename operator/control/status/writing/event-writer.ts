@@ -1,10 +1,11 @@
-// Writes Events about objects that get no conditions, objects that proxies reject, and unresponsive proxies
-// (proxy-events.ts). Each is created once. Events are best-effort: dropping one loses only a line of `kubectl
+// Writes Events about objects that get no conditions, objects that proxies reject, bad changes, and unresponsive
+// proxies (proxy-events.ts). Each is created once. Events are best-effort: dropping one loses only a line of `kubectl
 // describe`, so their number is bounded (event-shares.ts).
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
+import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { type Condition, conditionReasons, conditionTypes } from '../conditions.ts';
 import type { ObjectStatus } from '../status.ts';
@@ -36,6 +37,8 @@ export interface EventOptions extends ProxyEventOptions {
 
 /** The maximum number of Events for one object at a time. */
 const maxPerObject = 10;
+/** The maximum number of objects that get an Event for one bad verdict. */
+const maxPerChange = 10;
 const maxRemembered = 20_000;
 /**
  * Milliseconds to wait for another gateway to give an Ingress its address. A gateway that does not read IngressClasses,
@@ -120,6 +123,21 @@ export class EventWriter implements Disposable {
     const name = eventKey(event);
     if (this.writtenKeys.has(name) || this.pending.has(name)) return;
     if (this.rateLimiter.admits(event, this.options.clock.now())) this.pending.add(name, event);
+  }
+
+  /** The objects may have been deleted, and only those with a status have a known UID. */
+  badChange(objects: readonly ObjectKey[], text: string, id: string): void {
+    for (const object of objects.slice(0, maxPerChange)) {
+      const { namespace, name } = object;
+      const kind = this.options.kinds.get(object.kind);
+      // An Event needs a namespace.
+      if (kind === undefined || namespace === '') continue;
+      const apiVersion = kind.group === '' ? kind.version : `${kind.group}/${kind.version}`;
+      const uid = this.options.source.observed(keyOf(object))?.uid ?? '';
+      const about = { apiVersion, uid, kind: kind.apiKind ?? kind.kind, namespace, name };
+      const event = { about, reason: 'ErrorsAfterChange', action: 'JudgeChange', note: noteOf(text) };
+      this.pending.add(eventKey(event, `${object.kind} ${id}`), event);
+    }
   }
 
   private subjectOf(key: string, { object }: ObjectStatus): EventDraft['about'] | null {

@@ -13,7 +13,7 @@ import { ApiError, SilentError, type ApiClient } from '#operator/kubernetes/clie
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import type { RawObject } from '#operator/resources/object.ts';
+import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
 import type { ObjectStatus, StatusChange, StatusTable } from '../status.ts';
 import type { Condition } from '../conditions.ts';
 import type { AddressSource } from './address-source.ts';
@@ -152,6 +152,11 @@ export class StatusWriter implements Disposable {
     const reached = acks !== undefined || delta?.upserts.some(({ unit }) => unit.kind === 'endpoints') === true;
     if (reached) for (const key of this.attempts.awaiting) this.queue.mark(key);
     if (acks !== undefined) this.events.lookAtSessions(acks);
+  }
+
+  /** Reports a bad verdict with an Event on each object. `id` tells the change from others. */
+  badChange(objects: readonly ObjectKey[], text: string, id: string): void {
+    if (this.options.leadership.leading) this.events.badChange(objects, text, id);
   }
 
   /** Rechecks every object, after the addresses changed or the fleet became fully known. */

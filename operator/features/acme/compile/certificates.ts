@@ -4,14 +4,13 @@
 import { type Diagnostic, diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { type ChallengeContent, autoCertLabel } from '#proxy/common/contract/units/challenge-unit.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import { titleOf } from '#operator/admin/traffic/names.ts';
 import { type Output, type Source, digest, emit, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type InputKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import type { AutoCertificates, AutoCertRequest } from '#operator/compile/hooks.ts';
 import { noCertificate } from '#operator/compile/listeners/certificates.ts';
 import { secretPair } from '#operator/compile/listeners/secret-pairs.ts';
 import { isStrict, mayAnswerFor } from '#operator/compile/tenancy/hosts.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { type ManagerSpec, isCertifiable } from '../resources/manager.ts';

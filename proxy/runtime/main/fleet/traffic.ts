@@ -1,6 +1,13 @@
-// A proxy's answer to the question `traffic`: the sum over its data threads, truncated to the maximum answer size.
+// A proxy's answers to the questions `traffic` and `hostTraffic`: the sums over its data threads.
 
 import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
+import {
+  type HostTraffic,
+  type HostTrafficAnswer,
+  hostTrafficQuery,
+  hostTrafficQuestion,
+  sumHostTraffic,
+} from '#proxy/common/contract/reports/host-traffic.ts';
 import { gatherTraffic } from '#proxy/common/contract/reports/traffic-merge.ts';
 import {
   trafficQuery,
@@ -17,6 +24,7 @@ export interface TrafficThreads {
 /** Leaves room for the envelope around the rows. */
 const maxRowBytes = maxAnswerBytes - 4096;
 
+/** Truncated to the maximum answer size. */
 export async function trafficOf(threads: TrafficThreads, input: unknown): Promise<TrafficAnswer> {
   const { data: query, error } = trafficQuery.safeParse(input);
   if (query === undefined)
@@ -33,6 +41,12 @@ export async function trafficOf(threads: TrafficThreads, input: unknown): Promis
     .map(rounded)
     .filter((row) => (bytes += Buffer.byteLength(JSON.stringify(row)) + 1) <= maxRowBytes);
   return { rows, isCut: sum.isCut || rows.length < sum.rows.length, isPartial: sum.isPartial || isThreadMissing };
+}
+
+export async function hostTrafficOf(threads: TrafficThreads, input: unknown): Promise<HostTrafficAnswer> {
+  const { serving } = threads;
+  const answers = await threads.ask<HostTraffic[]>(hostTrafficQuestion, hostTrafficQuery.parse(input));
+  return { hosts: [...sumHostTraffic(answers.flat()).values()], isPartial: answers.length < serving };
 }
 
 /** Unrounded fractions would take up most of an answer. */

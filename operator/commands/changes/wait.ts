@@ -1,0 +1,86 @@
+// `easegress changes --wait`: turns the verdicts on recent changes into one exit code. Scripts roll back on code 1, so only
+// a bad verdict gives that code, and only if the rollback would undo no change of a protection.
+//
+// The command starts after `kubectl apply` has returned. By then the operator may not have seen the change yet, may have
+// judged it already, or may never see one because nothing changed.
+
+import type { ChangeListing, ChangeRow } from '#operator/admin/console/api.ts';
+import { type Clock, pause } from '#proxy/common/process/clock.ts';
+
+export const exitCodes = { good: 0, bad: 1, unknown: 3, protective: 4 } as const;
+
+export interface Waiting {
+  readonly read: () => Promise<ChangeListing>;
+  readonly clock: Clock;
+  /** When the command started, on `clock`. */
+  readonly startedAt: number;
+  /** How long before that start a change still counts. Null if the user has not said. */
+  readonly sinceMs: number | null;
+}
+
+export interface Result {
+  readonly code: number;
+  readonly message: string;
+  readonly rows: readonly ChangeRow[];
+}
+
+const defaultSinceMs = 30_000;
+const pollMs = 1_000;
+/** The operator gets this long to see the edits. Changes that begin later are somebody else's. */
+const arrivalMs = 10_000;
+/** Even a bad verdict waits this long, in case the last edits of the same apply are still on their way. */
+const settleMs = 2_000;
+/** A later edit gets this long to end the errors of an earlier one. */
+const repairMs = 10_000;
+/** Longer than the edits and the watch of one change can last. */
+const timeoutMs = 180_000;
+const maxFailedReads = 5;
+
+export async function waitForVerdict({ read, clock, startedAt, sinceMs }: Waiting): Promise<Result> {
+  for (let failedReads = 0; ; await pause(clock, pollMs)) {
+    const listing = await read().catch((error: unknown) => {
+      if (++failedReads >= maxFailedReads) throw error;
+      return null;
+    });
+    if (listing === null) continue;
+    failedReads = 0;
+    const waitedMs = clock.now() - startedAt;
+    // On the operator's clock. A cached response is up to a second old, which only widens the window.
+    const start = listing.now - waitedMs;
+    const first = start - (sinceMs ?? defaultSinceMs);
+    const rows = listing.rows.filter(({ time, lastEdit }) => lastEdit >= first && time <= start + arrivalMs);
+    const result = decide(rows, { now: listing.now, waitedMs, hasGap: listing.historySince > start - (sinceMs ?? 0) });
+    if (result !== null) return { ...result, rows };
+  }
+}
+
+interface Moment {
+  readonly now: number;
+  readonly waitedMs: number;
+  /** The operator started within the window, so it may have missed a change. */
+  readonly hasGap: boolean;
+}
+
+/** `rows` are newest first. Returns null if it is too early to decide. */
+function decide(rows: readonly ChangeRow[], { now, waitedMs, hasGap }: Moment): Omit<Result, 'rows'> | null {
+  const unknown = (reason: string) => ({ code: exitCodes.unknown, message: `No verdict: ${reason}.` });
+  const [newest] = rows;
+  // A bad change whose errors stopped after a later edit has been repaired.
+  const open = rows.filter((row) => row.verdict !== 'bad' || row.isProblem || row === newest);
+  if (open.some(({ verdict }) => verdict === 'bad')) {
+    if (waitedMs < settleMs || (newest?.verdict === 'watching' && now - newest.lastEdit < repairMs)) return null;
+    if (!hasGap && !rows.some(({ isProtective }) => isProtective))
+      return { code: exitCodes.bad, message: 'Errors rose after the change.' };
+    const reason = hasGap
+      ? 'The operator has restarted, and may have missed a change of a protection'
+      : 'It touches a protection or removes a route';
+    return { code: exitCodes.protective, message: `Errors rose after the change. ${reason}, so a person must decide.` };
+  }
+  if (waitedMs < arrivalMs) return null;
+  if (open.some(({ verdict }) => verdict === 'watching'))
+    return waitedMs < timeoutMs ? null : unknown('the change is still being watched');
+  if (hasGap) return unknown('the operator has started too recently to know all changes');
+  if (newest === undefined) return unknown('no change was seen that affects the gateway and that you may read');
+  if (open.some(({ verdict }) => verdict === 'unknown')) return unknown('a change could not be judged');
+  return { code: exitCodes.good, message: 'Errors did not rise.' };
+}

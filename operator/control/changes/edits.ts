@@ -1,0 +1,64 @@
+// Describes the edit of one object by the paths of its changed fields. Values are never kept.
+
+import { isMapping, type Mapping, memberOf } from '#proxy/common/primitives/mapping.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
+import { truncated } from '#proxy/common/primitives/text/wording.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
+import { redactedObject } from '#operator/resources/redacted.ts';
+
+export interface Edit extends ObjectKey {
+  readonly action: 'created' | 'changed' | 'deleted';
+  /** The first few changed fields, such as `spec.rules[0].host`. Values are never kept. */
+  readonly fields: readonly string[];
+  /** The field manager that last wrote the object, such as `helm`. Empty for files and for deleted objects. */
+  readonly manager: string;
+}
+
+/** An object before and after a turn of the loop. At least one of the two exists. */
+export interface Versions extends ObjectKey {
+  readonly before: RawObject | undefined;
+  readonly after: RawObject | undefined;
+}
+
+const maxFields = 10;
+const maxPathLength = 200;
+
+export function editOf({ kind, namespace, name, before, after }: Versions, kinds: Kinds): Edit {
+  const edit = { kind, namespace, name, fields: [], manager: after?.manager ?? '' };
+  if (before === undefined || after === undefined)
+    return { ...edit, action: after === undefined ? 'deleted' : 'created' };
+  const fields: string[] = [];
+  const compare = (path: string, old: unknown, now: unknown, shown: unknown): void => {
+    if (fields.length >= maxFields || sameValue(old, now)) return;
+    // Below a redacted field, even the keys may be credentials.
+    if (isMapping(old) && isMapping(now) && isMapping(shown) && !hasOnlySecrets(shown)) {
+      for (const key of Object.keys({ ...old, ...now }))
+        compare(path + stepOf(key), memberOf(old, key), memberOf(now, key), memberOf(shown, key));
+    } else if (Array.isArray(old) && Array.isArray(now) && Array.isArray(shown) && old.length === now.length) {
+      for (const index of now.keys()) compare(`${path}[${index}]`, old[index], now[index], shown[index]);
+    } else fields.push(truncated(path, maxPathLength));
+  };
+  if (kinds.get(kind)?.body === 'spec')
+    compare('spec', before.spec, after.spec, memberOf(redactedObject(after, kinds), 'spec'));
+  for (const part of ['annotations', 'labels'] as const) compare(`metadata.${part}`, before[part], after[part], {});
+  return { ...edit, action: 'changed', fields };
+}
+
+/** Combines two edits of one object within the same change. */
+export function joinEdits(first: Edit, second: Edit): Edit {
+  if (second.action === 'deleted') return second;
+  if (first.action === 'created') return { ...second, action: 'created', fields: [] };
+  const fields = [...new Set([...first.fields, ...second.fields])].slice(0, maxFields);
+  return { ...second, action: 'changed', fields };
+}
+
+function hasOnlySecrets(shown: Mapping): boolean {
+  const values = Object.values(shown);
+  return values.length > 0 && values.every((value) => value === redactedText);
+}
+
+function stepOf(key: string): string {
+  return /^\w+$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+}

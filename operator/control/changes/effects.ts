@@ -1,0 +1,132 @@
+// Turns one compile into what each namespace has edited, and which hosts that concerns. One compile can cover the edits of
+// several tenants, so each host goes to the namespaces of the edited objects that its changed units come from.
+
+import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { WatchedHost } from '#proxy/common/contract/reports/host-traffic.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Compiler } from '#operator/compile/compile.ts';
+import type { CompileDelta } from '#operator/compile/result.ts';
+import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import type { AffectedHosts, HostRoutes, Route, UnitVersions } from './affected-hosts.ts';
+import type { Versions } from './edits.ts';
+import { isProtective, mayProtect } from './protections.ts';
+
+export interface HostEffect {
+  readonly name: string;
+  readonly target: Pick<WatchedHost, 'host' | 'listeners' | 'owners'>;
+  /** The objects that route the host, or did so before. */
+  readonly routedBy: readonly ObjectKey[];
+  /** The edited objects behind the host's changed units, by unit. Rules come first. */
+  readonly editedBy: ReadonlyMap<string, ObjectKey>;
+  /** The names of the endpoints units behind the host. */
+  readonly endpoints: readonly string[];
+}
+
+export interface Effect {
+  readonly edited: Set<Versions>;
+  readonly hosts: HostEffect[];
+  isProtective: boolean;
+}
+
+export interface Compiled {
+  readonly edited: readonly Versions[];
+  readonly delta: CompileDelta;
+  readonly compiler: Pick<Compiler, 'units' | 'formerUnit' | 'diagnostics'>;
+}
+
+const backendFaults: ReadonlySet<string> = new Set(['ServiceNotFound', 'ServicePortNotFound', 'PipelineNotFound']);
+
+/** By namespace. An edit that changes no unit has no effect. */
+export function effectsOf({ edited, delta, compiler }: Compiled, index: AffectedHosts): Map<string, Effect> {
+  const units = unitVersions(delta, compiler);
+  const byKey = new Map(edited.map((object) => [keyOf(object), object]));
+  const sources = new Map<string, Versions[]>();
+  const editsOf = (name: string): Versions[] =>
+    getOrInsert(sources, name, () => originsOf(name, units).flatMap((origin) => byKey.get(keyOf(origin)) ?? []));
+  const effects = new Map<string, Effect>();
+  const effectOf = ({ namespace }: Versions): Effect =>
+    getOrInsert(effects, namespace, () => ({ edited: new Set(), hosts: [], isProtective: false }));
+  const direct = new Set([...units.changed].flatMap(editsOf));
+  // Some objects, such as a Secret or a ReferenceGrant, change units without being among their origins.
+  const indirect = edited.filter((object) => !direct.has(object));
+  const isOneNamespace = new Set(edited.map(({ namespace }) => namespace)).size === 1;
+  for (const object of direct) effectOf(object).edited.add(object);
+
+  const { hosts, isCut } = index.find(units);
+  const withoutHost = new Set(units.changed);
+  for (const host of hosts) {
+    const routes = [...host.after, ...host.before];
+    const routedBy = [...new Map(routes.flatMap(({ rule }) => rule.origins).map((one) => [keyOf(one), one])).values()];
+    const changed = changedUnitsOf(routes, units);
+    for (const name of changed) withoutHost.delete(name);
+    let blamed = changed.flatMap((name) => editsOf(name).map((object) => [name, object] as const));
+    if (blamed.length === 0) {
+      const isNear = ({ namespace }: Versions): boolean =>
+        isOneNamespace || namespace === '' || routedBy.some((one) => one.namespace === namespace);
+      blamed = (indirect.length > 0 ? indirect : edited).filter(isNear).map((object) => [keyOf(object), object]);
+    }
+    const hasWrongBackend = ({ rule }: Route): boolean => {
+      const findings = rule.origins.flatMap((origin) => compiler.diagnostics().get(keyOf(origin)) ?? []);
+      const errors = findings.filter(({ severity }) => severity === 'error');
+      // A deleted backend is a withdrawal, and an annotation may have added a protection to the closed route.
+      const isPlain = blamed.every(
+        ([, { before, after }]) => after !== undefined && sameValue(before?.annotations ?? {}, after.annotations),
+      );
+      return isPlain && errors.length > 0 && errors.every(isBackendFault);
+    };
+    const protects = isCut || isProtective(host, units, hasWrongBackend);
+    for (const [effect, own] of Map.groupBy(blamed, ([, object]) => effectOf(object))) {
+      for (const [, object] of own) effect.edited.add(object);
+      effect.isProtective ||= protects;
+      effect.hosts.push({
+        name: host.name,
+        target: targetOf(host, routes),
+        routedBy,
+        editedBy: new Map(own.map(([unit, { kind, namespace, name }]) => [unit, { kind, namespace, name }])),
+        endpoints: [...new Set(host.after.flatMap((route) => route.units))].filter((name) =>
+          name.startsWith('endpoints/'),
+        ),
+      });
+    }
+  }
+  for (const object of indirect) effects.get(object.namespace)?.edited.add(object);
+  // A rollback of the namespace's release would undo these edits too.
+  for (const name of withoutHost) {
+    if (!mayProtect(units.before(name)?.unit) && !mayProtect(units.after(name)?.unit)) continue;
+    for (const object of editsOf(name)) effectOf(object).isProtective = true;
+  }
+  return effects;
+}
+
+function isBackendFault({ code, path }: Diagnostic): boolean {
+  return backendFaults.has(code) && path.toLowerCase().includes('backend') && !path.includes('filters');
+}
+
+function unitVersions({ upserts, removes }: CompileDelta, compiler: Compiled['compiler']): UnitVersions {
+  const after = (name: string) => compiler.units().get(name);
+  const before = (name: string) => compiler.formerUnit(name);
+  // A new selector changes only the inputs of a Service's endpoints. The addresses follow a moment later.
+  const changed = upserts.filter(
+    ({ unit }) => unit.kind === 'endpoints' || !sameValue(before(unit.name)?.unit.content, unit.content),
+  );
+  return { before, after, changed: new Set(removes.concat(changed.map(({ unit }) => unit.name))) };
+}
+
+function originsOf(name: string, { before, after }: UnitVersions): ObjectKey[] {
+  return [after(name), before(name)].flatMap((made) => made?.unit.origins.concat(made.settings?.policies ?? []) ?? []);
+}
+
+function changedUnitsOf(routes: readonly Route[], { changed }: UnitVersions): string[] {
+  const rules = routes.map(({ rule }) => rule.name);
+  const all = new Set([...rules, ...routes.flatMap(({ units }) => units), ...routes.map(({ owner }) => owner.name)]);
+  return [...all].filter((name) => changed.has(name));
+}
+
+function targetOf({ match }: HostRoutes, routes: readonly Route[]): HostEffect['target'] {
+  return {
+    host: match,
+    listeners: [...new Set(routes.map(({ owner }) => owner.content.listener))],
+    owners: match?.kind === 'exact' ? [] : [...new Set(routes.map(({ owner }) => owner.name))],
+  };
+}

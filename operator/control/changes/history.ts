@@ -1,0 +1,216 @@
+// The history of changes, with a verdict on each. While a change is watched, the proxies are asked each second for the traffic
+// of its hosts. Verdicts are only advice: nothing is held back or undone, and compile never reads them. Every replica keeps
+// its own history in memory and judges for itself, so a new leader needs no handover.
+//
+//   compile ─▶ effects.ts: edits and hosts by namespace ─▶ change.ts ─▶ host-watch.ts ◀─ question `hostTraffic`
+
+import {
+  hostTrafficAnswer,
+  hostTrafficQuestion,
+  noTraffic,
+  sumHostTraffic,
+} from '#proxy/common/contract/reports/host-traffic.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import type { CompileChange, Compiler } from '#operator/compile/compile.ts';
+import type { CompileDelta } from '#operator/compile/result.ts';
+import { type AskFleet, readAnswers } from '#operator/fleet/publish/ask-fleet.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
+import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import { RecentChanges } from '../recent-changes.ts';
+import { AffectedHosts } from './affected-hosts.ts';
+import { Change, changeLimits } from './change.ts';
+import type { Versions } from './edits.ts';
+import { type Effect, effectsOf } from './effects.ts';
+import type { HostWatch } from './host-watch.ts';
+import { verdictText } from './verdict-text.ts';
+
+export interface HistoryDeps {
+  readonly compiler: Compiler;
+  readonly kinds: Kinds;
+  readonly askFleet: AskFleet;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Called once for each bad verdict, with the edited objects that concern the failing host. */
+  readonly onBad: (text: string, objects: readonly ObjectKey[], change: Change) => void;
+}
+
+export const historyLimits = {
+  changes: 1_000,
+  changesPerNamespace: 50,
+  /** With `watchBytes`, this keeps the question below the size of a message. */
+  watches: 1_600,
+  watchesPerNamespace: 500,
+  watchBytes: 500,
+} as const;
+
+const askMs = 1_000;
+/** Endpoints that changed up to this long before an edit count as having changed at the same time. */
+const endpointsSeconds = 15;
+/** The first minor version of the push protocol with the question. */
+const questionSince = 22;
+
+export class ChangeHistory implements Disposable {
+  readonly counts = { good: 0, bad: 0, unknown: 0 };
+  private readonly deps: HistoryDeps;
+  /** Oldest first. */
+  private changes: Change[] = [];
+  private readonly hosts = new AffectedHosts();
+  private readonly endpoints: RecentChanges;
+  /** Null until the initial compile, which is no change, has been published. */
+  private startedAt: number | null = null;
+  private edited: readonly Omit<Versions, 'after'>[] = [];
+  private questions = 0;
+  /** Set from the scheduling of a round of questions until its answers have been taken. */
+  private cancelRound: (() => void) | null = null;
+  private isDisposed = false;
+
+  constructor(deps: HistoryDeps) {
+    this.deps = deps;
+    this.endpoints = new RecentChanges(() => deps.clock.now());
+  }
+
+  /** Monotonic milliseconds, like all times of changes. */
+  now(): number {
+    return this.deps.clock.now();
+  }
+
+  get since(): number {
+    return this.startedAt ?? this.now();
+  }
+
+  /** Newest first. */
+  list(): Change[] {
+    return this.changes.toReversed();
+  }
+
+  /** Call it when the initial compile has been published. */
+  start(): void {
+    this.startedAt = this.now();
+    this.endpoints.start();
+  }
+
+  /** Call it before each compile, while the compiler still has the previous objects. */
+  compiling(changes: readonly CompileChange[]): void {
+    const { compiler } = this.deps;
+    this.edited = (this.startedAt === null ? [] : changes).flatMap((change) => {
+      const key = change.type === 'upsert' ? keyOf(change.object) : change.key;
+      const [kind = '', namespace = '', ...name] = key.split('/');
+      return compiler.isLive(kind) ? [] : [{ kind, namespace, name: name.join('/'), before: compiler.object(key) }];
+    });
+  }
+
+  /** Call it with the result of that compile, once the proxies have been sent their units. */
+  published(delta: CompileDelta): void {
+    const { compiler, log } = this.deps;
+    const given = this.edited;
+    this.edited = [];
+    this.hosts.take(delta, (name) => compiler.formerUnit(name));
+    if (given.length === 0) return this.endpoints.published(delta);
+    if (delta.upserts.length + delta.removes.length === 0) return;
+    // The compiler's copies lack the annotations that have no effect, and stay the same if nothing relevant was edited.
+    const edited = given
+      .map((one) => ({ ...one, after: compiler.object(keyOf(one)) }))
+      .filter((one) => one.before !== one.after);
+    try {
+      const added = [...effectsOf({ edited, delta, compiler }, this.hosts)].flatMap((entry) => this.record(...entry));
+      // The proxies set the past of the hosts aside now, before the change adds to it.
+      if (added.length > 0) void this.ask(added);
+      this.schedule();
+    } catch (error) {
+      // A fault in what is only advice must not stop the loop, which serves all tenants.
+      log.error({ err: error }, 'cannot record a change; it gets no verdict');
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.isDisposed = true;
+    this.cancelRound?.();
+  }
+
+  /** Returns the new watches. */
+  private record(namespace: string, effect: Effect): [Change, HostWatch][] {
+    const now = this.now();
+    const last = this.changes.findLast((one) => one.namespace === namespace);
+    const change = last?.accepts(now) === true ? last : this.open(namespace);
+    change.editedAt = now;
+    change.isProtective ||= effect.isProtective;
+    for (const object of effect.edited) change.addEdit(object, this.deps.kinds);
+    const names = new Set(effect.hosts.map(({ name }) => name));
+    // An earlier change must not be blamed for this one. Changes that are close together share the blame.
+    for (const earlier of this.changes) {
+      if (earlier.verdict !== 'watching' || earlier === change) continue;
+      if (earlier.namespace !== namespace && now - earlier.editedAt <= changeLimits.groupMs) continue;
+      for (const watch of earlier.active) if (names.has(watch.effect.name)) earlier.active.delete(watch);
+    }
+    const active = this.activeWatches();
+    const own = active.filter(([one]) => one.namespace === namespace);
+    const room = Math.min(historyLimits.watches - active.length, historyLimits.watchesPerNamespace - own.length);
+    const added: [Change, HostWatch][] = [];
+    for (const host of effect.hosts) {
+      const fits = added.length < room && Buffer.byteLength(JSON.stringify(host.target)) <= historyLimits.watchBytes;
+      const watch = change.addHost(host, fits);
+      if (watch !== null) added.push([change, watch]);
+    }
+    return added;
+  }
+
+  private open(namespace: string): Change {
+    const own = this.changes.filter((one) => one.namespace === namespace);
+    const oldest = own.length >= historyLimits.changesPerNamespace ? own[0] : undefined;
+    const change = new Change(namespace, this.now());
+    this.changes = [...this.changes.filter((one) => one !== oldest), change].slice(-historyLimits.changes);
+    return change;
+  }
+
+  private activeWatches(): [Change, HostWatch][] {
+    return this.changes.flatMap((change) => Array.from(change.active, (watch): [Change, HostWatch] => [change, watch]));
+  }
+
+  private schedule(): void {
+    if (this.isDisposed || !this.changes.some((change) => change.verdict === 'watching' || change.isProblem)) return;
+    this.cancelRound ??= this.deps.clock.timer(askMs, () => void this.round());
+  }
+
+  private async round(): Promise<void> {
+    const watches = this.activeWatches();
+    if (watches.length > 0) await this.ask(watches);
+    if (this.isDisposed) return;
+    for (const change of this.changes) this.judge(change);
+    this.cancelRound = null;
+    this.schedule();
+  }
+
+  private async ask(watches: readonly [Change, HostWatch][]): Promise<void> {
+    const now = this.now();
+    // Answering resets the proxies' counts, so the number keeps two questions from sharing one answer.
+    const input = { number: ++this.questions, watches: watches.map(([, watch]) => watch.question(now)) };
+    const { answers, missing } = readAnswers(await this.deps.askFleet(hostTrafficQuestion, input), hostTrafficAnswer);
+    const sums = sumHostTraffic(answers.flatMap(({ value }) => value.hosts));
+    for (const [change, watch] of watches) {
+      if (change.active.has(watch)) watch.take(sums.get(watch.id) ?? noTraffic(watch.id), now, change.isProtective);
+    }
+    const isIncomplete = missing.length > 0 || answers.some(({ value }) => value.isPartial);
+    const hasOlderProxy = missing.some(({ proxy }) => Number(proxy?.protocol.split('.')[1]) < questionSince);
+    for (const { questions } of new Set(watches.map(([change]) => change))) {
+      questions.asked++;
+      questions.incomplete += Number(isIncomplete);
+      questions.hasOlderProxy ||= hasOlderProxy;
+    }
+  }
+
+  private judge(change: Change): void {
+    const now = this.now();
+    const seconds = (now - change.startedAt) / 1000 + endpointsSeconds;
+    const endpointsOf = ({ effect }: HostWatch): ObjectKey[] =>
+      effect.endpoints
+        .filter((name) => this.endpoints.secondsAgo(name).some((ago) => ago <= seconds))
+        .flatMap((name) => this.deps.compiler.units().get(name)?.unit.origins.slice(0, 1) ?? []);
+    if (!change.judge(now, endpointsOf) || change.verdict === 'watching') return;
+    this.counts[change.verdict]++;
+    if (change.blame === null) return;
+    const { edit, watch } = change.blame;
+    const objects = new Map([edit, ...watch.effect.editedBy.values()].map((object) => [keyOf(object), object]));
+    this.deps.onBad(verdictText(change, now), [...objects.values()], change);
+  }
+}
