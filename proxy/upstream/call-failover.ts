@@ -42,7 +42,8 @@ export const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS'
 export function mayRepeat(call: FailingCall, error: ProxyError): boolean {
   if (call.repeated || call.abandoned || error.retry === 'never') return false;
   if (!call.reused && !call.spared && error.retry !== 'unsent') return false;
-  if (error.retry === 'idempotent' && !idempotent.has(call.request.method)) return false;
+  if (error.retry === 'idempotent' && !idempotent.has(call.request.method) && call.request.isSafe !== true)
+    return false;
   return canResendBody(call);
 }
 
@@ -53,7 +54,8 @@ export function mayRepeat(call: FailingCall, error: ProxyError): boolean {
  */
 export function maySwitch(call: FailingCall, error: ProxyError): boolean {
   if (call.repeated || call.headSeen || error.retry !== 'idempotent') return false;
-  const { method, body } = call.request;
+  const { method, body, isSafe } = call.request;
+  if (isSafe === true) return canResendBody(call);
   if (call.abandoned) return idempotent.has(method) && canResendBody(call);
   return body === null && safeMethods.has(method);
 }

@@ -14,6 +14,8 @@ export interface UpstreamRequest extends RequestHead {
   body: Body | null;
   /** Present when the request asks for an upgrade. The upstream starts it on a 101 response. */
   tunnel: Body | null;
+  /** The request only asks a question, whatever its method. If its connection dies, it is sent again like a GET. */
+  readonly isSafe?: true;
   /** A gRPC call's deadline on the now() clock; the origin receives the remaining time. Absent = none. */
   deadline?: number | undefined;
   /** Returns the request to send instead, once the server is chosen. It must not change its argument. */

@@ -88,6 +88,7 @@ export function compileAuthRequest(spec: ForwardAuthSpec, scope: FilterScope): B
       body: body === null || body.length === 0 ? null : new BufferBody(body),
       tunnel: null,
       sendsProxyCredentials: true,
+      isSafe: true,
     };
   };
 }

@@ -1,31 +1,36 @@
 // Makes the changes with which a server of Envoy's external authorization protocol admits a request.
 
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
-import { dropOtherSpellings, keepParameter } from '#proxy/protocols/exchange/copies.ts';
+import { normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { forParameter } from '#proxy/toolkit/variables/bytes.ts';
+import { forParameter, unescapeBytes } from '#proxy/toolkit/variables/bytes.ts';
 import type { Admission, HeaderEdit } from './check-response.ts';
 
 /** Other spellings of a name, such as `X_User`, are removed too, because some backends read them as the same name. */
 export function editRequest(ctx: RequestContext, request: PipelineRequest, admission: Admission): void {
+  const { requestHeaders, removedHeaders, parameters, removedParameters } = admission;
   const { headers } = request;
-  for (const edit of admission.requestHeaders) {
-    dropOtherSpellings(headers, edit.name.toLowerCase());
+  const edited = new Set(requestHeaders.map(({ name }) => name.toLowerCase()));
+  const spellings = new Set([...edited].map(normalName));
+  deleteHeaders(headers, (lower) => !edited.has(lower) && spellings.has(normalName(lower)));
+  for (const edit of requestHeaders) {
     if (edit.action === 'append') addValue(headers, edit.name, edit.value);
     else editHeader(headers, edit);
   }
-  for (const name of admission.removedHeaders) {
-    dropOtherSpellings(headers, name.toLowerCase());
-    headers.delete(name.toLowerCase());
+  const removed = new Set(removedHeaders.map(normalName));
+  deleteHeaders(headers, (lower) => removed.has(normalName(lower)));
+
+  if (parameters.length > 0) {
+    const values = new Map(parameters);
+    const rest = withoutParameters(request.target, [...values.keys()]);
+    const pairs = [...values].map(([name, value]) => `${forParameter(name)}=${forParameter(value)}`);
+    request.target = `${rest}${rest.includes('?') ? '&' : '?'}${pairs.join('&')}`;
   }
-  for (const [name, value] of admission.parameters) {
-    const rest = withoutParameter(request.target, name);
-    request.target = `${rest}${rest.includes('?') ? '&' : '?'}${forParameter(name)}=${forParameter(value)}`;
-  }
-  for (const name of admission.removedParameters) {
-    request.target = withoutParameter(request.target, name);
+  if (removedParameters.length > 0) {
+    request.target = withoutParameters(request.target, removedParameters);
     // Servers usually remove a parameter because it is a credential.
-    ctx.loggedTarget = withoutParameter(ctx.loggedTarget, name);
+    ctx.loggedTarget = withoutParameters(ctx.loggedTarget, removedParameters);
   }
 }
 
@@ -42,8 +47,21 @@ export function addValue(headers: HeaderList, name: string, value: string): void
   headers.set(name, [...headers.getAll(lower), value].join(separator));
 }
 
-/** `name` has one character per byte. */
-function withoutParameter(target: string, name: string): string {
-  const kept = keepParameter(target, Buffer.from(name, 'latin1').toString(), () => false);
-  return kept.indexOf('?') === kept.length - 1 ? kept.slice(0, -1) : kept;
+function deleteHeaders(headers: HeaderList, matches: (lower: string) => boolean): void {
+  for (const lower of new Set(headers.names.map((name) => name.toLowerCase())))
+    if (matches(lower)) headers.delete(lower);
+}
+
+/** `names` are not escaped, and have one character per byte. */
+function withoutParameters(target: string, names: readonly string[]): string {
+  const unwanted = new Set(names.map(spellingOf));
+  const pairs = rawQueryOf(target).slice(1).split('&');
+  const kept = pairs.filter((pair) => !unwanted.has(spellingOf(unescapeBytes(pair.split('=', 1)[0] ?? ''))));
+  if (kept.length === pairs.length) return target;
+  return kept.length === 0 ? rawPathOf(target) : `${rawPathOf(target)}?${kept.join('&')}`;
+}
+
+/** Like normalName(), but names in other alphabets stay distinct. */
+function spellingOf(name: string): string {
+  return name.trim().replaceAll(/[^\x80-\xff]+/g, normalName);
 }

@@ -54,6 +54,7 @@ export function compileCheckRequest(spec: ForwardAuthSpec, scope: FilterScope): 
       ),
       body: new BufferBody(grpcMessage(attributes)),
       tunnel: null,
+      isSafe: true,
     };
   };
 }

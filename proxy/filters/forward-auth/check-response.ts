@@ -31,7 +31,7 @@ export type CheckVerdict = Admission | { readonly kind: 'denied'; readonly head:
 /** By their number in `HeaderAppendAction`. */
 const actions = ['append', 'addIfAbsent', 'set', 'setIfPresent'] as const;
 
-/** Each header or parameter is compared with all others, so their number is limited. */
+/** Setting a header takes longer with each one that is there, so their number is limited. */
 export const maxCheckEdits = 1000;
 
 /** Throws with the reason unless the response has a valid verdict. */

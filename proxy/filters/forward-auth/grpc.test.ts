@@ -115,6 +115,13 @@ describe('ForwardAuth with gRPC', () => {
     expect(request?.target).toBe('/a?b&tenant=%C3%A9%26x%3D1');
   });
 
+  it('sets as many parameters as it may in a long query', () => {
+    const names = Array.from({ length: maxCheckEdits }, (_, index) => `p${index}`);
+    const { send } = setUp({}, () => admitting(...names.map((name) => encodeField(7, encodeField(1, name)))));
+    const kept = 'a=1&'.repeat(2000);
+    expect(send(`/?${kept}p7=root`).request?.target).toBe(`/?${kept}${names.join('=&')}=`);
+  });
+
   it('joins the lines of a header, and sends only valid UTF-8 in strings', () => {
     const { send, described } = setUp({ forwardBody: { maxSize: 3 }, sendHeaders: ['A', 'Cookie'] }, replyOf);
     const headers: Pairs = [

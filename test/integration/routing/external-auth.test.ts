@@ -18,7 +18,13 @@ import { serveLocally } from '#test/support/servers/spans.ts';
 it('asks the server as GEP-1494 describes, also before a cached response', async () => {
   const asked: IncomingMessage[] = [];
   const bodies: string[] = [];
+  let dropsConnection = false;
   const grpcServer = createServer((request, response) => {
+    if (dropsConnection) {
+      dropsConnection = false;
+      request.stream.session?.destroy();
+      return;
+    }
     void buffer(request).then((body) => {
       bodies.push([1, 4, 2, 11].reduce(lastField, body.subarray(5)).toString());
       const user = encodeField(2, encodeField(1, encodeField(1, 'x-user'), encodeField(2, 'ann')));
@@ -101,6 +107,10 @@ it('asks the server as GEP-1494 describes, also before a cached response', async
     expect((await upload(path, 'hello!')).status).toBe(413);
   }
   expect(bodies.filter((body) => body !== '')).toEqual(['hello', 'hello']);
+
+  // The server closes an idle connection at the moment in which the gateway uses it.
+  dropsConnection = true;
+  expect([(await upload('/grpc', 'a')).status, dropsConnection]).toEqual([200, false]);
 
   // The CRDs of the cluster are upgraded.
   const version = rawObject('GatewayApiVersion', 'httproutes', { version: 'v1.7.1' }, { namespace: '' });
