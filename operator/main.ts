@@ -31,7 +31,7 @@ import type { OperatorDeps } from '#operator/startup/deps.ts';
 import { prepareAdminApi } from './startup/open-admin-api.ts';
 import { openAdmission } from './startup/open-admission.ts';
 import { announceConsole, openConsole } from './startup/open-console.ts';
-import { joinFleet, openPush, type Fleet, type FleetDeps } from './startup/open-fleet.ts';
+import { joinFleet, openPush, type OpenedFleet, type OpenFleetDeps } from './startup/open-fleet.ts';
 import { openIdentity } from './startup/open-identity.ts';
 import { joinReplicas } from './startup/open-replicas.ts';
 import { clusterSource, openClient, openSource } from './startup/open-source.ts';
@@ -95,7 +95,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const hosts = await openHostRecord(settings, deps);
   const objects = await openSource(settings, compiling, deps);
   const recorded = hosts?.join(objects) ?? { source: objects };
-  let fleet: Fleet | null = null;
+  let fleet: OpenedFleet | null = null;
   const fleetKnown = (): boolean => replica.elected === null || fleet?.peers?.complete === true;
   const { cluster: inCluster, ...writing } = openStatusWriting(settings, fleetKnown, deps);
   const start = options.control ?? startControl;
@@ -112,7 +112,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   );
   await hosts?.start();
 
-  const parts: FleetDeps = { ...deps, replica, identity, control };
+  const parts: OpenFleetDeps = { ...deps, replica, identity, control };
   fleet = joinFleet(settings, parts);
   const offered = { verifier: identity.verifier, handlers: new Map(fleet.handlers) };
   const webhook = {};
@@ -158,7 +158,7 @@ function openStatusWriting(
 }
 
 /** Metrics, debug pages and the expiry check of the default certificate. */
-function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, deps: FleetDeps): void {
+function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: OpenedFleet, deps: OpenFleetDeps): void {
   const { client, cluster, control, admin, metrics, log, run } = deps;
   if (client !== null && cluster !== null) registerWatchMetrics(metrics, cluster, client);
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
@@ -174,7 +174,7 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: Fleet, 
 async function openOperatorConsole(
   settings: OperatorSettings,
   loadRouter: LoadRouter,
-  deps: FleetDeps,
+  deps: OpenFleetDeps,
 ): Promise<string | null> {
   const { client, control, admin, metrics, log, run } = deps;
   if (settings.console === null) return null;

@@ -19,13 +19,13 @@ import type { OperatorDeps } from './deps.ts';
 import { followIdentity } from './open-identity.ts';
 import { openPeers, openYielding, type Replica } from './open-replicas.ts';
 
-export interface FleetDeps extends OperatorDeps {
+export interface OpenFleetDeps extends OperatorDeps {
   readonly replica: Replica;
   readonly identity: Identity;
   readonly control: Control;
 }
 
-export interface Fleet {
+export interface OpenedFleet {
   /** Null when there is a single replica. */
   readonly peers: Peers | null;
   /** The push port handlers for the other replicas, by path. */
@@ -35,7 +35,7 @@ export interface Fleet {
   readonly yields: () => boolean;
 }
 
-export function joinFleet(settings: OperatorSettings, deps: FleetDeps): Fleet {
+export function joinFleet(settings: OperatorSettings, deps: OpenFleetDeps): OpenedFleet {
   const { cluster, replica, control, leadership, metrics, run } = deps;
   const { sessions, questions, loop } = control;
   if (cluster !== null && replica.elected !== null) {
@@ -68,9 +68,9 @@ export function joinFleet(settings: OperatorSettings, deps: FleetDeps): Fleet {
 /** Resolves when proxies can connect. */
 export async function openPush(
   settings: OperatorSettings,
-  { yields }: Fleet,
+  { yields }: OpenedFleet,
   { verifier, handlers }: FleetContext['push'],
-  deps: FleetDeps,
+  deps: OpenFleetDeps,
 ): Promise<PushServer> {
   const { identity, metrics, log, run } = deps;
   const { sessions } = deps.control;

@@ -39,7 +39,7 @@ export type * from './api-changes.ts';
 export type * from './api-features.ts';
 export type * from './api-parts.ts';
 
-/** Responses to GET requests, by path. Query parameters are optional unless stated. */
+/** Responses to GET requests, by path. Query parameters are optional unless noted. */
 export interface ConsoleReads {
   '/api/session': { query: Record<string, never>; response: SessionInfo };
   '/api/overview': { query: Record<string, never>; response: Overview };
@@ -90,7 +90,7 @@ export interface ConsolePosts {
 }
 
 /** The body of every response with a status of 400 or above. 401: sign in. 429 and 503: try again in a second. */
-export interface ApiError {
+export interface ErrorBody {
   /** Complete sentences for the user, including the remedy. */
   readonly error: string;
 }

@@ -16,7 +16,7 @@ import {
 import type { Log } from '#proxy/common/process/log.ts';
 import { acceptsGzip } from '#proxy/common/process/metrics/metrics-response.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
-import type { ApiError, SessionInfo } from './api.ts';
+import type { ErrorBody, SessionInfo } from './api.ts';
 import { consoleLimits } from './limits.ts';
 import { whyNotLocal } from './access/local-guard.ts';
 import { loadPageFiles, type PageFile } from './page-files.ts';
@@ -142,7 +142,7 @@ export async function startConsoleServer({
       (file) => send(response, 200, file),
       (error: unknown) => {
         const { status, message } = refusalOf(error);
-        send(response, status, { type: json, text: JSON.stringify({ error: message } satisfies ApiError) });
+        send(response, status, { type: json, text: JSON.stringify({ error: message } satisfies ErrorBody) });
       },
     );
   });

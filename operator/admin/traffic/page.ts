@@ -134,7 +134,7 @@ export const topPage = z.object({
   badChanges: z.array(z.object({ object: objectKey, text: z.string() })).default([]),
   /**
    * The routes with requests in the last 15 minutes, which `problems` is about. `many`: only the busiest and slowest were
-   * compared with their history. An older operator does not tell.
+   * compared with their history. An older operator omits this field.
    */
   activeRoutes: z.enum(['none', 'few', 'many']).default('few'),
   /** Degraded live states. */

@@ -3,7 +3,12 @@
 
 import { type PipelineRequest, defineFilter } from '#proxy/pipeline/filter.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
-import { aboveRoot, PathError, plainPathOf, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import {
+  aboveRootMessage,
+  PathError,
+  plainPathOf,
+  unambiguousPath,
+} from '#proxy/common/primitives/paths/path-readings.ts';
 import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { escapePath, escapeUrl, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { redirect } from '#proxy/toolkit/fields/redirect.ts';
@@ -50,7 +55,7 @@ function locationOfSpelling(request: PipelineRequest, locationOf: (request: Url)
   const path = unambiguousPath(rawPathOf(request.target), (all) =>
     all.every((one) => locate(escapePath(one)) === null),
   );
-  if (path === null) throw new PathError(aboveRoot);
+  if (path === null) throw new PathError(aboveRootMessage);
   request.target = path + query;
   // Escapes of letters, digits and `-._~` are equivalent to the characters themselves (RFC 3986 2.3).
   return locate(path.replaceAll(/%[2-7][\da-f]/gi, (escape) => /[\w.~-]/.exec(decodeEscapes(escape))?.[0] ?? escape));

@@ -43,7 +43,7 @@ export interface RequestHead {
   listenerFilters?: string | undefined;
   /** Proxy-Authorization is sent on, which is only right for a server that authenticates on behalf of the gateway. */
   readonly sendsProxyCredentials?: true;
-  /** A sidecar has received the request for its own application, which is told who has called. */
+  /** A sidecar has received the request for its own application, which learns the caller from headers. */
   isForApplication?: true;
 }
 

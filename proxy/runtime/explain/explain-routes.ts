@@ -8,7 +8,7 @@ import { isCredentialName } from '#proxy/common/primitives/text/credential-names
 import { quoted } from '#proxy/common/primitives/text/wording.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
-import { aboveRoot } from '#proxy/common/primitives/paths/path-readings.ts';
+import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
 import { headerText, queryValue } from '#proxy/common/primitives/paths/request-path.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
 import { compileHost, hostOf } from '#proxy/router/hosts/host.ts';
@@ -44,7 +44,7 @@ export const maxLines = 200;
 const maxPathsTried = 2_000;
 
 export const refusalTexts = {
-  BadRequest: aboveRoot,
+  BadRequest: aboveRootMessage,
   NoRoute: 'no path matches',
   MethodNotAllowed: 'the path matches, but not the method',
   ConditionFailed: 'the path matches, but not its header or query conditions',

@@ -17,7 +17,7 @@ export interface RequestIdentity {
   readonly requestId: string;
 }
 
-/** Null if the rewritten path would leave its prefix. */
+/** Builds the request for the pipeline, with the route's changes. Null if the rewritten path would leave its prefix. */
 export function prepareRequest<T>(
   exchange: Exchange,
   match: RouteMatch<T>,
@@ -66,8 +66,8 @@ export function schemeOf({ head, peer }: Exchange, trusted: CidrSet): Scheme {
 
 /** What a trusted peer reports about the client's connection. */
 function forwardedScheme(headers: HeaderList, received: Scheme, trusted: CidrSet): Scheme {
-  const stated = headers.get('x-forwarded-proto') ?? forwardedProto(headers, trusted);
-  const lower = stated.toLowerCase();
+  const sentProto = headers.get('x-forwarded-proto') ?? forwardedProto(headers, trusted);
+  const lower = sentProto.toLowerCase();
   return lower === 'http' || lower === 'https' ? lower : received;
 }
 

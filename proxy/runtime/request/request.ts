@@ -17,7 +17,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
-import { aboveRoot } from '#proxy/common/primitives/paths/path-readings.ts';
+import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
 import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { hostOf } from '#proxy/router/hosts/host.ts';
@@ -197,7 +197,7 @@ function refuseForOwner(run: RequestRun, match: Match, refusal: ProxyErrorCode |
   if (refusal === 'IpDenied') return run.refuse(refusal);
   if (refusal === null) return;
   const before = pipelineOf(run.listener, content?.before ?? null);
-  run.respondEarly({ code: refusal, message: refusal === 'BadRequest' ? aboveRoot : '' }, [before]);
+  run.respondEarly({ code: refusal, message: refusal === 'BadRequest' ? aboveRootMessage : '' }, [before]);
 }
 
 function redirectToHttps(run: RequestRun, match: Match, before: Before): void {

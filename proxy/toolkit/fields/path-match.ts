@@ -3,7 +3,12 @@
 
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
-import { aboveRoot, PathError, plainPathOf, unambiguousPath } from '#proxy/common/primitives/paths/path-readings.ts';
+import {
+  aboveRootMessage,
+  PathError,
+  plainPathOf,
+  unambiguousPath,
+} from '#proxy/common/primitives/paths/path-readings.ts';
 import { hasParentSegment, prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 
@@ -26,7 +31,7 @@ export function settlePath(ctx: RequestContext, request: PipelineRequest, decide
     const decision = decide(text, request);
     return readings.every((reading) => decide(reading, request) === decision);
   });
-  if (path === null) throw new PathError(aboveRoot);
+  if (path === null) throw new PathError(aboveRootMessage);
   request.target = path + rawQueryOf(target);
 }
 

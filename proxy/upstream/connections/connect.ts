@@ -25,7 +25,7 @@ export const connectTimeoutMs = 10_000;
 const tcpKeepAliveMs = 60_000;
 /** The alert from an origin that supports none of the offered protocols (RFC 7301 3.2). */
 const noApplicationProtocol = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
-export const notAgreed = 'the upstream server does not offer HTTP/2';
+export const noHttp2Message = 'the upstream server does not offer HTTP/2';
 const onlyHttp2 = 'the upstream server does not offer HTTP/1.1';
 const offers: Readonly<Record<UpstreamProtocol, string[]>> = {
   http1: ['http/1.1'],
@@ -255,7 +255,7 @@ class ConnectAttempt implements Deadline {
   private readonly onReady = (): void => {
     if (this.settled) return;
     if (this.target.protocol !== 'http1' && this.socket instanceof TLSSocket && this.socket.alpnProtocol !== 'h2') {
-      this.fail(new ProxyError('UpstreamProtocol', notAgreed, { retry: 'unsent' }));
+      this.fail(new ProxyError('UpstreamProtocol', noHttp2Message, { retry: 'unsent' }));
       return;
     }
     this.settled = true;
@@ -274,7 +274,7 @@ class ConnectAttempt implements Deadline {
 
   private readonly onError = (error: NodeJS.ErrnoException): void => {
     if (error.code === noApplicationProtocol) {
-      const text = this.target.protocol === 'http1' ? onlyHttp2 : notAgreed;
+      const text = this.target.protocol === 'http1' ? onlyHttp2 : noHttp2Message;
       this.fail(new ProxyError('UpstreamProtocol', text, { retry: 'unsent', cause: error }));
       return;
     }

@@ -25,7 +25,7 @@ export interface Route {
   readonly text: string;
 }
 
-export class Catalogue {
+export class ConsoleCatalogue {
   readonly objects: readonly RawObject[];
   readonly scopes: Scopes;
   readonly routes: readonly Route[];

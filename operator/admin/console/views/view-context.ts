@@ -1,9 +1,9 @@
-import type { Catalogue } from './catalogue.ts';
+import type { ConsoleCatalogue } from './catalogue.ts';
 import type { ConsoleSource } from '../source.ts';
 import type { ViewRights } from '../access/viewer.ts';
 
 export interface ViewContext extends ConsoleSource {
-  readonly catalogue: Catalogue;
+  readonly catalogue: ConsoleCatalogue;
   readonly rights: ViewRights;
   readonly mode: 'files' | 'cluster';
 }

@@ -8,7 +8,7 @@ import { Refusal } from '#proxy/common/process/http-server.ts';
 import { TimeShares } from '#proxy/common/process/time-shares.ts';
 import type { ConsoleReads } from '../api.ts';
 import { aiQuery, listAiUsage } from './ai-view.ts';
-import { Catalogue } from './catalogue.ts';
+import { ConsoleCatalogue } from './catalogue.ts';
 import { changesQuery, listChanges } from './changes-view.ts';
 import { explainBody, explainRequest } from './explain-view.ts';
 import { listApiProblems } from './api-problems-view.ts';
@@ -77,7 +77,11 @@ export class Views implements Disposable {
   private readonly computing = new TaskQueue(1, 512);
   private readonly cpuMs: () => number;
   private readonly shares = new TimeShares(() => performance.now(), consoleLimits.personCpu);
-  private built: { readonly catalogue: Catalogue; readonly sequence: number; readonly keepUntil: number } | null = null;
+  private built: {
+    readonly catalogue: ConsoleCatalogue;
+    readonly sequence: number;
+    readonly keepUntil: number;
+  } | null = null;
   private readonly idle = setTimeout(() => (this.built = null), idleMs).unref();
 
   constructor(source: ConsoleSource, mode: ViewContext['mode'], cpuMs = threadCpuMs) {
@@ -129,12 +133,12 @@ export class Views implements Disposable {
     return work();
   }
 
-  private catalogue(): Catalogue {
+  private catalogue(): ConsoleCatalogue {
     const { sequence } = this.source.control.loop;
     const now = performance.now();
     if (this.built === null || (this.built.sequence !== sequence && now >= this.built.keepUntil)) {
       const begun = this.cpuMs();
-      const catalogue = new Catalogue(this.source);
+      const catalogue = new ConsoleCatalogue(this.source);
       // Endpoints of a large cluster change all the time. Keeping up with them may use at most 5% of a core.
       this.built = { catalogue, sequence, keepUntil: now + Math.max(shareMs, 20 * (this.cpuMs() - begun)) };
     }

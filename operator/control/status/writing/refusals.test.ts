@@ -2,13 +2,13 @@ import { expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { Refusals } from './refusals.ts';
+import { RefusalLog } from './refusals.ts';
 
 it('logs thousands of refusals as one line per kind, response and minute, with the refused object and a count of the rest', () => {
   const clock = new FakeClock();
   const lines: Record<string, unknown>[] = [];
   const log = logTo((_level, fields, message) => void lines.push({ ...fields, message }));
-  const refusals = new Refusals(log, () => clock.now());
+  const refusals = new RefusalLog(log, () => clock.now());
   const invalid = new ApiError(422, {
     reason: 'Invalid',
     message: 'status.conditions[0].reason: Invalid value: "x y"',

@@ -8,7 +8,7 @@ const minuteMs = 60_000;
 /** There are few combinations of kind and response. Any above this limit share one line. */
 const maxTopics = 64;
 
-export class Refusals {
+export class RefusalLog {
   private readonly log: Log;
   private readonly now: () => number;
   private readonly topics = new Map<string, { at: number; untold: number }>();

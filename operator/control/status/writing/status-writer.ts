@@ -2,7 +2,7 @@
 // thousand programmed objects writes nothing.
 //
 //   status table ─▶ mark ─▶ queue ─▶ compare with what the source saw ─▶ apply          (status-attempts.ts)
-//                                └─▶ findings that were not told yet   ─▶ create Event   (event-writer.ts)
+//                                └─▶ findings without an Event yet     ─▶ create Event   (event-writer.ts)
 //
 // Other replicas keep no queue. A new leader checks every object once.
 
@@ -19,7 +19,7 @@ import type { Condition } from '../conditions.ts';
 import type { AddressSource } from './address-source.ts';
 import { EventWriter } from './event-writer.ts';
 import type { CreateWriter, KindWriter } from './kind-writer.ts';
-import { Refusals } from './refusals.ts';
+import { RefusalLog } from './refusals.ts';
 import { StatusAttempts } from './status-attempts.ts';
 import { readConditions, presentConditions } from './status-body.ts';
 import { WriteQueue, type WriteCounts } from '#operator/kubernetes/writes/write-queue.ts';
@@ -83,7 +83,7 @@ export class StatusWriter implements Disposable {
     const deps = { ...options, addresses: () => addresses.addresses, recheck: (key: string) => this.recheck(key) };
     const writers = options.writers.map((create) => create(deps));
     this.writers = new Map(writers.flatMap((writer) => writer.kinds.map((kind) => [kind, writer] as const)));
-    const refusals = new Refusals(log, () => clock.now());
+    const refusals = new RefusalLog(log, () => clock.now());
     this.attempts = new StatusAttempts({
       ...options,
       writers: this.writers,

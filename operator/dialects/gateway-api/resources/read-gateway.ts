@@ -83,12 +83,14 @@ const renamed: Readonly<Record<string, string>> = {
 function withCurrentNames({ spec, namespace }: Pick<RawObject, 'spec' | 'namespace'>): RawObject['spec'] {
   const { targetRef, tls, ...rest } = spec;
   if (!isMapping(targetRef) || !isMapping(tls) || 'targetRefs' in rest || 'validation' in rest) return spec;
-  const { namespace: stated = namespace, ...target } = targetRef;
+  const { namespace: configured = namespace, ...target } = targetRef;
   const validation = Object.entries(tls).map(([name, value]) => [
     Object.hasOwn(renamed, name) ? renamed[name] : name,
     value,
   ]);
   // A policy cannot target another namespace. Such a target gets an unknown kind, so it is reported and has no effect.
-  const targetRefs = [stated === namespace ? target : { ...target, kind: `Service in namespace ${String(stated)}` }];
+  const targetRefs = [
+    configured === namespace ? target : { ...target, kind: `Service in namespace ${String(configured)}` },
+  ];
   return { ...rest, targetRefs, validation: Object.fromEntries(validation) };
 }

@@ -69,11 +69,11 @@ export function gatewayBody(
 }
 
 export function listenerSetBody(
-  stated: readonly Condition[],
+  given: readonly Condition[],
   statuses: readonly ListenerStatus[],
   stored: Stored,
 ): Mapping | null {
-  const conditions = timed(stated.map(inTermsOfGateways), stored.present, stored.now);
+  const conditions = timed(given.map(inTermsOfGateways), stored.present, stored.now);
   const { listeners, isStored } = listenersBody(statuses, stored);
   // A ListenerSet loses its listeners without a new generation if the Gateway no longer allows it.
   const same =
@@ -159,8 +159,8 @@ export function entriesBody(
   return same ? null : { [list]: [...foreign, ...ours] };
 }
 
-function isOurs({ controllerName: stated }: Mapping, { controllerName, adoptedController }: Controllers): boolean {
-  return stated === controllerName || stated === (adoptedController ?? controllerName);
+function isOurs({ controllerName: given }: Mapping, { controllerName, adoptedController }: Controllers): boolean {
+  return given === controllerName || given === (adoptedController ?? controllerName);
 }
 
 const maxConditions = 8;

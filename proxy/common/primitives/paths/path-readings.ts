@@ -17,7 +17,7 @@ export class PathError extends Error {
   override readonly name = 'PathError';
 }
 
-export const aboveRoot = 'the path leads above the root';
+export const aboveRootMessage = 'the path leads above the root';
 
 /** The path of a target that needs no decoding and has only one interpretation, as most do. */
 export function plainPathOf(target: string): string | null {

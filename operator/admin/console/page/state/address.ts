@@ -18,7 +18,7 @@ function readAddress(): Address {
   return { view: view === '' ? 'traffic' : view, params: new URLSearchParams(query) };
 }
 
-/** Empty if the address lacks it. */
+/** A parameter of the page's address. Empty if the address lacks it. */
 export function useParam(name: string): string {
   return useCell(address).params.get(name) ?? '';
 }

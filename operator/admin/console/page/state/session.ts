@@ -1,6 +1,6 @@
 // The token, and the requests that carry it.
 
-import type { ApiError, ConsolePosts, ConsoleReads } from '#operator/admin/console/api.ts';
+import type { ErrorBody, ConsolePosts, ConsoleReads } from '#operator/admin/console/api.ts';
 import { queryOf } from './address.ts';
 import { Cell } from './cell.ts';
 
@@ -62,7 +62,7 @@ async function send<Value>(path: string, bearer: string, init: RequestInit): Pro
     // The page and the server are built together, so they have the same types.
     if (response.ok) return { value: (await response.json()) as Value };
     if (response.status === 401 && bearer === token.value && path !== '/api/session') signOut();
-    const body = (await response.json().catch(() => null)) as ApiError | null;
+    const body = (await response.json().catch(() => null)) as ErrorBody | null;
     const message = body?.error ?? `The operator responded with status ${response.status}.`;
     return { fault: { status: response.status, message } };
   } catch {

@@ -86,9 +86,9 @@ function missingClass(read: Reader, { source }: Parsed, { gatewayClassName }: Ga
 }
 
 function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { placement }: GatewayState): Diagnostic[] {
-  const stated = Object.keys({ ...infrastructure?.labels, ...infrastructure?.annotations });
-  if (placement.kind === 'separate' || stated.length === 0) return [];
-  const message = `the Gateway has no Service of its own, so ${stated[0]} is set nowhere; in a cluster, use a GatewayClass with the placement \`separate\``;
+  const configured = Object.keys({ ...infrastructure?.labels, ...infrastructure?.annotations });
+  if (placement.kind === 'separate' || configured.length === 0) return [];
+  const message = `the Gateway has no Service of its own, so ${configured[0]} is set nowhere; in a cluster, use a GatewayClass with the placement \`separate\``;
   return [diagnostic('InfrastructureIgnored', source.origin, 'spec.infrastructure', message)];
 }
 

@@ -76,9 +76,9 @@ function sharedStreamPort(read: Reader, protocol: StreamProtocol, { port, namesp
   if (read.get(hasStreamServiceCell, `${protocol}/${port}`)) {
     return { unavailable: `port ${port} is in the ConfigMap of --${protocol}-services-configmap; choose another port` };
   }
-  const stated = fleetStreamPort(read, protocol, port);
-  const owner = stated?.gatewayNamespace;
-  if (stated === undefined || owner === namespace || (owner === undefined && !isStrict(read))) return found;
+  const configured = fleetStreamPort(read, protocol, port);
+  const owner = configured?.gatewayNamespace;
+  if (configured === undefined || owner === namespace || (owner === undefined && !isStrict(read))) return found;
   const unavailable = `port ${port} is not assigned to namespace ${namespace}; set its \`gatewayNamespace\` in \`proxy.ports\` of the chart, or choose another port`;
   return { unavailable };
 }
