@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { envoyBackendKind } from '#operator/dialects/foreign/resources/policies.ts';
 import { foreign } from '#operator/dialects/foreign/extension.ts';
 import { gatewayApiRules } from '#operator/dialects/gateway-api/rbac.ts';
 import { meshRules } from '#operator/features/mesh/rbac.ts';
@@ -38,13 +39,13 @@ const verbsOn = (group: string, resource: string): string[] =>
 const isWide = ({ scope }: AccessRule): boolean => scope !== 'own';
 
 describe('the permissions of the operator', () => {
-  it.each(kinds.all.filter(({ plural }) => plural !== '').map((kind) => [kind.kind, kind] as const))(
-    'cover what is read of %s',
-    (_name, kind) => {
-      const needed = kind.fetch === 'referenced' ? ['get', 'list', 'watch'] : ['list', 'watch'];
-      expect(verbsOn(kind.group, kind.plural)).toEqual(expect.arrayContaining(needed));
-    },
-  );
+  // Only `easegress convert` reads Envoy Gateway's Backends.
+  const watched = kinds.all.filter((kind) => kind.plural !== '' && kind !== envoyBackendKind);
+
+  it.each(watched.map((kind) => [kind.kind, kind] as const))('cover what is read of %s', (_name, kind) => {
+    const needed = kind.fetch === 'referenced' ? ['get', 'list', 'watch'] : ['list', 'watch'];
+    expect(verbsOn(kind.group, kind.plural)).toEqual(expect.arrayContaining(needed));
+  });
 
   it('use no wildcards', () => {
     for (const { group, resources, verbs } of accessRules) {

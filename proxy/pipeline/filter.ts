@@ -147,6 +147,8 @@ export interface RequestContext {
   /** Paths are only decoded for comparison, never normalised. */
   readonly matchesAsSent: boolean;
   readonly routePath: RoutePath;
+  /** The name of the rule unit that matched the request, or `` if there is none. */
+  readonly ruleUnit: string;
   /** Maximum size of the client's request body in bytes; -1 = no limit. */
   readonly maxBodySize: number;
   /** performance.now() when the head of the request was complete. */

@@ -29,6 +29,7 @@ export class SharedState {
   settledTarget: string | null = null;
   matchesAsSent = false;
   routePath = anyPath;
+  ruleUnit = '';
   /** See `FilterInstance.preflights`. */
   isPreflightOnly = false;
   maxBodySize = -1;
@@ -94,6 +95,10 @@ export abstract class SharedStateAccessors {
 
   get routePath(): RoutePath {
     return this.shared.routePath;
+  }
+
+  get ruleUnit(): string {
+    return this.shared.ruleUnit;
   }
 
   get maxBodySize(): number {

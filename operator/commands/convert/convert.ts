@@ -12,6 +12,7 @@ import { type CommandArguments, commandFields, readArguments } from '../input/ar
 import { lines, placeOf, printed, reportUnread } from '../print.ts';
 import { type Input, readInput } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
+import { convertEnvoyGateway } from './envoy/command.ts';
 import { convertIngress } from './ingress-objects.ts';
 import { Names } from './names.ts';
 import { type ReadIngress, surveyOf } from './survey.ts';
@@ -38,8 +39,9 @@ export const convertFields = {
 export async function convertCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
   const [from, ...rest] = argv;
   if (from === 'openapi') return (await import('../serve/prepare.ts')).convertOpenApi(rest, terminal);
+  if (from === 'envoy-gateway') return convertEnvoyGateway(rest, terminal);
   if (from !== 'ingress')
-    throw new SettingsError('name the kind to convert: `easegress convert ingress` or `easegress convert openapi`');
+    throw new SettingsError('name the kind to convert: `easegress convert ingress`, `envoy-gateway` or `openapi`');
   const asked = readArguments(convertFields, rest, terminal);
   const input = await readInput(forConversion(asked, terminal), terminal);
   const unread = reportUnread(input, terminal);

@@ -6,6 +6,7 @@ import { bundleSettings } from '../bundle/bundle.ts';
 import { compareFields } from '../compare/compare.ts';
 import { consoleSettings } from '../console.ts';
 import { convertFields } from '../convert/convert.ts';
+import { envoyFields } from '../convert/envoy/command.ts';
 import { diffFields } from '../diff/diff.ts';
 import { explainFields } from '../explain/explain.ts';
 import { hostsSettings } from '../hosts.ts';
@@ -266,14 +267,25 @@ ${reads}`,
     words: ['nginx'],
   },
   convert: {
-    usage: ['convert ingress [PATH …] [flags]', 'convert openapi FILE --to URL [flags of serve]'],
+    usage: [
+      'convert ingress [PATH …] [flags]',
+      'convert envoy-gateway [PATH …] [flags]',
+      'convert openapi FILE --to URL [flags of serve]',
+    ],
     about: `Prints Gateways, HTTPRoutes and Pipelines that answer like the Ingresses. What they cannot express goes to standard
 error. It changes nothing. Exit code 1 unless all Ingresses were converted.
+For Envoy Gateway it prints the objects that replace its policies and Backends, and names each field that is lost. Exit
+code 1 if a protection could not be converted.
 For an OpenAPI document it prints what \`serve --openapi\` would run, and takes --port, --host and its other flags.
 ${reads}`,
     examples: ['convert ingress -n shop > routes.yaml', 'convert openapi pets.yaml --to localhost:3000 > api.yaml'],
-    flags: [places, kustomized, ['--to SERVER', 'for openapi: the server of the API'], ...of(convertFields)],
-    words: ['ingress', 'openapi'],
+    flags: [
+      places,
+      kustomized,
+      ['--to SERVER', 'for openapi: the server of the API'],
+      ...of({ ...envoyFields, ...convertFields }),
+    ],
+    words: ['ingress', 'envoy-gateway', 'openapi'],
   },
   compare: {
     usage: ['compare --old URL --new URL [PATH …] [flags]'],

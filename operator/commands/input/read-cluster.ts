@@ -56,9 +56,11 @@ export async function readCluster(
   const read = await Promise.all(
     kinds.all.flatMap((kind) => {
       if (kind.fetch === 'referenced' || (kind === namespaceKind && !isNeeded('Namespace', options))) return [];
+      // A conversion that misses a policy would leave routes without their protection.
+      const isRequired = options.convertsPolicies === true && kind.group === 'gateway.envoyproxy.io';
       return readKind(
         client,
-        kind,
+        isRequired ? { ...kind, isRequired } : kind,
         namespacesOf(kind.alwaysListed === true ? { ...kind, enabled: () => true } : kind, options),
       );
     }),
@@ -129,7 +131,7 @@ async function readNamespace(client: ApiClient, namespace: string): Promise<RawO
 
 async function readKind(
   client: ApiClient,
-  kind: ResourceKind,
+  kind: ResourceKind & { readonly isRequired?: true },
   namespaces: readonly string[],
 ): Promise<{ kept: KeptObject[]; note?: string }> {
   try {
@@ -144,9 +146,9 @@ async function readKind(
         ...(kind.optional !== undefined ? {} : { note: `the cluster lacks ${what}; install the CRD` }),
       };
     }
-    if (kind.foreign)
+    if (kind.foreign && !kind.isRequired)
       return { kept: [], note: 'policies of other controllers cannot be read, so this output ignores them' };
-    if (trouble.kind === 'forbidden' && kind.optional !== undefined) {
+    if (trouble.kind === 'forbidden' && kind.optional !== undefined && !kind.isRequired) {
       return {
         kept: [],
         note: `${what} cannot be read, so this output assumes that ${kind.optional}: ${trouble.message}`,

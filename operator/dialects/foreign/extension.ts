@@ -8,7 +8,13 @@ import type { Extension } from '#operator/extension.ts';
 import { readerOf } from '#operator/kubernetes/access.ts';
 import { oneOf } from '#proxy/common/process/flags.ts';
 import { foreignCompile } from './compile/protections.ts';
-import { type ForeignPolicySpec, policyKinds, readUnlisted, unlistedKind } from './resources/policies.ts';
+import {
+  envoyBackendKind,
+  type ForeignPolicySpec,
+  policyKinds,
+  readUnlisted,
+  unlistedKind,
+} from './resources/policies.ts';
 
 const fields = {
   foreignProtections: oneOf('close', 'warn')
@@ -21,7 +27,10 @@ declare module '#operator/extension.ts' {
 }
 
 declare module '#operator/resources/kind.ts' {
-  interface ReadOptions extends Partial<z.infer<z.ZodObject<typeof fields>>> {}
+  interface ReadOptions extends Partial<z.infer<z.ZodObject<typeof fields>>> {
+    /** Set by `easegress convert envoy-gateway`, which also reads Backends, and must not miss any of its kinds. */
+    readonly convertsPolicies?: true;
+  }
 }
 
 declare module '#operator/resources/typed-object.ts' {
@@ -32,7 +41,7 @@ declare module '#operator/resources/typed-object.ts' {
 }
 
 export const foreign: Extension = {
-  kinds: [...policyKinds, unlistedKind],
+  kinds: [...policyKinds, envoyBackendKind, unlistedKind],
   rbac: policyKinds.map(readerOf),
   fromDocument: readUnlisted,
   annotations: {

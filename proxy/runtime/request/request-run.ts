@@ -308,6 +308,7 @@ export class RequestRun {
   private shareRoute(shared: SharedState): void {
     shared.settledTarget = this.settledTarget;
     shared.matchesAsSent = this.matchesAsSent;
+    shared.ruleUnit = this.rule;
     shared.routePath = this.path ?? anyPath;
     shared.isPreflightOnly = this.isPreflightOnly;
   }

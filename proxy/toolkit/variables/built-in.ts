@@ -15,6 +15,9 @@ const args: Getter = ({ request }) => rawQueryOf(request.target).slice(1);
 const protocol: Getter = ({ request }) => protocolName(request.version);
 const host: Getter = ({ authority }) => authority.replace(/\.?(:\d*)?$/, '').toLowerCase();
 
+/** The rule unit of an HTTPRoute or GRPCRoute is named after the route, and then after the Gateway and its listener. */
+const routeRule = /^rule\/((?:HTTP|GRPC)Route\/[^/]+\/[^/]+)\/(.+)$/;
+
 const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['uri document_uri', ({ path }) => path],
   ['request_uri', ({ target }) => target],
@@ -22,6 +25,8 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['easegress_normalized_path', ({ request }) => escapePath(normalizedPathOf(request.target))],
   ['easegress_sent_target', ({ ctx }) => ctx.sentTarget],
   ['easegress_forwarded_host', ({ request }) => forwardedHost(request.headers)],
+  ['easegress_route', ({ ctx }) => routeRule.exec(ctx.ruleUnit)?.[1] ?? ''],
+  ['easegress_listener', ({ ctx }) => routeRule.exec(ctx.ruleUnit)?.[2] ?? ''],
   ['args query_string', args],
   ['is_args', (variables) => (args(variables) === '' ? '' : '?')],
   ['request', (variables) => `${variables.method} ${variables.target} ${protocol(variables)}`],

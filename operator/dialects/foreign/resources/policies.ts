@@ -100,6 +100,19 @@ export const policyKinds = Object.entries(policies).flatMap(([api, kinds]) => {
   }));
 });
 
+/** Envoy Gateway's Backend protects nothing, so the operator does not watch it. */
+export const envoyBackendKind: ResourceKind = {
+  ...common,
+  kind: 'Backend.gateway.envoyproxy.io',
+  apiKind: 'Backend',
+  group: 'gateway.envoyproxy.io',
+  version: 'v1alpha1',
+  singular: 'backend',
+  plural: 'backends',
+  enabled: ({ convertsPolicies }) => convertsPolicies === true,
+  read: (object) => readPolicy(object, `Backend/${object.name}`, {}),
+};
+
 /** Holds the policies in files that are not listed above, but look like protections. Their names are `Kind.name`. */
 export const unlistedKind: ResourceKind = {
   ...common,
@@ -150,7 +163,10 @@ function readPolicy({ kind, spec, location }: RawObject, id: string, known: Purp
 }
 
 /** A target is always taken to be in the policy's namespace, so that no tenant can close the routes of another. */
-function targetsOf({ targetRef, targetRefs, targetSelectors, selector }: Mapping, policyKind: string): PolicyTarget[] {
+export function targetsOf(
+  { targetRef, targetRefs, targetSelectors, selector }: Mapping,
+  policyKind: string,
+): PolicyTarget[] {
   const stated = mappingsIn([targetRef ?? [], targetRefs ?? [], targetSelectors ?? []].flat());
   const targets = stated.map(({ kind, name, sectionName, matchLabels, matchExpressions }) => ({
     kind: textOf(kind),

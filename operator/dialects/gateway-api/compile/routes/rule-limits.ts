@@ -22,7 +22,7 @@ type Limits = Pick<HttpRule, 'timeouts' | 'retry'>;
 const maxRetries = 999;
 
 /** Without `codes`, only failed connections are retried. An empty list would mean every status of 500 and above. */
-const unassignedStatus = 599;
+export const unassignedStatus = 599;
 
 /** The route asks for retries explicitly, so the retry budget must outlast the first burst of failures. */
 const retryReserve = 100;

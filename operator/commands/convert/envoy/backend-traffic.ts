@@ -1,0 +1,272 @@
+// The sections of a BackendTrafficPolicy. Rate limits and error pages become filters, and the rest becomes a BackendPolicy.
+// Defaults are those of Envoy Gateway 1.9, and are written out where ours differ.
+
+import { unassignedStatus } from '#operator/dialects/gateway-api/compile/routes/rule-limits.ts';
+import { parseQuantity } from '#operator/resources/builtin/quantity.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import {
+  addressCondition,
+  headerVariableOf,
+  inverted,
+  oneOf,
+  pathCondition,
+  withholdCredential,
+} from './conditions.ts';
+import type { Field } from './field.ts';
+import { type Part, rewriter, type Scope, type Section, type Step } from './sections.ts';
+
+/** Both sides of the proxy always send TCP keep-alive probes, at fixed intervals. */
+export const keepAliveSection: Section = { path: 'tcpKeepalive', convert: (field) => (field.accept({}), {}) };
+
+export const backendTrafficSections: readonly Section[] = [
+  { path: 'mergeType', convert: merging },
+  { path: 'rateLimit', protects: true, convert: rateLimits },
+  { path: 'responseOverride', convert: errorPages },
+  { path: 'timeout', convert: timeouts },
+  { path: 'retry', convert: retry },
+  { path: 'loadBalancer', convert: balancing },
+  { path: 'healthCheck.active', convert: healthCheck },
+  { path: 'healthCheck.passive', convert: outlierDetection },
+  { path: 'compression', convert: compression },
+  { path: 'compressor', convert: compression },
+  {
+    path: 'circuitBreaker',
+    convert: (field) => ({ settings: { maxConcurrentRequests: field.at('maxParallelRequests').number() ?? 1024 } }),
+  },
+  { path: 'requestBuffer', protects: true, convert: requestBuffer },
+  keepAliveSection,
+];
+
+function merging(field: Field): Part {
+  field.accept('StrategicMerge', 'JSONMerge');
+  return {
+    difference: "where the Gateway's policy has the same section, check the merged settings with `easegress explain`",
+  };
+}
+
+const periods = { Second: '1s', Minute: '1m', Hour: '1h', Day: '24h' };
+
+function rateLimits(field: Field, scope: Scope): Part {
+  field.at('type').accept('Global', 'Local');
+  const steps = ['local', 'global'].flatMap((type) =>
+    field
+      .at(`${type}.rules`)
+      .items()
+      .flatMap((rule, index) =>
+        rateLimit(rule, { name: `${type}-limit-${index + 1}`, isGlobal: type === 'global' }, scope),
+      ),
+  );
+  const difference =
+    'each rate limit counts all matching requests of all its routes, where Envoy counts each route rule apart';
+  return { steps, difference };
+}
+
+function rateLimit(rule: Field, { name, isGlobal }: { name: string; isGlobal: boolean }, scope: Scope): Step[] {
+  if (rule.at('shadowMode').flag()) {
+    rule.skip('a limit in shadow mode refuses nothing');
+    return [];
+  }
+  rule.at('shared').flag();
+  const selectors = rule.at('clientSelectors').items();
+  const matches = selectors.flatMap((selector) => matchesOf(selector, scope));
+  const [limitBy, ...others] = matches.flatMap(({ key }) => key ?? []);
+  if (others.length > 0) rule.at('clientSelectors').refuse('a limit can only count by one `Distinct` value');
+  const policy = {
+    name: 'limit',
+    limitForPeriod: rule.at('limit.requests').number() ?? 0,
+    limitRefreshPeriod: rule.at('limit.unit').choice(periods) ?? '',
+    timeoutDuration: '0s',
+    scope: isGlobal ? 'fleet' : undefined,
+    limitBy,
+  };
+  const urls = [{ url: { prefix: '/' }, policyRef: policy.name }];
+  const limit = { filter: { name, kind: 'RateLimiter', policies: [policy], urls } };
+  if (matches.length === 0) return [limit];
+  const when = matches.map(({ condition }) => condition);
+  const select = rewriter(`${name}-applies`, [{ when, do: [{ result: '' }] }, { do: [{ result: 'result0' }] }]);
+  return [{ ...select, skips: 'next' }, limit];
+}
+
+/** `key` is the `limitBy` of a match that counts each value apart. */
+function matchesOf(selector: Field, scope: Scope): { condition: Mapping; key?: Mapping | undefined }[] {
+  const [source, path, methods] = [selector.at('sourceCIDR'), selector.at('path'), selector.at('methods').items()];
+  const headers = selector.at('headers').items();
+  const matches: ReturnType<typeof matchesOf> = headers.map((header) => {
+    const [name, value] = [header.at('name').text(), header.at('value')];
+    withholdCredential(name, value);
+    const text = value.text() ?? '';
+    const type = header.at('type');
+    const pattern = type.choice(
+      { Exact: oneOf(value, [text]), RegularExpression: `^(?:${text})$`, Distinct: '.' },
+      'Exact',
+    );
+    const condition = inverted(header, { value: headerVariableOf(header.at('name')), matches: pattern });
+    return { condition, key: type.value === 'Distinct' ? { header: name } : undefined };
+  });
+  if (source.isSet) {
+    const condition = inverted(source, addressCondition(source, [source.at('value').text()], scope));
+    matches.push({ condition, key: source.at('type').choice({ Exact: undefined, Distinct: { clientAddress: true } }) });
+  }
+  if (path.isSet) matches.push({ condition: pathCondition(path) });
+  if (methods.length > 0) {
+    for (const method of methods) method.at('invert').accept(false);
+    const names = methods.map((method) => method.at('value').text() ?? '');
+    matches.push({ condition: { value: '$request_method', matches: oneOf(selector.at('methods'), names) } });
+  }
+  return matches;
+}
+
+function errorPages(field: Field): Part {
+  const pages = field.items().flatMap((override) => {
+    const response = override.at('response');
+    response.at('body.type').accept('Inline');
+    const codes = override.at('match.statusCodes').items();
+    for (const code of codes) code.at('type').accept('Value', 'Range');
+    const page = {
+      codes: codes.map(
+        (code) => code.at('value').number() ?? `${code.at('range.start').number()}-${code.at('range.end').number()}`,
+      ),
+      from: override.at('source').choice({ All: 'any', Local: 'gateway', Backend: 'backend' }),
+      contentType: response.at('contentType').text() ?? 'text/plain',
+      body: response.at('body.inline').text(),
+    };
+    const hasOperators = /%[A-Z_]{3,}[%(]/.test(page.body ?? '');
+    if (!hasOperators && override.leaves().every(({ outcome }) => outcome.state === 'carried')) return [page];
+    override.skip('only a fixed inline body for a status is converted; see the filter ErrorPages');
+    return [];
+  });
+  return pages.length === 0 ? {} : { steps: [{ filter: { name: 'error-pages', kind: 'ErrorPages', pages } }] };
+}
+
+function timeouts(field: Field): Part {
+  const request = field.at('http.requestTimeout').text();
+  const isLimited = request !== undefined && request !== '0s';
+  return {
+    settings: {
+      connectTimeout: field.at('tcp.connectTimeout').text(),
+      idleTimeout: field.at('http.streamIdleTimeout').text(),
+      timeout: request,
+      timeLimiter: isLimited ? { timeoutDuration: request } : undefined,
+    },
+    difference: isLimited ? '`requestTimeout` now ends when the response starts, not when it is complete' : undefined,
+  };
+}
+
+/** The statuses that each trigger retries. Failed connections and resets are always retried. */
+const triggerStatuses = new Map<string, readonly number[]>([
+  ['5xx', Array.from({ length: 12 }, (_, index) => 500 + index)],
+  ['gateway-error', [502, 503, 504]],
+  ['retriable-4xx', [409]],
+  ...['reset', 'reset-before-request', 'connect-failure', 'refused-stream', 'retriable-status-codes'].map(
+    (trigger) => [trigger, []] as const,
+  ),
+]);
+
+function retry(field: Field, { spec }: Scope): Part {
+  field.accept({});
+  const triggers = field.at('retryOn.triggers').list() ?? ['retriable-status-codes'];
+  if (!triggers.every((trigger) => triggerStatuses.has(trigger)))
+    field.at('retryOn.triggers').skip('the triggers for gRPC statuses are left out');
+  const listed = field.at('retryOn').isSet ? (field.at('retryOn.httpStatusCodes').list() ?? []).map(Number) : [503];
+  const codes = triggers.flatMap((name) =>
+    name === 'retriable-status-codes' ? listed : (triggerStatuses.get(name) ?? []),
+  );
+  const settings = {
+    retry: {
+      maxAttempts: (field.at('numRetries').number() ?? 2) + 1,
+      waitDuration: field.at('perRetry.backOff.baseInterval').text() ?? '25ms',
+      backOffPolicy: 'exponential',
+    },
+    timeout: field.at('perRetry.timeout').text(),
+    // An empty list would mean all statuses from 500.
+    failureCodes: codes.length === 0 ? [unassignedStatus] : [...new Set(codes)],
+  };
+  const hasOutliers = spec.at('healthCheck.passive').isSet;
+  return {
+    settings,
+    difference: hasOutliers ? 'outlier detection only counts the statuses that are retried' : undefined,
+  };
+}
+
+function balancing(field: Field): Part {
+  const policies = {
+    RoundRobin: 'roundRobin',
+    Random: 'random',
+    LeastRequest: 'leastRequest',
+    ConsistentHash: 'consistentHash',
+  };
+  const hash = field.at('consistentHash');
+  hash.at('type').accept('SourceIP', 'Header', 'Headers', 'Cookie', 'QueryParams');
+  const named = (source: string, fields: readonly Field[]): Mapping[] =>
+    fields.filter(({ isSet }) => isSet).map((one) => ({ source, name: one.at('name').text() }));
+  const hashKey = [
+    ...named('header', [hash.at('header'), ...hash.at('headers').items()]),
+    ...named('cookie', [hash.at('cookie')]),
+    ...named('query', hash.at('queryParams').items()),
+  ];
+  // With a lifetime, Envoy sets the cookie itself.
+  const lbCookieExpire = hash.at('cookie.ttl').text();
+  const affinity =
+    lbCookieExpire === undefined
+      ? { policy: field.at('type').choice(policies), hashKey: hashKey.length === 0 ? undefined : hashKey }
+      : { stickySession: { mode: 'DurationBased', lbCookieName: hash.at('cookie.name').text(), lbCookieExpire } };
+  field.at('type').accept('ConsistentHash');
+  return { settings: { loadBalance: { ...affinity, slowStart: field.at('slowStart.window').text() } } };
+}
+
+function healthCheck(field: Field): Part {
+  const isGrpc = field.at('type').accept('GRPC');
+  if (!isGrpc && !field.at('type').accept('HTTP')) return {};
+  const http = field.at('http');
+  const host = http.at('hostname').text();
+  const statusCodes = (http.at('expectedStatuses').list() ?? ['200']).map((code) => [Number(code), Number(code)]);
+  const body = http.at('expectedResponse.type').accept('Text')
+    ? { value: http.at('expectedResponse.text').text() }
+    : undefined;
+  const request = isGrpc
+    ? { grpc: { service: field.at('grpc.service').text() } }
+    : {
+        uri: http.at('path').text(),
+        method: http.at('method').text(),
+        headers: host === undefined ? undefined : { Host: host },
+        match: { statusCodes, body },
+      };
+  const schedule = {
+    interval: field.at('interval').text() ?? '3s',
+    timeout: field.at('timeout').text() ?? '1s',
+    fails: field.at('unhealthyThreshold').number() ?? 3,
+    passes: field.at('healthyThreshold').number() ?? 1,
+  };
+  return { settings: { healthCheck: { ...schedule, ...request, port: field.at('overrides.port').number() } } };
+}
+
+function outlierDetection(field: Field): Part {
+  field.accept({});
+  field.at('splitExternalLocalOriginErrors').accept(false);
+  const settings = {
+    consecutiveFailures: field.at('consecutive5XxErrors').number(),
+    ejectionTime: field.at('baseEjectionTime').text(),
+    maxEjectionPercent: field.at('maxEjectionPercent').number() ?? 10,
+  };
+  return { settings: { outlierDetection: settings } };
+}
+
+function compression(field: Field): Part {
+  const compressors = field.items();
+  for (const one of compressors) for (const name of ['gzip', 'brotli', 'zstd']) one.at(name).accept({});
+  const encodings = compressors.flatMap(
+    (one) => one.at('type').choice({ Gzip: 'gzip', Brotli: 'br', Zstd: 'zstd' }) ?? [],
+  );
+  const minLength = Math.max(30, ...compressors.map((one) => bytesOf(one.at('minContentLength')) ?? 0));
+  return encodings.length === 0 ? {} : { settings: { compression: { encodings, minLength } } };
+}
+
+function requestBuffer(field: Field): Part {
+  const limit = rewriter('body-limit', [{ do: [{ maxBodySize: bytesOf(field.at('limit')) }] }]);
+  return { steps: [limit], settings: { bufferRequests: true } };
+}
+
+function bytesOf(field: Field): number | undefined {
+  const bytes = parseQuantity(field.value);
+  return bytes !== null && field.accept(field.value) ? bytes : undefined;
+}

@@ -1,0 +1,99 @@
+// The sections of a ClientTrafficPolicy. Most are settings of ports, which the chart's values give to all Gateways.
+
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { keepAliveSection } from './backend-traffic.ts';
+import { withholdCredential } from './conditions.ts';
+import type { Field } from './field.ts';
+import type { Part, Scope, Section } from './sections.ts';
+
+export const clientTrafficSections: readonly Section[] = [
+  { path: 'tls.clientValidation', protects: true, convert: clientValidation },
+  // These headers often remove or overwrite an identity that a client could forge.
+  { path: 'headers.earlyRequestHeaders', protects: true, convert: earlyHeaders },
+  {
+    path: 'headers.lateResponseHeaders',
+    convert: (field) => ({
+      steps: [{ filter: { name: 'response-headers', kind: 'ResponseAdaptor', finalHeader: headerChanges(field) } }],
+    }),
+  },
+  { path: 'clientIPDetection', convert: trustedPeers },
+  { path: 'enableProxyProtocol', convert: proxyProtocol },
+  { path: 'proxyProtocol', convert: proxyProtocol },
+  { path: 'tls', convert: tls },
+  { path: 'timeout.http', convert: timeouts },
+  {
+    path: 'connection',
+    convert: (field) => ({ port: { maxConnections: field.at('connectionLimit.value').number() } }),
+  },
+  { path: 'http3', convert: (field) => (field.accept({}) ? { proxy: { http3: true } } : {}) },
+  // A malformed HTTP/2 request always ends only its stream.
+  { path: 'http2.onInvalidMessage', convert: (field) => (field.accept('TerminateStream'), {}) },
+  keepAliveSection,
+];
+
+/** Whether the policy finds the addresses of clients in a way that was not carried over. */
+export function losesAddresses(spec: Field): boolean {
+  return ['clientIPDetection', 'proxyProtocol', 'enableProxyProtocol']
+    .flatMap((name) => spec.at(name).leaves())
+    .some(({ outcome }) => outcome.state !== 'carried');
+}
+
+function clientValidation(field: Field): Part {
+  field.at('optional').accept(false);
+  field.at('mode').accept('RequireAndVerify');
+  const references = field.at('caCertificateRefs').items();
+  if (references.length === 0) field.refuse('it names no CA');
+  const caCertificateRefs = references.map((reference) => {
+    reference.at('group').accept('');
+    const kind = reference.at('kind').choice({ Secret: 'Secret', ConfigMap: 'ConfigMap' }, 'Secret');
+    return { group: '', kind, name: reference.at('name').text(), namespace: reference.at('namespace').text() };
+  });
+  return { clientValidation: { caCertificateRefs } };
+}
+
+function earlyHeaders(field: Field, { object }: Scope): Part {
+  if (JSON.stringify([object.spec['targetRef'], object.spec['targetRefs']]).includes('"sectionName"'))
+    field.refuse("a listener's filters would run after the Gateway's authentication; target the whole Gateway");
+  return { steps: [{ filter: { name: 'request-headers', kind: 'RequestAdaptor', header: headerChanges(field) } }] };
+}
+
+function headerChanges(field: Field): Mapping {
+  const pairs = (list: Field): Mapping => {
+    const entries = list.items().flatMap((header) => {
+      const [name = '', value] = [header.at('name').text(), header.at('value')];
+      withholdCredential(name, value);
+      if (/%[A-Z_]{3,}[%(]/.test(value.text() ?? '')) value.refuse("it has one of Envoy's operators; use a Rewriter");
+      return value.outcome.state === 'carried' ? [[name, value.text()] as const] : [];
+    });
+    return Object.fromEntries(entries);
+  };
+  return { del: field.at('remove').list(), set: pairs(field.at('set')), add: pairs(field.at('add')) };
+}
+
+function trustedPeers(field: Field): Part {
+  field.at('directSourceIP').accept({});
+  const hops = field.at('xForwardedFor.numTrustedHops');
+  if (!hops.accept(0)) hops.skip('replace it with `trustedCIDRs`, the addresses of your load balancers');
+  return { proxy: { trustedPeers: field.at('xForwardedFor.trustedCIDRs').list() } };
+}
+
+function proxyProtocol(field: Field): Part {
+  if (!field.accept(false)) field.skip('list your load balancers in `proxy.proxyProtocolFrom` of the chart instead');
+  return {};
+}
+
+function tls(field: Field): Part {
+  field.at('alpnProtocols').accept(['h2', 'http/1.1']);
+  // The gateway's default is also 1.2 to 1.3.
+  const minVersion = field.at('minVersion').choice({ Auto: undefined, '1.2': undefined, '1.3': 'TLSv1.3' });
+  const maxVersion = field.at('maxVersion').choice({ Auto: undefined, '1.2': 'TLSv1.2', '1.3': undefined });
+  return (minVersion ?? maxVersion) === undefined ? {} : { port: { tls: { minVersion, maxVersion } } };
+}
+
+function timeouts(field: Field): Part {
+  // Only pauses of an upload are limited, never its whole duration.
+  field.at('requestReceivedTimeout').accept('0s');
+  const headerTimeout = field.at('requestHeadersReceivedTimeout').text();
+  const limits = headerTimeout === undefined ? undefined : { headerTimeout };
+  return { port: { keepAliveTimeout: field.at('idleTimeout').text(), limits } };
+}

@@ -1,0 +1,190 @@
+// `easegress convert envoy-gateway`: prints the objects or chart values that replace Envoy Gateway's policies and Backends,
+// and names on standard error each field that is not carried over. Messages name fields, but not their values.
+
+import { isDeepStrictEqual } from 'node:util';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { writeYaml } from '#operator/resources/yaml/yaml.ts';
+import { type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
+import { counted } from '#proxy/common/primitives/text/wording.ts';
+import { offFlag } from '#proxy/common/process/flags.ts';
+import { type CommandArguments, commandFields, readArguments } from '../../input/arguments.ts';
+import { type Input, readInput } from '../../input/read-input.ts';
+import { lines, placeOf, printed, reportUnread } from '../../print.ts';
+import type { Terminal } from '../../terminal.ts';
+import { backendTrafficSections } from './backend-traffic.ts';
+import { backendSections } from './backend.ts';
+import { clientTrafficSections, losesAddresses } from './client-traffic.ts';
+import { hasOurClass } from './gateway.ts';
+import { ObjectWriter } from './objects.ts';
+import { apiKindOf, envoyGroup, type Report } from './plan.ts';
+import { type Converted, convertSections, plain, type Section } from './sections.ts';
+import { securitySections } from './security.ts';
+import { attachmentsOf, olderRival } from './targets.ts';
+
+export const envoyFields = {
+  values: offFlag.describe('for envoy-gateway: print the values of the chart instead of objects'),
+};
+
+/** An EnvoyExtensionPolicy runs code that may restrict access, so it closes its routes. */
+const extensionSections: readonly Section[] = [{ path: '', protects: true, convert: () => ({}) }];
+
+export async function convertEnvoyGateway(argv: readonly string[], terminal: Terminal): Promise<number> {
+  const asked = readArguments({ ...envoyFields, ...commandFields }, argv, terminal);
+  const input = await readInput(withEnvoyKinds(asked), terminal);
+  const unread = reportUnread(input, terminal);
+  const messages = new Set(skippedPolicies(input));
+  const report: Report = (severity, object, text) =>
+    messages.add(`${severity}: ${placeOf({ ...object, kind: apiKindOf(object) }, object.location)}: ${text}`);
+  const { policies, backends } = convertAll(input.objects);
+  const all = [...policies, ...backends];
+  for (const converted of all) reportFields(converted, report);
+  if (input.skipped?.some(({ reason }) => reason === 'kustomization')) {
+    // Filters name routes with their namespace, so a wrong namespace would protect nothing.
+    for (const { object } of all.filter((one) => one.object.namespace === 'default' && one.object.location !== ''))
+      report(
+        'error',
+        object,
+        'a kustomization may give it another namespace; render the folder with -k, or read the cluster',
+      );
+  }
+  const items = writeObjects(input, { policies, backends }, report);
+  const values = chartValues(policies, items, report);
+  const format = asked.settings.output === 'json' ? 'json' : 'text';
+  if (asked.settings.values) terminal.out(printed(format, values, () => writeYaml(values)));
+  else
+    terminal.out(printed(format, { apiVersion: 'v1', kind: 'List', items }, () => items.map(writeYaml).join('---\n')));
+  if (asked.settings.namespace.length > 0)
+    messages.add('warning: the policies of routes in other namespaces were not read; do not delete them');
+  if (all.length === 0) messages.add('error: there is no policy or Backend of Envoy Gateway to convert');
+  const failed = unread > 0 || [...messages].some((message) => message.startsWith('error'));
+  terminal.err(lines([...messages, ...(all.length === 0 ? [] : summary(all, asked.settings.values))]));
+  return failed ? 1 : 0;
+}
+
+function withEnvoyKinds(asked: CommandArguments): CommandArguments {
+  const adopt: CommandArguments['adopt'] = (flags, place) => {
+    const adopted = asked.adopt([...flags, '--gateway-api=true'], place);
+    return { ...adopted, compiler: { ...adopted.compiler, convertsPolicies: true } };
+  };
+  return { ...asked, adopt };
+}
+
+/** A policy in a template or patch would lose its effect without any other message. */
+function skippedPolicies({ skipped = [] }: Input): string[] {
+  return skipped
+    .filter(
+      ({ content }) =>
+        content.includes(`${envoyGroup}/`) && /kind"?: *"?(?:Security|\w+Traffic|EnvoyExtension)Policy/.test(content),
+    )
+    .map(
+      ({ file }) =>
+        `error: ${file}: a policy in it was skipped, so its routes are not protected; render the file first, or read the cluster`,
+    );
+}
+
+function convertAll(objects: readonly RawObject[]): { policies: Converted[]; backends: Converted[] } {
+  const convert = (kind: string, sections: readonly Section[], lost = false): Converted[] =>
+    objects
+      .filter((object) => object.kind === `${kind}.${envoyGroup}`)
+      .map((object) => convertSections(object, sections, { objects, losesAddresses: lost }));
+  const client = convert('ClientTrafficPolicy', clientTrafficSections);
+  const lost = client.some(({ spec }) => losesAddresses(spec));
+  const policies = [
+    ...client,
+    ...convert('SecurityPolicy', securitySections, lost),
+    ...convert('EnvoyExtensionPolicy', extensionSections),
+    ...convert('BackendTrafficPolicy', backendTrafficSections, lost),
+  ];
+  return { policies, backends: convert('Backend', backendSections) };
+}
+
+function reportFields({ object, spec, parts, isClosed }: Converted, report: Report): void {
+  const lost = spec.leaves().filter(({ outcome }) => outcome.state !== 'carried');
+  for (const [reason, fields] of Map.groupBy(lost, ({ outcome }) => outcome.reason))
+    report('warning', object, `not carried over: ${fields.map(({ path }) => path).join(', ')}: ${reason}`);
+  for (const { difference } of parts) if (difference !== undefined) report('warning', object, difference);
+  if (isClosed)
+    report(
+      'error',
+      object,
+      'its requests get 503; add filters for what is missing, and then remove the filter `closed`',
+    );
+}
+
+function writeObjects(
+  { objects, className }: Input,
+  { policies, backends }: ReturnType<typeof convertAll>,
+  report: Report,
+): Mapping[] {
+  const all = policies.flatMap((policy) => {
+    const { object, protects } = policy;
+    const found = attachmentsOf(policy, objects);
+    if (found.length === 0)
+      report(protects ? 'error' : 'warning', object, 'none of its targets is in the input, so nothing replaces it');
+    else if (object.spec['targetSelectors'] !== undefined)
+      report(
+        'warning',
+        object,
+        `its selectors become the ${counted(found.length, 'target')} in the input; no other object is covered`,
+      );
+    return found;
+  });
+  const overridden = all.filter((one) => olderRival(one, all) !== undefined);
+  for (const { policy, target } of overridden)
+    report(
+      'warning',
+      policy.object,
+      `it is left out for ${target.kind} ${target.name}, where an older policy overrides it`,
+    );
+  const attachments = all.filter((one) => !overridden.includes(one));
+  const gateways = objects.filter((gateway) => {
+    if (gateway.kind !== 'Gateway') return false;
+    const name = textOf(gateway.spec['gatewayClassName']);
+    const controller = objects.find((one) => keyOf(one) === `GatewayClass//${name}`)?.spec['controllerName'];
+    // Without its GatewayClass, the usual names of classes and the policies show which Gateways are meant.
+    const isEnvoy = controller === undefined ? /envoy|^eg$/.test(name) : textOf(controller).startsWith(envoyGroup);
+    const isMeant = isEnvoy || hasOurClass(gateway, className) || all.some(({ found }) => found === gateway);
+    if (!isMeant)
+      report('warning', gateway, `it is left unchanged, because its class ${name} does not seem to be Envoy Gateway's`);
+    return isMeant;
+  });
+  return new ObjectWriter({ objects, gateways, className, attachments, overridden, backends, report }).write();
+}
+
+/** The chart's settings apply to all Gateways, so the first policy that has a setting decides it. */
+function chartValues(policies: readonly Converted[], items: readonly Mapping[], report: Report): Mapping {
+  const collect = (group: 'proxy' | 'port'): Mapping => {
+    const settings: Record<string, unknown> = {};
+    for (const { object, parts } of policies) {
+      for (const [name, value] of parts.flatMap((part) => Object.entries(plain(part[group] ?? {})))) {
+        settings[name] ??= value;
+        const isUsed = isDeepStrictEqual(settings[name], value);
+        report(
+          isUsed ? 'warning' : 'error',
+          object,
+          `the chart's \`${name}\` applies to all Gateways${isUsed ? '' : ', and another policy needs a different value'}`,
+        );
+      }
+    }
+    return settings;
+  };
+  const { tls, ...port } = collect('port');
+  const ports = [
+    { name: 'http', port: 80, ...port },
+    { name: 'https', port: 443, https: true, ...port, tls },
+  ];
+  return plain({
+    gatewayAPI: { enabled: true, separate: { enabled: true } },
+    references: JSON.stringify(items).includes('"configMapKeyRef"') ? { configMaps: true } : undefined,
+    proxy: { ...collect('proxy'), ...((tls !== undefined || Object.keys(port).length > 0) && { ports }) },
+  });
+}
+
+function summary(all: readonly Converted[], printsValues: boolean): string[] {
+  const fields = all.flatMap(({ spec }) => spec.leaves());
+  const carried = fields.filter(({ outcome }) => outcome.state === 'carried').length;
+  return [
+    ...(printsValues ? [] : ['note: before you apply these objects, give the chart the values that --values prints']),
+    `carried over ${carried} of ${counted(fields.length, 'field')} in ${counted(all.length, 'object')}`,
+  ];
+}

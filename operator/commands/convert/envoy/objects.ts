@@ -1,0 +1,247 @@
+// Writes the objects that put converted policies into effect, and the changed copies of Gateways and routes.
+//
+//   policy on a Gateway   GlobalFilter, which skips the listeners and routes whose own policy replaces it
+//   policy on a route     Pipeline, which each rule names in an ExtensionRef
+//   settings of backends  BackendPolicy
+//
+// Where a protection cannot be attached, its target is closed by these objects, not by the original policy.
+
+import { isDeepStrictEqual } from 'node:util';
+import { ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
+import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
+import { ownGroup } from '#operator/resources/index.ts';
+import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { listOf, type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
+import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
+import { Names } from '../names.ts';
+import { gatewayChanges } from './gateway.ts';
+import { apiKindOf, envoyGroup, type Plan } from './plan.ts';
+import { closedStep, type Converted, pipelineOf, plain, refusal, rewriter, type Step } from './sections.ts';
+import { type Attachment, isHttpRoute, merges, ofSection, replacementsOf, rulesOf, sameKind } from './targets.ts';
+
+export class ObjectWriter {
+  private readonly plan: Plan;
+  private readonly names: Names;
+  private readonly own: Mapping[] = [];
+  private readonly pipelines = new Map<Converted, string>();
+  /** Conditions for the requests that no attached filter can refuse. */
+  private readonly closures: Mapping[] = [];
+
+  constructor(plan: Plan) {
+    this.plan = plan;
+    this.names = new Names(plan.objects);
+  }
+
+  /** Gateways come last, so that `kubectl apply` serves no route before its protections exist. */
+  write(): Mapping[] {
+    const { objects, attachments, backends, gateways } = this.plan;
+    for (const backend of backends) this.pipelineFor(backend);
+    for (const attachment of attachments) this.attach(attachment);
+    const routes = objects.filter(({ kind }) => kind.endsWith('Route')).flatMap((route) => this.route(route));
+    if (this.closures.length > 0) {
+      // A proxy of an older version has no value for the variable, and then refuses all requests.
+      const all = [...this.closures, { value: '$easegress_route', not: true }].map((condition) => [condition]);
+      for (const gateway of gateways)
+        this.globalFilter({ ...gateway, name: `closed-${gateway.name}` }, gateway, '', [refusal('closed', all)]);
+    }
+    const grants = objects.filter(({ kind }) => kind === 'ReferenceGrant').flatMap((grant) => this.grant(grant));
+    return [
+      ...grants,
+      ...this.own,
+      ...routes,
+      ...gateways.map((gateway) => this.changed(gateway, gatewayChanges(gateway, this.plan))),
+    ].map(plain);
+  }
+
+  private attach(attachment: Attachment): void {
+    const { policy, target, section, found } = attachment;
+    const { object, protects, steps } = policy;
+    const title = `${target.kind} ${target.namespace}/${target.name}`;
+    const report = (text: string): void => this.plan.report(protects ? 'error' : 'warning', object, text);
+    if (target.namespace !== object.namespace || !(target.kind === 'Gateway' || isHttpRoute(target))) {
+      const isClosed = protects && this.close(attachment);
+      return report(`it cannot be attached to ${title}${isClosed ? ', which is closed' : '; keep this policy'}`);
+    }
+    this.backendPolicy(attachment);
+    if (target.kind === 'Gateway') {
+      if (steps.length > 0)
+        this.globalFilter(sourceOf(object), target, section, [...this.exemptions(attachment), ...steps]);
+      if (found === undefined)
+        report(`${title} is not in the input; convert it together with all its routes and policies`);
+    } else if (found === undefined && steps.length > 0) {
+      const remedy = `add an ExtensionRef to Pipeline ${this.pipelineFor(policy)} to its rules`;
+      const closed =
+        protects && this.close(attachment) ? ', and then remove the route from the GlobalFilters `closed-…`' : '';
+      report(`${title} is not in the input; ${remedy}${closed}`);
+    } else if (found !== undefined && section !== '' && !rulesOf(found).some(({ name }) => name === section)) {
+      report(`${title} has no rule ${section}, so the policy has no effect there`);
+    }
+  }
+
+  /** Returns whether the target is closed. route() and gatewayChanges() close TCP and TLS traffic. */
+  private close({ policy, target, section, found }: Attachment): boolean {
+    if (target.kind === 'Gateway') {
+      this.globalFilter({ ...sourceOf(policy.object), namespace: target.namespace }, target, section, [closedStep]);
+      return true;
+    }
+    if (isHttpRoute(target)) this.closures.push({ value: '$easegress_route', equals: keyOf(target) });
+    else if (target.kind.endsWith('ListenerSet'))
+      this.closures.push({ value: '$easegress_listener', matches: `/${quoteRegexp(keyOf(target))}/` });
+    else return found !== undefined && target.kind.endsWith('Route');
+    return this.plan.gateways.length > 0;
+  }
+
+  private exemptions(attachment: Attachment): Step[] {
+    const { listeners, routes, partly } = replacementsOf(attachment, this.plan.attachments);
+    const { policy, target } = attachment;
+    for (const route of partly)
+      this.plan.report(
+        'warning',
+        policy.object,
+        `it also applies to the rules of ${route} that have their own policy; move these rules to a separate route`,
+      );
+    const conditions = [
+      ...listeners.map((name) => ({
+        value: '$easegress_listener',
+        equals: `${target.namespace}/${target.name}/${name}`,
+      })),
+      ...routes.map((key) => ({ value: '$easegress_route', equals: key })),
+    ];
+    const steps = conditions.map((condition) => ({ when: [condition], do: [{ result: 'result0' }] }));
+    return steps.length === 0 ? [] : [{ ...rewriter('has-own-policy', steps), skips: 'all' }];
+  }
+
+  private backendPolicy(attachment: Attachment): void {
+    const { policy, target, section } = attachment;
+    const isWeaker = (other: Attachment): boolean =>
+      keyOf(other.target) === keyOf(target)
+        ? other.section === '' && section !== ''
+        : other.target.kind === 'Gateway' && isHttpRoute(target);
+    const replaced = merges(policy) ? [] : sameKind(attachment, this.plan.attachments).filter(isWeaker);
+    const unset = [...new Set(replaced.flatMap((other) => Object.keys(settingsOf(other.policy))))];
+    const spec = { ...settingsOf(policy), ...(unset.length > 0 && { unset }) };
+    if (Object.keys(spec).length > 0)
+      this.add('BackendPolicy', policy.object, { targetRefs: [targetRefOf(target, section)], ...spec });
+  }
+
+  private route(route: RawObject): Mapping[] {
+    const { attachments, backends, report } = this.plan;
+    if (!isHttpRoute(route)) {
+      const isProtected = attachments.some(({ policy, found }) => found === route && policy.protects);
+      return isProtected ? [this.changed(route, { parentRefs: [] })] : [];
+    }
+    const backendRefOf = (reference: Mapping): Mapping => {
+      const { group, kind, name, namespace = route.namespace, port: _port, ...rest } = reference;
+      if (group !== envoyGroup) return reference;
+      const backend = backends.find(({ object }) => object.namespace === namespace && object.name === name);
+      if (backend !== undefined && namespace === route.namespace)
+        return { group: ownGroup, kind: 'Pipeline', name: this.pipelineFor(backend), ...rest };
+      report(
+        'error',
+        route,
+        `${textOf(kind)} ${textOf(name)} is not in the input or not in the route's namespace, so its requests get 500`,
+      );
+      return reference;
+    };
+    const rules = rulesOf(route).map((rule) => {
+      const added = ofSection(route, rule, attachments)
+        .filter(({ policy }) => policy.steps.length > 0 && policy.object.namespace === route.namespace)
+        .map(({ policy }) => ({
+          type: 'ExtensionRef',
+          extensionRef: { group: ownGroup, kind: 'Pipeline', name: this.pipelineFor(policy) },
+        }));
+      const kept = mappingsIn(rule['filters']).filter((filter) => !added.some((one) => isDeepStrictEqual(one, filter)));
+      if (kept.some(({ extensionRef }) => mappingOf(extensionRef)['group'] === envoyGroup))
+        report(
+          'error',
+          route,
+          'an HTTPRouteFilter is not converted, so its rule responds with 500; replace it with a Pipeline',
+        );
+      const backendRefs = rule['backendRefs'] && mappingsIn(rule['backendRefs']).map(backendRefOf);
+      return {
+        ...rule,
+        ...(added.length > 0 && { filters: [...added, ...kept] }),
+        ...(backendRefs ? { backendRefs } : {}),
+      };
+    });
+    const isChanged = !isDeepStrictEqual(rules, rulesOf(route)) || this.replacedOn(route).length > 0;
+    return isChanged ? [this.changed(route, { rules })] : [];
+  }
+
+  /** What a grant allowed the policies, it must allow the objects that replace them. */
+  private grant(grant: RawObject): Mapping[] {
+    const successors: Readonly<Record<string, readonly Mapping[]>> = {
+      SecurityPolicy: ['Pipeline', 'GlobalFilter'].map((kind) => ({ group: ownGroup, kind })),
+      ClientTrafficPolicy: [{ group: gatewayGroup, kind: 'Gateway' }],
+    };
+    const from = mappingsIn(grant.spec['from']).flatMap(({ group, kind, namespace }) =>
+      group === envoyGroup ? listOf(successors[textOf(kind)]).map((one) => ({ ...mappingOf(one), namespace })) : [],
+    );
+    if (from.length === 0) return [];
+    const metadata = this.names.take(grant.kind, grant, '-easegress');
+    return [
+      { apiVersion: `${gatewayGroup}/v1beta1`, kind: grant.kind, metadata, spec: { from, to: grant.spec['to'] } },
+    ];
+  }
+
+  /** A copy of a Gateway or route. Its annotation `ignore` keeps the original policies from closing it. */
+  private changed(object: RawObject, changes: Mapping): Mapping {
+    const { kind, name, namespace, labels, spec } = object;
+    const key = `${ingressPrefix}ignore`;
+    const ignored = new Set([...(object.annotations[key]?.split(/[\s,]+/) ?? []), ...this.replacedOn(object)]);
+    const { [lastApplied]: _copy, ...kept } = object.annotations;
+    const annotations = ignored.size === 0 ? kept : { ...kept, [key]: [...ignored].join(', ') };
+    const marks = Object.entries({ labels, annotations }).filter(([, texts]) => Object.keys(texts).length > 0);
+    const metadata = { name, namespace, ...Object.fromEntries(marks) };
+    return { apiVersion: `${gatewayGroup}/v1`, kind, metadata, spec: { ...spec, ...changes } };
+  }
+
+  private replacedOn(object: RawObject): string[] {
+    return [...this.plan.attachments, ...this.plan.overridden]
+      .filter(({ found, policy }) => found === object && policy.protects)
+      .map(({ policy }) => `${apiKindOf(policy.object)}/${policy.object.name}`);
+  }
+
+  private pipelineFor(converted: Converted): string {
+    return getOrInsert(this.pipelines, converted, () =>
+      this.add('Pipeline', sourceOf(converted.object), pipelineOf(converted.steps)),
+    );
+  }
+
+  private globalFilter(source: ObjectKey, gateway: ObjectKey, section: string, steps: readonly Step[]): void {
+    this.add('GlobalFilter', source, {
+      targetRefs: [targetRefOf(gateway, section)],
+      beforePipeline: pipelineOf(steps),
+    });
+  }
+
+  private add(kind: string, source: ObjectKey, spec: Mapping): string {
+    const metadata = this.names.take(kind, source);
+    this.own.push({ apiVersion: `${ownGroup}/v1alpha1`, kind, metadata, spec });
+    return metadata.name;
+  }
+}
+
+const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
+
+/** GlobalFilters run in the order of their names, so these prefixes keep Envoy's order. */
+const prefixes: Readonly<Record<string, string>> = {
+  Backend: 'backend',
+  ClientTrafficPolicy: 'client',
+  SecurityPolicy: 'security',
+  EnvoyExtensionPolicy: 'extension',
+  BackendTrafficPolicy: 'traffic',
+};
+
+function sourceOf(object: RawObject): ObjectKey {
+  return { ...object, name: `${prefixes[apiKindOf(object)]}-${object.name}` };
+}
+
+function settingsOf({ parts }: Converted): Mapping {
+  return Object.fromEntries(parts.flatMap(({ settings = {} }) => Object.entries(plain(settings))));
+}
+
+function targetRefOf({ kind, name }: ObjectKey, section: string): Mapping {
+  return { group: gatewayGroup, kind, name, sectionName: section || undefined };
+}

@@ -1,0 +1,139 @@
+// Converts one object of Envoy Gateway by a table of its sections. A section that protects is converted whole or not at
+// all. If it is not, the result starts with a filter that refuses every request, which outlives the original policy.
+
+import { noMetadata, type RawObject } from '#operator/resources/object.ts';
+import { parseObject } from '#operator/resources/validation/parse-object.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { withUndecided } from '../../input/repository/variables.ts';
+import { Field } from './field.ts';
+
+export interface Step {
+  readonly filter: Mapping & { readonly name: string; readonly kind: string };
+  /** The results of the filter that skip the next step, or all remaining steps. */
+  readonly skips?: 'next' | 'all';
+}
+
+/** What a section becomes. */
+export interface Part {
+  readonly steps?: readonly Step[];
+  /** Fields of a BackendPolicy. */
+  readonly settings?: Mapping;
+  /** Values of the chart below `proxy`. */
+  readonly proxy?: Mapping;
+  /** Settings of the chart's ports. */
+  readonly port?: Mapping;
+  /** The `validation` of client certificates in a Gateway. */
+  readonly clientValidation?: Mapping;
+  /** How the result behaves differently. */
+  readonly difference?: string | undefined;
+}
+
+export interface Scope {
+  readonly object: RawObject;
+  readonly spec: Field;
+  /** All objects of the input. */
+  readonly objects: readonly RawObject[];
+  /** A ClientTrafficPolicy finds the client's address in a way that was not carried over. */
+  readonly losesAddresses: boolean;
+}
+
+export interface Section {
+  /** Below `spec`. The empty path stands for the whole object. */
+  readonly path: string;
+  readonly protects?: true;
+  readonly convert: (field: Field, scope: Scope) => Part;
+}
+
+export interface Converted {
+  readonly object: RawObject;
+  readonly spec: Field;
+  readonly parts: readonly Part[];
+  readonly steps: readonly Step[];
+  readonly protects: boolean;
+  readonly isClosed: boolean;
+}
+
+export const closedStep = refusal('closed', [[]]);
+
+export function convertSections(
+  object: RawObject,
+  sections: readonly Section[],
+  surroundings: Pick<Scope, 'objects' | 'losesAddresses'>,
+): Converted {
+  const { targetRef: _one, targetRefs: _several, targetSelectors: _selectors, ...fields } = object.spec;
+  const spec = new Field(fields);
+  spec.accept({});
+  const parts: Part[] = [];
+  // The paths of the fields that an earlier section has settled.
+  const done = new Set<string>();
+  let [protects, isClosed] = [false, false];
+  for (const section of sections) {
+    const field = section.path === '' ? spec : spec.at(section.path);
+    if (!field.isSet) continue;
+    const part = section.convert(field, { ...surroundings, object, spec });
+    const isWhole = field.leaves().every(({ outcome }) => outcome.state !== 'refused');
+    const fault =
+      section.protects && !isWhole ? 'it belongs to a protection that is incomplete' : faultOf(part, object);
+    protects ||= section.protects === true && (section.path !== '' || fault !== null);
+    if (fault === null) parts.push(part);
+    else
+      for (const leaf of field.leaves()) if (leaf.outcome.state === 'carried' && !done.has(leaf.path)) leaf.skip(fault);
+    for (const leaf of field.leaves()) done.add(leaf.path);
+    isClosed ||= section.protects === true && fault !== null;
+  }
+  const steps = [...(isClosed ? [closedStep] : []), ...parts.flatMap((part) => part.steps ?? [])];
+  return { object, spec, parts, steps, protects, isClosed };
+}
+
+/** Why our own schemas reject the part. Variables that Flux fills in later are no fault. */
+function faultOf({ steps = [], settings }: Part, { namespace, name, location }: RawObject): string | null {
+  const targetRefs = [{ kind: 'Gateway', name: 'any' }];
+  const objects = [
+    ...(steps.length === 0 ? [] : [{ kind: 'Pipeline', spec: pipelineOf(steps) }]),
+    ...(settings === undefined ? [] : [{ kind: 'BackendPolicy', spec: plain({ targetRefs, ...settings }) }]),
+  ].map((object) => ({ ...noMetadata, namespace, name, location, ...object }));
+  const findings = objects.flatMap((object) => parseObject(object, { kinds, portMode: 'files' }).diagnostics);
+  const error = withUndecided(findings, objects).find(
+    ({ severity, code }) => severity === 'error' || code.startsWith('Unknown'),
+  );
+  return error === undefined ? null : `the result would be invalid at ${error.path}: ${error.message}`;
+}
+
+/** A jump to END would stop the request, so steps are skipped by a jump to a last filter that does nothing. */
+export function pipelineOf(steps: readonly Step[]): Mapping {
+  const filters = steps.map(({ filter }) => filter);
+  if (steps.every(({ skips }) => skips === undefined)) return plain({ filters });
+  const done = rewriter('done', [{ do: [{ result: '' }] }]).filter;
+  const flow = steps.map(({ filter, skips }, index) => ({
+    filter: filter.name,
+    jumpIf: skips && { result0: ((skips === 'next' && filters[index + 2]) || done).name },
+  }));
+  return plain({ flow: [...flow, { filter: done.name }], filters: [...filters, done] });
+}
+
+export function rewriter(name: string, steps: readonly Mapping[]): Step {
+  return { filter: { name, kind: 'Rewriter', steps } };
+}
+
+/** Responds with 503 if all conditions of one alternative hold. */
+export function refusal(name: string, alternatives: readonly (readonly Mapping[])[]): Step {
+  const respond = { status: 503, reason: 'a policy of Envoy Gateway is not converted completely' };
+  return rewriter(
+    name,
+    alternatives.map((when) => ({ when: when.length === 0 ? undefined : when, do: [{ respond }] })),
+  );
+}
+
+/** A copy without undefined members. */
+export function plain(value: Mapping): Mapping {
+  return JSON.parse(JSON.stringify(value)) as Mapping;
+}
+
+/** Reads a reference to a Secret, and returns the `valueFrom` for one of its keys. */
+export function secretValue(reference: Field, key: string): Mapping {
+  reference.at('group').accept('');
+  reference.at('kind').accept('Secret');
+  const [name, namespace] = [reference.at('name').text(), reference.at('namespace').text()];
+  return { valueFrom: { secretKeyRef: { name, namespace, key } } };
+}

@@ -1,0 +1,235 @@
+// The sections of a SecurityPolicy, in the order in which Envoy runs them. Defaults are those of Envoy Gateway 1.9.
+
+import { corsOf } from '#operator/dialects/gateway-api/compile/routes/filter-steps.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { type Mapping, mappingOf, mappingsIn, tryJson } from '#proxy/common/primitives/mapping.ts';
+import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
+import { tlsPolicyOf } from './backend.ts';
+import {
+  addressCondition,
+  headerVariable,
+  headerVariableOf,
+  oneOf,
+  pathCondition,
+  withholdCredential,
+} from './conditions.ts';
+import type { Field } from './field.ts';
+import { type Part, rewriter, type Scope, type Section, secretValue, type Step } from './sections.ts';
+
+export const securitySections: readonly Section[] = [
+  { path: 'cors', convert: cors },
+  { path: 'extAuth', protects: true, convert: externalAuth },
+  { path: 'apiKeyAuth', protects: true, convert: apiKeys },
+  { path: 'basicAuth', protects: true, convert: basicAuth },
+  { path: 'oidc', protects: true, convert: oidc },
+  { path: 'jwt', protects: true, convert: jwt },
+  { path: 'authorization', protects: true, convert: authorization },
+  { path: '', protects: true, convert: remainder },
+];
+
+/** Any other section, such as `csrf` or one of a later version, stays unread and closes the route. */
+function remainder(spec: Field, { object, objects }: Scope): Part {
+  for (const leaf of spec.at('cors').leaves()) if (leaf.outcome.state === 'refused') leaf.skip(leaf.outcome.reason);
+  if (!spec.at('mergeType').accept('StrategicMerge', 'JSONMerge')) return {};
+  const parents = objects.filter(
+    ({ kind, spec: { targetRef, targetRefs, targetSelectors } }) =>
+      kind === object.kind &&
+      mappingsIn([targetRef, targetRefs, targetSelectors].flat()).some((target) => target['kind'] === 'Gateway'),
+  );
+  const isShared = ({ path }: Section): boolean => path in object.spec && parents.some((one) => path in one.spec);
+  if (securitySections.some((section) => section.protects && isShared(section)))
+    spec
+      .at('mergeType')
+      .refuse("a Gateway's policy has the same section; write the merged policy out, without `mergeType`");
+  return {};
+}
+
+function cors(field: Field): Part {
+  const list = (name: string): string[] => field.at(name).list() ?? [];
+  const settings = corsOf({
+    allowOrigins: list('allowOrigins'),
+    allowMethods: list('allowMethods'),
+    allowHeaders: list('allowHeaders'),
+    exposeHeaders: list('exposeHeaders'),
+    allowCredentials: field.at('allowCredentials').flag(),
+    maxAge: Math.floor((parseDuration(field.at('maxAge').text() ?? '0s') ?? 0) / 1000),
+  });
+  return { steps: [{ filter: { name: 'cors', kind: 'CORSAdaptor', ...settings } }] };
+}
+
+function externalAuth(field: Field, { object, objects }: Scope): Part {
+  const isGrpc = field.at('grpc').isSet;
+  const server = field.at(isGrpc ? 'grpc' : 'http');
+  const reference = server.at('backendRef').isSet ? server.at('backendRef') : server.at('backendRefs').first();
+  reference.at('group').accept('');
+  reference.at('kind').accept('Service');
+  reference.at('weight').accept(1);
+  const [name = '', namespace = object.namespace] = ['name', 'namespace'].map((key) => reference.at(key).text());
+  if (tlsPolicyOf({ kind: 'Service', namespace, name }, objects) !== undefined)
+    reference.refuse('the Service has a BackendTLSPolicy; write a ForwardAuth with `mtls`');
+  server.at('backendSettings').skip('the authorization server is called with the default settings');
+  if (!field.at('failOpen').accept(false)) field.at('failOpen').skip('requests are refused while the server fails');
+  field.at('recomputeRoute').accept(false);
+  const headers = field.at('headersToExtAuth').list();
+  const origin = `http://${name}.${namespace}.svc`;
+  const maxSize = field.at('bodyToExtAuth.maxRequestBytes').number();
+  const filter = {
+    name: 'external-auth',
+    kind: 'ForwardAuth',
+    service: { name, namespace, port: reference.at('port').number() },
+    ...(isGrpc ? { url: origin, protocol: 'grpc', sendHeaders: headers } : httpCheck(server, origin, headers)),
+    forwardBody: maxSize === undefined ? undefined : { maxSize },
+    timeout: field.at('timeout').text(),
+    failureStatus: field.at('statusOnError').number() ?? 403,
+  };
+  return { steps: [{ filter }] };
+}
+
+function httpCheck(server: Field, origin: string, headers: readonly string[] = []): Mapping {
+  const path = server.at('pathOverride').text() ?? `${server.at('path').text()?.replace(/\/$/, '') ?? ''}$request_uri`;
+  return {
+    url: origin + path.replace(/^(?!\/|\$request_uri)/, '/'),
+    method: '$request_method',
+    headers: { Host: '$http_host' },
+    sendHeaders: [...new Set(['authorization', ...headers.map((name) => name.toLowerCase())])],
+    copyHeaders: server.at('headersToBackend').list(),
+    requireOk: true,
+  };
+}
+
+/** Each key of the Secrets holds one API key. Only the names of these keys are read. */
+function apiKeys(field: Field, { object, objects }: Scope): Part {
+  const values = field
+    .at('credentialRefs')
+    .items()
+    .flatMap((reference) => {
+      const [name = '', namespace = object.namespace] = ['name', 'namespace'].map((key) => reference.at(key).text());
+      const { data, stringData } = objects.find((one) => keyOf(one) === `Secret/${namespace}/${name}`)?.spec ?? {};
+      const keys = Object.keys({ ...mappingOf(data), ...mappingOf(stringData) });
+      if (keys.length === 0) reference.refuse('the names of its keys are unknown; add the Secret to the input with -f');
+      return keys.map((key) => secretValue(reference, key));
+    });
+  const source = field.at('extractFrom').first().at('headers');
+  const [header = '', ...others] = source.list() ?? [];
+  if (others.length > 0 || header.toLowerCase() === 'authorization')
+    source.refuse('only one header other than Authorization can be checked; use a ConsumerAuth');
+  const check = { filter: { name: 'api-key', kind: 'Validator', headers: { [header]: { values } } } };
+  return {
+    steps: [check, ...(field.at('sanitize').flag() ? setHeader('remove-api-key', header, '') : [])],
+    difference:
+      'a wrong API key gets 400 instead of 401, and keys that are added to the Secret later must be listed too',
+  };
+}
+
+function basicAuth(field: Field): Part {
+  const users = secretValue(field.at('users'), '.htpasswd');
+  return {
+    steps: [
+      { filter: { name: 'basic-auth', kind: 'Validator', basicAuth: { users } } },
+      ...setHeader('user-name', field.at('forwardUsernameHeader').text(), headerVariable('X-Auth-User')),
+    ],
+  };
+}
+
+function oidc(field: Field, { spec }: Scope): Part {
+  for (const name of ['authorizationEndpoint', 'tokenEndpoint', 'endSessionEndpoint'])
+    field.at(`provider.${name}`).skip("the endpoint in the issuer's discovery document is used");
+  for (const name of ['cookieNames', 'cookieDomain', 'cookieConfig', 'defaultTokenTTL', 'csrfTokenTTL'])
+    field.at(name).skip('OIDCAdaptor has its own cookies, which are valid for one host');
+  field.at('defaultRefreshTokenTTL').skip('sessions are refreshed for up to 7 days');
+  field.at('denyRedirect').skip('OIDCAdaptor recognises requests of scripts by itself');
+  field.at('refreshToken').accept(true);
+  for (const name of ['passThroughAuthHeader', 'disableTokenEncryption']) field.at(name).accept(false);
+  spec.at('jwt').refuse('a Validator cannot read the tokens of an OIDCAdaptor from its cookies');
+  const filter = {
+    name: 'oidc',
+    kind: 'OIDCAdaptor',
+    clientId: field.at('clientID').text() ?? secretValue(field.at('clientIDRef'), 'client-id'),
+    clientSecret: secretValue(field.at('clientSecret'), 'client-secret'),
+    discovery: field.at('provider.issuer').text()?.replace(/\/?$/, '/.well-known/openid-configuration'),
+    // A path alone gets the scheme and host of each request, as Envoy's placeholders do.
+    redirectURI: (field.at('redirectURL').text() ?? '/oauth2/callback').replace(/^[^/]+\/\/%REQ\(:authority\)%/i, ''),
+    logoutPath: field.at('logoutPath').text() ?? '/logout',
+    scopes: [...new Set(['openid', ...(field.at('scopes').list() ?? [])])],
+  };
+  const header = field.at('forwardAccessToken').flag() ? 'Authorization' : undefined;
+  return { steps: [{ filter }, ...setHeader('access-token', header, `Bearer ${headerVariable('X-Access-Token')}`)] };
+}
+
+function jwt(field: Field): Part {
+  for (const name of ['optional', 'failOpen']) field.at(name).accept(false);
+  return { steps: [{ filter: { name: 'jwt', kind: 'Validator', jwt: tokenCheck(field.at('providers').first()) } }] };
+}
+
+function tokenCheck(provider: Field): Mapping {
+  provider.at('name').text();
+  provider.at('recomputeRoute').accept(false);
+  provider.at('localJWKS.type').accept('Inline');
+  const cache = provider.at('remoteJWKS.cacheDuration');
+  if (!cache.accept('300s', '5m')) cache.skip('keys are fetched every 5 minutes');
+  const inline = provider.at('localJWKS.inline');
+  const keys = mappingsIn(mappingOf(tryJson(inline.text() ?? ''))['keys']);
+  if (keys.length === 0 || keys.some((key) => 'k' in key || 'd' in key))
+    inline.refuse('it is not a set of public keys, so it is not printed; use a Secret');
+  const cookies = provider.at('extractFrom.cookies');
+  const [cookieName, ...others] = cookies.list() ?? [];
+  if (others.length > 0) cookies.refuse('only one cookie can be read');
+  return {
+    issuer: provider.at('issuer').text(),
+    audiences: provider.at('audiences').list(),
+    jwksUrl: provider.at('remoteJWKS.uri').text(),
+    jwks: inline.text(),
+    cookieName,
+    clockTolerance: '60s',
+  };
+}
+
+function authorization(field: Field, scope: Scope): Part {
+  const actions = { Allow: { result: '' }, Deny: { respond: { status: 403 } } };
+  field.accept({});
+  const usual = field.at('defaultAction').choice(actions, 'Deny');
+  const rules = field.at('rules').items();
+  // A Validator can require claims, but a Rewriter cannot test them. So only the sole rule that admits may have claims.
+  const hasClaims = rules.length === 1 && rules[0]?.at('action').value === 'Allow' && usual === actions.Deny;
+  const claims = hasClaims ? rules.flatMap((rule) => claimChecks(rule.at('principal.jwt'), scope)) : [];
+  const steps = rules.map((rule) => {
+    rule.at('name').text();
+    return { when: conditionsOf(rule, scope), do: [rule.at('action').choice(actions)] };
+  });
+  return { steps: [rewriter('authorization', [...steps, { do: [usual] }]), ...claims] };
+}
+
+function conditionsOf(rule: Field, scope: Scope): Mapping[] {
+  const [addresses, methods] = [rule.at('principal.clientCIDRs'), rule.at('operation.methods')];
+  const headers = rule.at('principal.headers').items();
+  for (const header of headers) withholdCredential(header.at('name').text(), header.at('values'));
+  return [
+    ...(addresses.isSet ? [addressCondition(addresses, addresses.list() ?? [], scope)] : []),
+    ...(methods.isSet ? [{ value: '$request_method', matches: `(?i)${oneOf(methods)}` }] : []),
+    ...(rule.at('operation.path').isSet ? [pathCondition(rule.at('operation.path'))] : []),
+    ...headers.map((one) => ({ value: headerVariableOf(one.at('name')), matches: oneOf(one.at('values')) })),
+  ];
+}
+
+/** A token needs every claim and every scope, but a Validator accepts any listed value, so each gets its own Validator. */
+function claimChecks(principal: Field, { spec }: Scope): Step[] {
+  if (!principal.isSet) return [];
+  const provider = spec.at('jwt.providers').first();
+  principal.at('provider').accept(provider.at('name').value);
+  const check = tokenCheck(provider);
+  if (provider.leaves().some(({ outcome }) => outcome.state === 'refused')) principal.refuse('`jwt` is not converted');
+  const claims = principal.at('claims').items();
+  for (const claim of claims) claim.at('valueType').accept('String', 'StringArray');
+  const required = [
+    ...claims.map((claim) => ({ [claim.at('name').text() ?? '']: { values: claim.at('values').list() } })),
+    ...(principal.at('scopes').list() ?? []).map((name) => ({ scope: { values: [name] } })),
+  ];
+  return required.map((one, index) => ({
+    filter: { name: `claim-${index + 1}`, kind: 'Validator', jwt: { ...check, claims: one } },
+  }));
+}
+
+/** An empty value removes the header. Without a header, there is no step. */
+function setHeader(name: string, header: string | undefined, value: string): Step[] {
+  return header === undefined ? [] : [rewriter(name, [{ do: [{ requestHeader: { name: header, value } }] }])];
+}
