@@ -49,6 +49,7 @@ const { versions } = await import('./compare/versions.ts');
 const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Figure[]>>> = {
   ...comparedRows(flags.peers?.split(',')),
   'first-seconds': async (own) => (await import('./compare/first-seconds.ts')).measureFirstSeconds(own),
+  instructions: async (own) => (await import('./instructions/instructions.ts')).measureInstructions(own),
   distance: async (own) => (await import('./distance.ts')).measureDistance(own),
   memory: async (own) => (await import('./compare/memory.ts')).measureMemory(own),
   connections: async (own) => (await import('./idle-memory.ts')).measureConnections(own),

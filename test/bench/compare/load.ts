@@ -169,7 +169,7 @@ function url(row: Row, port: number): string {
   return `${row.tls === 'none' ? 'http' : 'https'}://127.0.0.1:${port}${row.path}`;
 }
 
-const browserHeaders = [
+export const browserHeaders = [
   'User-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/150.0.0.0 Safari/537.36',
   'Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8',
   'Accept-Language: en-GB,en;q=0.9',

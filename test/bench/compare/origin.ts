@@ -18,6 +18,9 @@ const files = {
   '/bench.Echo/Unary.call': grpcMessage('answer '.repeat(14)),
 };
 
+/** Responds with 2 KB like an API, without the header fields of a file. */
+export const apiPath = '/api/things';
+
 /** The bench compares responses with these. */
 export const bodies = { ...files, [annotatedPath]: files['/'], [functionPath]: files['/'] };
 
@@ -64,7 +67,8 @@ http {
   access_log off; keepalive_requests 1000000000; keepalive_timeout 600s; default_type text/plain;
   client_body_temp_path ${dir}/o-body; proxy_temp_path ${dir}/o-proxy; fastcgi_temp_path ${dir}/o-f; uwsgi_temp_path ${dir}/o-u; scgi_temp_path ${dir}/o-s;
   open_file_cache max=16 inactive=600s; open_file_cache_valid 600s; open_file_cache_min_uses 1;
-  server { listen 127.0.0.1:${port} backlog=4096; root ${www}; index index.html; }
+  server { listen 127.0.0.1:${port} backlog=4096; root ${www}; index index.html;
+    location = ${apiPath} { return 200 "${'x'.repeat(2000)}"; } }
 }
 `,
   );
