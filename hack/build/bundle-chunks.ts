@@ -1,9 +1,10 @@
 // esbuild lets an entry point import every chunk that it depends on, even indirectly. That makes ten thousand redundant
-// imports, which Node resolves at each start and keeps in memory.
+// imports, which Node resolves at each start and keeps in memory. This file removes them, and applies bundle-constants.ts.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Metafile } from 'esbuild';
+import { readConstantChunk, withConstants } from './bundle-constants.ts';
 
 /** CommonJS dependencies call require() for node: modules. Others import createRequire themselves. */
 export const requireBanner = `import { createRequire as requireAt } from 'node:module';\nconst require = requireAt(import.meta.url);`;
@@ -36,20 +37,49 @@ export function pruneChunks({ outputs }: Metafile, root: string): void {
     writeFileSync(path.resolve(root, file), /\brequire\b/.test(withoutBanner) ? code : withoutBanner);
     const line = original.slice(0, Math.max(0, original.indexOf('import"./'))).split('\n').length - 1;
     if (`${file}.map` in outputs)
-      adjustMap(path.resolve(root, `${file}.map`), root, { line, columns: original.length - code.length });
+      editMap(path.resolve(root, `${file}.map`), (map) => ({
+        ...moveLine(map, line, code.length - original.length),
+        // Stacks name the sources from the project's root.
+        sources: map.sources.map((source) => path.relative(root, path.resolve(root, file, '..', source))),
+      }));
   }
 }
 
-/** Follows the removal of `columns` characters before the code of `line`, and names the sources from the project's root. */
-function adjustMap(file: string, root: string, { line, columns }: { line: number; columns: number }): void {
+/** Rewrites the chunks that have a source for which `isHot` is true. Libraries may rely on `var`, so their chunks stay. */
+export function foldConstants({ outputs }: Metafile, root: string, isHot: (source: string) => boolean): void {
+  const chunks = new Map(
+    Object.entries(outputs).flatMap(([name, { inputs }]) => {
+      const sources = Object.keys(inputs);
+      if (!sources.some(isHot) || sources.some((source) => source.includes('node_modules/'))) return [];
+      const file = path.resolve(root, name);
+      const chunk = readConstantChunk(readFileSync(file, 'utf8'));
+      return chunk === null ? [] : [[file, chunk] as const];
+    }),
+  );
+  for (const [file, chunk] of chunks) {
+    const { code, shift } = withConstants(chunk, (imported) => chunks.has(path.resolve(file, '..', imported)));
+    writeFileSync(file, code);
+    editMap(`${file}.map`, (map) => moveLine(map, (chunk.body[0]?.loc?.start.line ?? 1) - 1, shift));
+  }
+}
+
+interface SourceMap {
+  readonly sources: readonly string[];
+  readonly mappings: string;
+}
+
+function editMap(file: string, edit: (map: SourceMap) => SourceMap): void {
   // esbuild has just written this file.
-  const map = JSON.parse(readFileSync(file, 'utf8')) as { sources: string[]; mappings: string };
-  const sources = map.sources.map((source) => path.relative(root, path.resolve(path.dirname(file), source)));
+  writeFileSync(file, JSON.stringify(edit(JSON.parse(readFileSync(file, 'utf8')) as SourceMap)));
+}
+
+/** Follows code in `line` that has moved by `columns` to the right. */
+function moveLine(map: SourceMap, line: number, columns: number): SourceMap {
   // The first number of a line is the column of its first segment. All later columns are relative to that one.
-  const mappings = map.mappings
+  const lines = map.mappings
     .split(';')
-    .map((text, at) => (at === line ? text.replace(firstNumber, (digits) => toVlq(fromVlq(digits) - columns)) : text));
-  writeFileSync(file, JSON.stringify({ ...map, sources, mappings: mappings.join(';') }));
+    .map((text, at) => (at === line ? text.replace(firstNumber, (digits) => toVlq(fromVlq(digits) + columns)) : text));
+  return { ...map, mappings: lines.join(';') };
 }
 
 // Source maps write a number in digits of five bits, the lowest first, with the sign in the lowest bit. The upper half of

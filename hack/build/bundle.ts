@@ -35,10 +35,14 @@ import {
   usedBuiltins,
   usedZod,
 } from './bundle-imports.ts';
-import { pruneChunks, requireBanner } from './bundle-chunks.ts';
+import { foldConstants, pruneChunks, requireBanner } from './bundle-chunks.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const modules = ['proxy/features/http3/quic/quic.wasm', 'proxy/filters/waf/coraza/coraza.wasm.br'];
+
+/** The code that runs for every request. Other code gains nothing from constants, and would only load more slowly. */
+const requestPath =
+  /^proxy\/(protocols|router|pipeline|upstream|telemetry|runtime\/request|common\/(process\/metrics|primitives\/(net|paths|text\/printable)))/;
 
 const entry = `#!/usr/bin/env node
 var version = process.versions.node.split('.').map(Number);
@@ -92,6 +96,7 @@ async function writeBundle(dist: string): Promise<void> {
     writeFileSync(target, contents);
   }
   pruneChunks(metafile, dist);
+  foldConstants(metafile, dist, (source) => requestPath.test(source));
   cpSync(path.join(root, bundlerPlace), path.join(dist, 'chunks', 'esbuild-wasm'), {
     recursive: true,
     filter: (file) => !/(?:\/esm|\/browser[\w.]*|\.ts|\.md)$/.test(file),
