@@ -12,6 +12,15 @@ export function keepRequestsYoung(): void {
 }
 
 /**
+ * Node defines these globals by getters, so that it can load them on demand. Each use then costs over 200 instructions,
+ * and a request reads the clock eleven times. Each thread has its own globals.
+ */
+export function resolveLazyGlobals(): void {
+  for (const name of ['performance', 'Buffer'] as const)
+    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
+}
+
+/**
  * How much a thread's old generation may grow before it is collected. By default V8 allows four times the live size:
  * one-second connections to ten thousand upstreams left 70 MB of garbage next to 80 MB in use. Collections stay rare,
  * since request objects die young.

@@ -22,6 +22,7 @@ import {
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 import { shareTexts, SharedTexts } from '#proxy/common/primitives/text/shared-texts.ts';
+import { resolveLazyGlobals } from '#proxy/common/process/engine-flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { threadCell, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import { Tunnels } from '#proxy/runtime/request/tunnels.ts';
@@ -93,6 +94,7 @@ class ThreadPlane implements ServingPlane {
   private preparing: Preparing | null = null;
 
   constructor(deps: PlaneDeps) {
+    resolveLazyGlobals();
     this.deps = deps;
     this.upstreams = new Upstreams(deps.upstream);
     this.pipelines = new Pipelines({
