@@ -43,7 +43,7 @@ export function withConstants(
 ): { code: string; shift: number } {
   // The rewritten names end with this text, which the chunk does not contain.
   let mark = '$';
-  while (new RegExp(`\\w${RegExp.escape(mark)}`).test(code)) mark += '$';
+  while (new RegExp(`\\w[$]{${mark.length}}`).test(code)) mark += '$';
   const copies: string[] = [];
   const importTexts = imports.map((statement) => {
     if (statement.specifiers.length === 0 || !isConstant(statement.source.value)) return textOf(code, statement);

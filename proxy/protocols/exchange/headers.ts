@@ -5,6 +5,17 @@
 /** Called after the field `name` was set or appended. */
 export type HeaderWatcher = (headers: HeaderList, name: string) => void;
 
+/** A field as it stood in an HTTP/1.1 head, in a list that is linked in the order of the head. */
+export interface ReceivedField {
+  readonly name: string;
+  readonly value: string;
+  readonly head: string;
+  /** This range of `head` is exactly a line break, the name, a colon, a space and the value. */
+  readonly start: number;
+  readonly end: number;
+  next: ReceivedField | null;
+}
+
 export class HeaderList {
   /** Field names as received. Parallel to `values`. */
   readonly names: string[];
@@ -14,13 +25,11 @@ export class HeaderList {
    * The number of leading fields known to be valid in HTTP/1.1, because the parser checked them or they are valid by
    * construction. A sender need only validate the rest. This class maintains the count, and so must any code that
    * shortens the arrays or writes into them by index.
-   *
-   * A sender renders every head from this list. Forwarding the text of an unchanged head would save under 1 % of the CPU time,
-   * and a mistake would forward fields that a filter has removed.
    */
   checked = 0;
   /** Private to the language, so that the list can still be copied to another thread. */
   #watcher: HeaderWatcher | null = null;
+  #received: ReceivedField | null = null;
 
   constructor(names: string[] = [], values: string[] = []) {
     this.names = names;
@@ -31,6 +40,15 @@ export class HeaderList {
     const list = new HeaderList();
     for (const [name, value] of pairs) list.append(name, value);
     return list;
+  }
+
+  /** Lets a sender copy unchanged fields (field-lines.ts). Changes of the list need not update it. */
+  get received(): ReceivedField | null {
+    return this.#received;
+  }
+
+  set received(first: ReceivedField | null) {
+    this.#received = first;
   }
 
   get length(): number {
@@ -111,6 +129,7 @@ export class HeaderList {
     const copy = new HeaderList(this.names.slice(), this.values.slice());
     copy.checked = this.checked;
     copy.#watcher = this.#watcher;
+    copy.#received = this.#received;
     return copy;
   }
 

@@ -3,8 +3,10 @@
 // therefore removed again, and names or values with line breaks are refused.
 
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
-import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { validToken, validValue } from './chars.ts';
+import { FieldLines } from './field-lines.ts';
+import { fieldName } from './field-names.ts';
 
 export interface RequestLine {
   /** Text put before the target; `` for none. */
@@ -20,6 +22,7 @@ export const noBody = -2;
 
 /** Appended to an existing Via field (RFC 9110 7.6.3). */
 export const viaName = 'Via';
+const via = fieldName(viaName);
 /** Server field for responses without one, because clients see the gateway as the server (RFC 9110 3.7, 10.2.4). */
 export const serverName = 'Server';
 export const ownServer = 'easegress';
@@ -38,27 +41,29 @@ export function requestHead(request: RequestHead, line: RequestLine): string | n
   const { method, target } = request;
   const path = line.pathPrefix === '' || target === '*' ? target : line.pathPrefix + target;
   if (!validToken(method) || !validTarget(path) || !validTarget(line.host)) return null;
-  let head = `${method} ${path} HTTP/1.1\r\nHost: ${line.host}\r\n`;
+  const lines = new FieldLines(`${method} ${path} HTTP/1.1\r\nHost: ${line.host}`, request.headers);
   let upgrade = '';
   const { names, values, checked } = request.headers;
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
     const value = values[i] as string;
-    const use = fieldUse(name);
+    const field = fieldName(name);
+    const use = fieldUse(field.lower);
     if (use === 'drop' || (use === 'credentials' && request.sendsProxyCredentials !== true)) continue;
     if (use === 'upgrade') {
       upgrade = value;
       continue;
     }
     if (i >= checked && (!validToken(name) || !validValue(value))) return null;
-    head += `${name}: ${value}\r\n`;
+    lines.add(field, value);
   }
-  head += `${viaName}: ${viaOf(request)}\r\n`;
+  lines.add(via, viaOf(request));
+  let head = lines.finish();
   // An upgrade to h2c would let requests bypass all rules of the gateway (h2c smuggling).
   if (line.upgrade && upgrade !== '' && validValue(upgrade) && !upgrade.toLowerCase().includes('h2c')) {
-    head += `Connection: Upgrade\r\nUpgrade: ${upgrade}\r\n`;
+    head += `\r\nConnection: Upgrade\r\nUpgrade: ${upgrade}`;
   }
-  return head + framing(request, line.bodyLength) + '\r\n';
+  return head + lastLines(request, line.bodyLength);
 }
 
 /** The trailer section with its final empty line. Framing and routing fields were removed while reading. */
@@ -69,15 +74,17 @@ export function trailerSection(trailers: HeaderList | null): string {
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
     const value = values[i] as string;
-    if (validToken(name) && validValue(value) && fieldUse(name) === 'keep') text += `${name}: ${value}\r\n`;
+    if (validToken(name) && validValue(value) && fieldUse(name.toLowerCase()) === 'keep')
+      text += `${name}: ${value}\r\n`;
   }
   return `${text}\r\n`;
 }
 
-function framing(request: RequestHead, length: number): string {
-  if (length >= 0) return `Content-Length: ${length}\r\n`;
-  if (length === -1) return 'Transfer-Encoding: chunked\r\n';
-  return statesEmptyBody(request) ? 'Content-Length: 0\r\n' : '';
+/** Ends the previous line, and adds the framing field and the empty line. */
+function lastLines(request: RequestHead, length: number): string {
+  if (length >= 0) return `\r\nContent-Length: ${length}\r\n\r\n`;
+  if (length === -1) return '\r\nTransfer-Encoding: chunked\r\n\r\n';
+  return statesEmptyBody(request) ? '\r\nContent-Length: 0\r\n\r\n' : '\r\n\r\n';
 }
 
 /**
@@ -89,45 +96,33 @@ export function statesEmptyBody({ method, headers }: RequestHead): boolean {
   return method === 'POST' || method === 'PUT' || method === 'PATCH' || headers.get('content-length') === '0';
 }
 
+/** No white space or control characters, and one byte per character. */
+const targetText = /^[!-~\x80-\xff]+$/;
+
 function validTarget(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    if (code <= 0x20 || code === 0x7f || code > 0xff) return false;
-  }
-  return text.length > 0;
+  return targetText.test(text);
 }
 
 type FieldUse = 'keep' | 'drop' | 'upgrade' | 'credentials';
 
-/** How to treat a request field. The length and first letter of the name decide most cases. */
-function fieldUse(name: string): FieldUse {
-  const first = name.charCodeAt(0) | 0x20;
-  switch (name.length) {
-    case 2:
-      return first === 0x74 && sameName(name, 'te') ? 'drop' : 'keep';
-    case 4:
-      return first === 0x68 && sameName(name, 'host') ? 'drop' : 'keep';
-    case 6:
-      return first === 0x65 && sameName(name, 'expect') ? 'drop' : 'keep';
-    case 7:
-      return first === 0x75 && sameName(name, 'upgrade') ? 'upgrade' : 'keep';
-    case 10:
-      return (first === 0x63 && sameName(name, 'connection')) || (first === 0x6b && sameName(name, 'keep-alive'))
-        ? 'drop'
-        : 'keep';
-    case 14:
-      return (first === 0x63 && sameName(name, 'content-length')) ||
-        (first === 0x68 && sameName(name, 'http2-settings'))
-        ? 'drop'
-        : 'keep';
-    case 16:
-      return first === 0x70 && sameName(name, 'proxy-connection') ? 'drop' : 'keep';
-    case 17:
-      return first === 0x74 && sameName(name, 'transfer-encoding') ? 'drop' : 'keep';
-    case 18:
-      return first === 0x70 && sameName(name, 'proxy-authenticate') ? 'drop' : 'keep';
-    case 19:
-      return first === 0x70 && sameName(name, 'proxy-authorization') ? 'credentials' : 'keep';
+/** How to treat a request field. `lower` is its lower-case name. */
+function fieldUse(lower: string): FieldUse {
+  switch (lower) {
+    case 'te':
+    case 'host':
+    case 'expect':
+    case 'connection':
+    case 'keep-alive':
+    case 'content-length':
+    case 'http2-settings':
+    case 'proxy-connection':
+    case 'transfer-encoding':
+    case 'proxy-authenticate':
+      return 'drop';
+    case 'upgrade':
+      return 'upgrade';
+    case 'proxy-authorization':
+      return 'credentials';
     default:
       return 'keep';
   }

@@ -1,7 +1,7 @@
 // Reads the fields of a scanned head in one pass. Framing and connection-level fields are removed; the rest becomes the
-// header list. Fields are recognised by the length of their name and then by its letters, without a map.
+// header list. The list also gets the position of each field in the head, so that a sender can copy unchanged lines.
 
-import { HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
+import { HeaderList, type ReceivedField, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { HeadScanner } from './head-scanner.ts';
 
 /** Result of readFields(), overwritten by the next call to avoid an allocation per message. */
@@ -49,13 +49,19 @@ export function readFields(scanner: HeadScanner, response: boolean): Readonly<ty
   upgradeListed = false;
   upgradeValue = '';
   const { fields } = scanner;
+  let previous: ReceivedField | null = null;
   for (let i = 0; i < fields; i++) {
-    const name = scanner.nameOf(i);
+    const { text, lower } = scanner.nameOf(i);
     const value = scanner.valueOf(i);
-    if (!special(name, value, response)) {
-      headers.names.push(name);
+    if (!special(lower, value, response)) {
+      headers.names.push(text);
       headers.values.push(value);
-    } else if (codings > 0 && name.length === 17 && scanner.tabBehind(i)) {
+      const field = scanner.receivedField(i, value);
+      if (field === null) continue;
+      if (previous === null) headers.received = field;
+      else previous.next = field;
+      previous = field;
+    } else if (lower === 'transfer-encoding' && scanner.tabBehind(i)) {
       // White space according to RFC 9110 5.6.3, but some parsers, including Node's, take it as part of an unknown coding.
       fail(400, 'tab behind Transfer-Encoding');
     }
@@ -76,8 +82,8 @@ export function saysUpgrade(status: number): boolean {
 export function readTrailers(scanner: HeadScanner): HeaderList | null {
   const trailers = new HeaderList();
   for (let i = 0; i < scanner.fields; i++) {
-    const name = scanner.nameOf(i);
-    if (!forbiddenTrailer(name.toLowerCase())) trailers.append(name, scanner.valueOf(i));
+    const { text, lower } = scanner.nameOf(i);
+    if (!forbiddenTrailer(lower)) trailers.append(text, scanner.valueOf(i));
   }
   return trailers.length === 0 ? null : trailers;
 }
@@ -88,42 +94,38 @@ export function forbiddenTrailer(lower: string): boolean {
 }
 
 /** Returns true if the field must be removed from the list. */
-function special(name: string, value: string, response: boolean): boolean {
-  switch (name.length) {
-    case 2:
-      if (!sameName(name, 'te')) return false;
+function special(lower: string, value: string, response: boolean): boolean {
+  switch (lower) {
+    case 'te':
       if (hasToken(value, 'trailers')) framing.teTrailers = true;
       return true;
-    case 4:
-      if (response || !sameName(name, 'host')) return false;
+    case 'host':
+      if (response) return false;
       framing.hosts++;
       framing.host = value;
       return true;
-    case 6:
-      if (response || !sameName(name, 'expect')) return false;
+    case 'expect':
+      if (response) return false;
       framing.expect = framing.expect === '' ? value : `${framing.expect}, ${value}`;
       return true;
-    case 7:
+    case 'alt-svc':
       // Contains alternative addresses of the server, which would bypass the gateway (RFC 7838 3).
-      if (response && sameName(name, 'alt-svc')) return true;
-      if (!sameName(name, 'upgrade')) return false;
+      return response;
+    case 'upgrade':
       upgradeValue = upgradeValue === '' ? value : `${upgradeValue}, ${value}`;
       return true;
-    case 10:
-      if (sameName(name, 'keep-alive')) {
-        if (response) framing.keepAliveTerms = value;
-        return true;
-      }
-      if (!sameName(name, 'connection')) return false;
+    case 'keep-alive':
+      if (response) framing.keepAliveTerms = value;
+      return true;
+    case 'connection':
       readConnection(value);
       return true;
-    case 14:
-      if (sameName(name, 'content-length')) readContentLength(value);
+    case 'content-length':
+      readContentLength(value);
       return false;
-    case 16:
-      return sameName(name, 'proxy-connection');
-    case 17:
-      if (!sameName(name, 'transfer-encoding')) return false;
+    case 'proxy-connection':
+      return true;
+    case 'transfer-encoding':
       readTransferEncoding(value);
       return true;
     default:
@@ -157,11 +159,10 @@ function readTransferEncoding(value: string): void {
 }
 
 function readConnection(value: string): void {
-  let start = 0;
-  for (let i = 0; i <= value.length; i++) {
-    if (i < value.length && value.charCodeAt(i) !== 0x2c) continue;
-    const option = trim(value, start, i);
-    start = i + 1;
+  for (let start = 0, end = 0; start <= value.length; start = end + 1) {
+    end = value.indexOf(',', start);
+    if (end === -1) end = value.length;
+    const option = trim(value, start, end);
     if (sameName(option, 'keep-alive')) framing.keepAlive = true;
     else if (sameName(option, 'close')) framing.close = true;
     else if (sameName(option, 'upgrade')) upgradeListed = true;

@@ -1,11 +1,14 @@
 // Finds the first line and the fields of a head (or trailer section) and validates every byte in the same pass (RFC 9112 2
-// to 5). A head in a single chunk becomes one string, with names and values as slices. A split head is collected, and
+// to 5). A head in a single chunk becomes one string, with the values as slices. A split head is collected, and
 // scanning continues where it stopped, so that each byte is scanned once. The parser interprets the fields.
 //
 //   start ─▶ method ─▶ target ─▶ version ─▶ line start ─▶ name ─▶ white space ─▶ value ─┐
 //   status line ───────────────────────────────▲  ▲────────────────────────────────────┘  └─▶ end
 
+import { skipPrintable } from '#proxy/common/primitives/text/printable-bytes.ts';
+import type { ReceivedField } from '#proxy/protocols/exchange/headers.ts';
 import { classes, COLON, CR, HTAB, isTarget, isToken, isValue, LF, SP } from './chars.ts';
+import { type FieldName, readFieldName } from './field-names.ts';
 import { type ParserLimits, targetTooLongMessage, tooManyBytesMessage, tooManyFieldsMessage } from './limits.ts';
 
 const state = {
@@ -36,6 +39,8 @@ const firstSpan = 4;
 
 /** Shared positions for heads in a single chunk, the usual case. They are consumed before the next head is scanned. */
 let sharedSpans = new Int32Array(firstSpan + 4 * 128);
+/** The names of the last complete section. They too are consumed before the next head is scanned. */
+let sharedNames: readonly FieldName[] = [];
 /** Initial capacity for the fields of a split section. */
 const usualFields = 32;
 
@@ -57,6 +62,8 @@ export class HeadScanner {
   limits: ParserLimits;
   private state: number = state.start;
   private pos = 0;
+  /** A tab follows the colon of some field. */
+  private hasTabs = false;
   private pending: Buffer | null = null;
   private pendingLength = 0;
 
@@ -75,6 +82,7 @@ export class HeadScanner {
     this.pos = 0;
     this.fields = 0;
     this.beyondAscii = false;
+    this.hasTabs = false;
   }
 
   /** Buffered bytes of an incomplete section. */
@@ -107,14 +115,22 @@ export class HeadScanner {
     return this.spans[3] as number;
   }
 
-  nameOf(index: number): string {
-    const at = firstSpan + 4 * index;
-    return this.text.slice(this.spans[at] as number, this.spans[at + 1] as number);
+  nameOf(index: number): FieldName {
+    return sharedNames[index] as FieldName;
   }
 
   valueOf(index: number): string {
     const at = firstSpan + 4 * index;
     return this.text.slice(this.spans[at + 2] as number, this.spans[at + 3] as number);
+  }
+
+  /** Null if the field's line has other white space than one space after the colon. Only for heads. */
+  receivedField(index: number, value: string): ReceivedField | null {
+    const { spans, text } = this;
+    const at = firstSpan + 4 * index;
+    if (spans[at + 2] !== (spans[at + 1] as number) + 2 || this.hasTabs) return null;
+    const start = (spans[at] as number) - 2;
+    return { name: this.nameOf(index).text, value, head: text, start, end: spans[at + 3] as number, next: null };
   }
 
   /** Whether there is a tab between the value of field `index` and the end of its line. */
@@ -130,7 +146,6 @@ export class HeadScanner {
     const result = this.run(data, offset, size > limit ? limit : size);
     if (result === scan.done) {
       this.offset = offset + this.pos;
-      this.text = data.toString('latin1', offset, this.offset);
     } else if (result === scan.more) {
       this.offset = data.length;
       if (size >= limit) return this.refuseSize();
@@ -154,7 +169,6 @@ export class HeadScanner {
     const result = this.run(buffer, 0, this.pendingLength);
     if (result === scan.done) {
       this.offset = offset + this.pos - before;
-      this.text = buffer.toString('latin1', 0, this.pos);
       this.pending = null;
     } else if (result === scan.more) {
       this.offset = offset + take;
@@ -188,82 +202,90 @@ export class HeadScanner {
   private run(buf: Buffer, base: number, size: number): Scan {
     if (this.pending === null) this.spans = sharedSpans;
     const end = base + size;
+    const view = new DataView(buf.buffer, buf.byteOffset + base, size);
     let spans = this.spans;
     let i = base + this.pos;
+    while (i < end && this.state < state.lineStart) {
+      i = this.first(buf, base, i, end);
+      if (i < 0) return scan.failed;
+    }
     let current = this.state;
     let span = firstSpan + 4 * this.fields;
     const lastSpan = firstSpan + 4 * this.limits.maxFields;
     let room = Math.min(spans.length, lastSpan);
-    while (i < end) {
-      const byte = buf[i] as number;
-      switch (current) {
-        case state.value:
-          // Values are the longest part of a head, so this loop is performance-critical.
-          while (i < end && ((classes[buf[i] as number] as number) & isValue) !== 0) i++;
-          if (i === end) break;
-          if (buf[i] !== CR) return this.fail(400, 'control character in a field value');
-          {
-            let last = i;
-            const first = base + (spans[span + 2] as number);
-            while (last > first && (buf[last - 1] === SP || buf[last - 1] === HTAB)) last--;
-            spans[span + 3] = last - base;
-          }
-          span += 4;
+    // Each turn reads one field line. The first turn starts in the state in which the last chunk ended.
+    while (i < end && current !== state.endLf) {
+      if (current === state.lineStart) {
+        const byte = buf[i] as number;
+        if (byte === CR) {
           i++;
-          current = state.valueLf;
+          current = state.endLf;
           break;
-        case state.valueLf:
-          if (byte !== LF) return this.fail(400, 'bare CR');
-          i++;
-          current = state.lineStart;
-          break;
-        case state.lineStart:
-          if (byte === CR) {
-            i++;
-            current = state.endLf;
-            break;
-          }
-          if (byte === SP || byte === HTAB) return this.fail(400, 'folded line');
-          if (((classes[byte] as number) & isToken) === 0) return this.fail(400, 'invalid field name');
-          if (span === room) {
-            if (span === lastSpan) return this.fail(431, tooManyFieldsMessage(this.limits));
-            spans = this.widen();
-            room = Math.min(spans.length, lastSpan);
-          }
-          spans[span] = i - base;
-          current = state.name;
-          break;
-        case state.name:
-          while (i < end && ((classes[buf[i] as number] as number) & isToken) !== 0) i++;
-          if (i === end) break;
-          if (buf[i] !== COLON) return this.fail(400, 'invalid field name');
-          spans[span + 1] = i - base;
-          i++;
-          spans[span + 2] = i - base;
-          current = state.space;
-          break;
-        case state.space:
-          if (byte === SP || byte === HTAB) i++;
-          else current = state.value;
-          spans[span + 2] = i - base;
-          break;
-        case state.endLf:
-          if (byte !== LF) return this.fail(400, 'bare CR');
-          this.pos = i + 1 - base;
-          this.fields = (span - firstSpan) >> 2;
-          return scan.done;
-        default: {
-          const next = this.first(buf, base, i, end);
-          if (next < 0) return scan.failed;
-          i = next;
-          current = this.state;
         }
+        if (byte === SP || byte === HTAB) return this.fail(400, 'folded line');
+        if (((classes[byte] as number) & isToken) === 0) return this.fail(400, 'invalid field name');
+        if (span === room) {
+          if (span === lastSpan) return this.fail(431, tooManyFieldsMessage(this.limits));
+          spans = this.widen();
+          room = Math.min(spans.length, lastSpan);
+        }
+        spans[span] = i - base;
+        current = state.name;
       }
+      if (current === state.name) {
+        while (i < end && ((classes[buf[i] as number] as number) & isToken) !== 0) i++;
+        if (i === end) break;
+        if (buf[i] !== COLON) return this.fail(400, 'invalid field name');
+        spans[span + 1] = i - base;
+        i++;
+        current = state.space;
+      }
+      if (current === state.space) {
+        for (; i < end; i++) {
+          if (buf[i] === HTAB) this.hasTabs = true;
+          else if (buf[i] !== SP) break;
+        }
+        if (i === end) break;
+        spans[span + 2] = i - base;
+        current = state.value;
+      }
+      if (current === state.value) {
+        i = base + skipPrintable(view, i - base, size);
+        while (i < end && ((classes[buf[i] as number] as number) & isValue) !== 0) i++;
+        if (i === end) break;
+        if (buf[i] !== CR) return this.fail(400, 'control character in a field value');
+        let last = i;
+        const first = base + (spans[span + 2] as number);
+        // The only bytes of a value that are not above SP are SP and HTAB.
+        while (last > first && (buf[last - 1] as number) <= SP) last--;
+        spans[span + 3] = last - base;
+        span += 4;
+        i++;
+        current = state.valueLf;
+        if (i === end) break;
+      }
+      if (buf[i] !== LF) return this.fail(400, 'bare CR');
+      i++;
+      current = state.lineStart;
     }
-    this.pos = i - base;
-    this.state = current;
     this.fields = (span - firstSpan) >> 2;
-    return scan.more;
+    this.state = current;
+    this.pos = i - base;
+    if (i === end) return scan.more;
+    if (buf[i] !== LF) return this.fail(400, 'bare CR');
+    this.pos++;
+    this.text = buf.toString('latin1', base, i + 1);
+    this.readNames(view);
+    return scan.done;
+  }
+
+  /** The names are looked up at once, because the next read may overwrite the bytes. */
+  private readNames(view: DataView): void {
+    const { spans, text, fields } = this;
+    const names: FieldName[] = [];
+    for (let at = firstSpan; at < firstSpan + 4 * fields; at += 4)
+      names.push(readFieldName(view, text, spans[at] as number, spans[at + 1] as number));
+    sharedNames = names;
   }
 
   /** Doubles the capacity for fields. */

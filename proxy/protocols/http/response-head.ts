@@ -2,18 +2,21 @@
 // name, value or reason is invalid, to prevent response splitting (RFC 9110 5.5).
 
 import { STATUS_CODES } from 'node:http';
-import { sameName, type HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { clock } from './clock.ts';
 import { validToken, validValue } from './chars.ts';
+import { FieldLines } from './field-lines.ts';
+import { fieldName } from './field-names.ts';
 import { saysUpgrade } from './fields.ts';
 
+/** Without their line breaks. */
 const statusLines: string[] = [];
 const reasons: string[] = [];
 for (let status = 100; status < 600; status++) {
   const reason = STATUS_CODES[status] ?? '';
   reasons[status] = reason;
-  statusLines[status] = `HTTP/1.1 ${status} ${reason}\r\n`;
+  statusLines[status] = `HTTP/1.1 ${status} ${reason}`;
 }
 
 export const framingMode = {
@@ -35,40 +38,33 @@ export function renderHead(head: ResponseHead, mode: FramingMode, length: number
   if (line === '') return '';
   const headers = withoutListed(head.headers);
   const { names, values, checked } = headers;
-  let text = line;
+  const lines = new FieldLines(line, headers);
   let dated = head.status < 200;
   let declared = false;
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
     const value = values[i] as string;
-    switch (name.length) {
-      case 4:
-        if (sameName(name, 'date')) dated = true;
-        break;
-      case 14:
-        if (!sameName(name, 'content-length')) break;
-        if (mode !== framingMode.keep || declared) continue;
-        declared = true;
-        break;
-      case 2:
-      case 7:
-      case 10:
-      case 16:
-      case 17:
-        if (isConnectionField(name) && !(saysUpgrade(head.status) && sameName(name, 'upgrade'))) continue;
-        break;
-      default:
+    const field = fieldName(name);
+    const { lower } = field;
+    if (lower === 'date') {
+      dated = true;
+    } else if (lower === 'content-length') {
+      if (mode !== framingMode.keep || declared) continue;
+      declared = true;
+    } else if (isConnectionField(lower) && !(saysUpgrade(head.status) && lower === 'upgrade')) {
+      continue;
     }
     if (i >= checked && (!validToken(name) || !validValue(value))) return '';
-    text += `${name}: ${value}\r\n`;
+    lines.add(field, value);
   }
-  if (!dated) text += clock.date;
+  let text = lines.finish();
+  if (!dated) text += `\r\n${clock.date.slice(0, -2)}`;
   if (mode === framingMode.length || (mode === framingMode.keep && !declared && length >= 0)) {
-    text += `Content-Length: ${length}\r\n`;
+    text += `\r\nContent-Length: ${length}`;
   } else if (mode === framingMode.chunked) {
-    text += 'Transfer-Encoding: chunked\r\n';
+    text += '\r\nTransfer-Encoding: chunked';
   }
-  return `${text}${connection}\r\n`;
+  return connection === '' ? `${text}\r\n\r\n` : `${text}\r\n${connection}\r\n`;
 }
 
 /** The trailer section with its empty line. Invalid fields are skipped, because the body has already been sent. */
@@ -77,7 +73,7 @@ export function renderTrailers(trailers: HeaderList): string {
   for (let i = 0; i < trailers.length; i++) {
     const name = trailers.names[i] as string;
     const value = trailers.values[i] as string;
-    if (isConnectionField(name) || !validToken(name) || !validValue(value)) continue;
+    if (isConnectionField(name.toLowerCase()) || !validToken(name) || !validValue(value)) continue;
     text += `${name}: ${value}\r\n`;
   }
   return `${text}\r\n`;
@@ -85,7 +81,7 @@ export function renderTrailers(trailers: HeaderList): string {
 
 /** The gateway's own error response: without a body or details, and the connection closes. */
 export function errorHead(status: number): string {
-  return `${statusLines[status] ?? `HTTP/1.1 ${status} \r\n`}${clock.date}Content-Length: 0\r\nConnection: close\r\n\r\n`;
+  return `${statusLines[status] ?? `HTTP/1.1 ${status} `}\r\n${clock.date}Content-Length: 0\r\nConnection: close\r\n\r\n`;
 }
 
 function statusLine(head: ResponseHead): string {
@@ -93,22 +89,19 @@ function statusLine(head: ResponseHead): string {
   const line = statusLines[status];
   if (line !== undefined && (reason === '' || reason === reasons[status])) return line;
   if (!Number.isInteger(status) || status < 100 || status > 999 || !validValue(reason)) return '';
-  return `HTTP/1.1 ${status} ${reason}\r\n`;
+  return `HTTP/1.1 ${status} ${reason}`;
 }
 
 /** Connection-level fields (RFC 9110 7.6.1). */
-function isConnectionField(name: string): boolean {
-  switch (name.length) {
-    case 2:
-      return sameName(name, 'te');
-    case 7:
-      return sameName(name, 'upgrade');
-    case 10:
-      return sameName(name, 'connection') || sameName(name, 'keep-alive');
-    case 16:
-      return sameName(name, 'proxy-connection');
-    case 17:
-      return sameName(name, 'transfer-encoding');
+function isConnectionField(lower: string): boolean {
+  switch (lower) {
+    case 'te':
+    case 'upgrade':
+    case 'connection':
+    case 'keep-alive':
+    case 'proxy-connection':
+    case 'transfer-encoding':
+      return true;
     default:
       return false;
   }

@@ -81,11 +81,11 @@ export function writeDuration(line: LogLine, ms: number, decimals: 3 | 6): void 
 /** `pipeline(line): add(2us)->send(clientError,11.8ms)`. */
 export function writeTrace(line: LogLine, { pipeline, steps }: PipelineTrace): void {
   line.fixed(texts.pipeline);
-  line.value(pipeline);
+  line.name(pipeline);
   for (let i = 0; i < steps.length; i++) {
     const { node, result, durationMs } = steps[i] as TraceStep;
     line.fixed(i === 0 ? texts.firstStep : texts.nextStep);
-    line.value(node);
+    line.name(node);
     line.fixed(texts.open);
     if (result !== '') {
       line.value(result);
@@ -105,11 +105,11 @@ export function writeTags(line: LogLine, record: RequestRecord): void {
   }
   for (const { title, endpoint, durationMs } of record.upstreams) {
     separateTags(line, start);
-    line.value(title);
+    line.name(title);
     line.fixed(texts.duration);
     writeSpan(line, durationMs);
     line.fixed(texts.space);
-    line.value(endpoint);
+    line.name(endpoint);
   }
   for (const tag of record.tags) {
     separateTags(line, start);

@@ -176,9 +176,9 @@ function writeCalls(line: LogLine, { upstreams }: RequestRecord): void {
   let next = before.firstCall;
   for (const call of upstreams) {
     line.fixed(next);
-    line.value(call.title);
+    line.name(call.title);
     line.fixed(before.callEndpoint);
-    line.value(call.endpoint);
+    line.name(call.endpoint);
     line.fixed(before.callStatus);
     line.number(call.status);
     line.fixed(before.callDuration);

@@ -3,6 +3,8 @@
 // a quoted field.
 
 import { jsonEscape } from '#proxy/common/primitives/text/control-characters.ts';
+import { needsNoEscapes } from '#proxy/common/primitives/text/printable-bytes.ts';
+import { TextCache } from '#proxy/common/primitives/text/text-cache.ts';
 import { fixed, TextBytes } from '#proxy/common/process/metrics/text-bytes.ts';
 
 /** `text` writes `\xHH` as nginx does, and `\u{H…}` above Latin-1. `json` writes the inside of a JSON string. */
@@ -10,8 +12,10 @@ export type Escapes = 'text' | 'json';
 
 /** Easegress truncates the URI at this length. */
 export const maxValueLength = 512;
-/** Longer texts are checked and copied faster by native code than by a loop. */
+/** Longer texts are copied faster by native code than by a loop. */
 const maxLoopedLength = 32;
+/** About 500 KiB for each kind of escapes. */
+const maxNames = 2048;
 /** Matches a quote, a backslash, or anything that is not printable ASCII. */
 const special = /[^ !#-[\]-~]/;
 const everySpecial = new RegExp(special, 'g');
@@ -19,6 +23,8 @@ const ellipsis = fixed('...');
 
 export class LogLine extends TextBytes {
   private escapes: Escapes = 'text';
+  private readonly textNames = new TextCache(maxNames, (text) => fixed(escaped(text, 'text')));
+  private readonly jsonNames = new TextCache(maxNames, (text) => fixed(escaped(text, 'json')));
 
   constructor() {
     super(4096);
@@ -31,7 +37,7 @@ export class LogLine extends TextBytes {
 
   value(text: string): void {
     const { length } = text;
-    if (length > maxLoopedLength) return this.utf8(escaped(text, this.escapes));
+    if (length > maxLoopedLength) return this.longValue(text);
     const at = this.reserve(length);
     const { bytes } = this;
     for (let i = 0; i < length; i++) {
@@ -40,6 +46,22 @@ export class LogLine extends TextBytes {
       bytes[at + i] = code;
     }
     this.length = at + length;
+  }
+
+  /** Few values need escapes, so the value is copied first, and then checked as bytes. */
+  private longValue(text: string): void {
+    const start = this.length;
+    this.utf8(text);
+    if (needsNoEscapes(this.view, start, this.length)) return;
+    this.length = start;
+    this.utf8(escaped(text, this.escapes));
+  }
+
+  /** Like value(), but encodes each text only once. For the names of pipelines, filters and servers, which repeat. */
+  name(text: string): void {
+    const encoded = (this.escapes === 'json' ? this.jsonNames : this.textNames).get(text);
+    if (encoded === undefined) this.value(text);
+    else this.fixed(encoded);
   }
 
   /** Like value(), but truncates. For values whose length the client controls. */

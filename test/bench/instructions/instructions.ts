@@ -62,7 +62,9 @@ export async function measureInstructions(
       await control('--zero');
       await sendRequests(scenario, ports, countedRequests);
       await control('--dump');
-      counts.push(instructionsByFunction(readFileSync(`${profiles}.${++dumps}`, 'utf8'), readFileSync(perfMap, 'utf8')));
+      counts.push(
+        instructionsByFunction(readFileSync(`${profiles}.${++dumps}`, 'utf8'), readFileSync(perfMap, 'utf8')),
+      );
     }
     await control('--instr=off');
     figures.push(lowestCount(scenario, counts));
@@ -93,7 +95,16 @@ async function gatewayCommand(dir: string, ports: Ports, originPort: number): Pr
     `--admin=127.0.0.1:${await reservePort()}`,
     `--ingress-ports=${ports.ingress},${await reservePort()}`,
   ];
-  return [process.execPath, ...nodeFlags, `--logfile=${dir}/v8.log`, '--no-logfile-per-isolate', cli, 'run', file, ...flags];
+  return [
+    process.execPath,
+    ...nodeFlags,
+    `--logfile=${dir}/v8.log`,
+    '--no-logfile-per-isolate',
+    cli,
+    'run',
+    file,
+    ...flags,
+  ];
 }
 
 async function sendRequests(scenario: Scenario, ports: Ports, count: number): Promise<void> {
@@ -107,7 +118,7 @@ async function sendRequests(scenario: Scenario, ports: Ports, count: number): Pr
 
 /** A round in which V8 still compiled a function is more expensive, so the cheapest round counts. */
 function lowestCount(scenario: Scenario, counts: readonly Map<string, number>[]): Figure {
-  const totals = counts.map((round) => round.values().reduce((sum, count) => sum + count, 0));
+  const totals = counts.map((round) => [...round.values()].reduce((sum, count) => sum + count, 0));
   const lowest = Math.min(...totals);
   const functions = [...(counts[totals.indexOf(lowest)] ?? [])].toSorted(([, a], [, b]) => b - a);
   for (const [name, count] of functions.slice(0, listedFunctions))

@@ -28,7 +28,7 @@ export class TextBytes {
   bytes: Buffer;
   /** Decrease it to discard the most recently added text. */
   length = 0;
-  private view: DataView;
+  protected view: DataView;
   private capacity: number;
 
   constructor(capacity: number) {

@@ -1,0 +1,49 @@
+// Skips printable ASCII eight bytes at a time, for the parser of heads and for the access log. A loop over single bytes
+// takes five times as many instructions, and most bytes of a request are in long values such as cookies.
+//
+// The arithmetic works on the four bytes of a word at once, and sets the highest bit of each byte that it looks for. A
+// carry can only start at such a byte, so the first marked byte is always right. Later marks are never used.
+
+const ones = 0x01010101;
+const spaces = 0x20202020;
+const quotes = 0x22222222;
+const backslashes = 0x5c5c5c5c;
+const highBits = 0x80808080 | 0;
+const stepBytes = 8;
+
+/**
+ * The position of the first byte that is not printable ASCII. Stops early if fewer than eight bytes are left before
+ * `end`, so the caller must continue with single bytes.
+ */
+export function skipPrintable(view: DataView, from: number, end: number): number {
+  let at = from;
+  for (const last = end - stepBytes; at <= last; at += stepBytes) {
+    const low = markUnprintable(view.getInt32(at, true));
+    const high = markUnprintable(view.getInt32(at + 4, true));
+    if ((low | high) !== 0) return at + (low === 0 ? 4 + firstMarked(high) : firstMarked(low));
+  }
+  return at;
+}
+
+/** Whether at least four bytes are all printable ASCII, without a quote or a backslash. */
+export function needsNoEscapes(view: DataView, from: number, end: number): boolean {
+  // The last word may overlap the one before it.
+  let marks = markEscaped(view.getInt32(end - 4, true));
+  for (let at = from; at < end - 4; at += 4) marks |= markEscaped(view.getInt32(at, true));
+  return marks === 0;
+}
+
+/** Bytes below 0x20 wrap around in the subtraction, and 0x7f reaches 0x80 in the addition. */
+function markUnprintable(word: number): number {
+  return ((word - spaces) | (word + ones)) & highBits;
+}
+
+/** The exclusive or turns a quote or a backslash into zero, which wraps around in the subtraction. */
+function markEscaped(word: number): number {
+  return markUnprintable(word) | ((((word ^ quotes) - ones) | ((word ^ backslashes) - ones)) & highBits);
+}
+
+function firstMarked(marks: number): number {
+  // `marks - 1` differs from `marks` up to the lowest bit that is set.
+  return (31 - Math.clz32(marks ^ (marks - 1))) >> 3;
+}

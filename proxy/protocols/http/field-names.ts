@@ -1,0 +1,73 @@
+// The field names that a thread has seen, so that the parser and the renderers of HTTP/1.1 examine each spelling once.
+// Messages repeat the same few dozen names. Their strings are interned, so V8 compares them by address, and they do not
+// keep the text of a head in memory. Peers choose the names, so the table is bounded. A name that is not in the table
+// is only slower.
+
+import { interned, TextCache } from '#proxy/common/primitives/text/text-cache.ts';
+
+export interface FieldName {
+  readonly text: string;
+  readonly lower: string;
+  /** What precedes the value in a head: the line break before the field, the name, a colon and a space. */
+  readonly lineStart: string;
+}
+
+interface KnownName extends FieldName {
+  readonly length: number;
+  /** The bytes of the name in little-endian words, padded with zeros. */
+  readonly words: Int32Array;
+}
+
+const maxNames = 1024;
+const maxLength = 64;
+const slotBits = 10;
+
+const known = new TextCache(maxNames, encodeName);
+/** The parser's index, by a hash of a few bytes. The cache would first need a new string, and then its hash. */
+const slots: (KnownName | undefined)[] = Array.from({ length: 1 << slotBits }, () => undefined);
+
+/** `text` need not be a valid name. */
+export function fieldName(text: string): FieldName {
+  return knownName(text) ?? describe(text);
+}
+
+/**
+ * The name from `start` to `end` in a complete head, which is given both as bytes and as text. The bytes are only read
+ * during the call. At least three of them follow any name: the colon and a line break.
+ */
+export function readFieldName(bytes: DataView, text: string, start: number, end: number): FieldName {
+  const length = end - start;
+  const mixed = bytes.getInt32(start, true) + Math.imul(bytes.getInt32(Math.max(start, end - 3), true), 31) + length;
+  const slot = Math.imul(mixed, 0x9e3779b1) >>> (32 - slotBits);
+  const candidate = slots[slot];
+  if (candidate !== undefined && candidate.length === length && hasBytes(candidate, bytes, start)) return candidate;
+  const spelling = text.slice(start, end);
+  const name = knownName(spelling);
+  if (name === undefined) return describe(spelling);
+  slots[slot] = name;
+  return name;
+}
+
+function hasBytes({ length, words }: KnownName, bytes: DataView, start: number): boolean {
+  const last = (length - 1) >> 2;
+  for (let i = 0; i < last; i++) if (bytes.getInt32(start + 4 * i, true) !== words[i]) return false;
+  // The shift drops the bytes that follow the name.
+  return (bytes.getInt32(start + 4 * last, true) ^ (words[last] as number)) << (8 * (-length & 3)) === 0;
+}
+
+function knownName(text: string): KnownName | undefined {
+  return text.length > maxLength ? undefined : known.get(text);
+}
+
+/** Only the parser uses the words, and its names are ASCII. */
+function encodeName(text: string): KnownName {
+  const { length } = text;
+  const padded = Buffer.from(`${text}\0\0\0`, 'latin1');
+  const words = Int32Array.from({ length: (length + 3) >> 2 }, (_, i) => padded.readInt32LE(4 * i));
+  const { lower, lineStart } = describe(text);
+  return { text, lower: interned(lower), lineStart: interned(lineStart), length, words };
+}
+
+function describe(text: string): FieldName {
+  return { text, lower: text.toLowerCase(), lineStart: `\r\n${text}: ` };
+}
