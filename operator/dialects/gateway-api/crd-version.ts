@@ -1,7 +1,7 @@
 // Reads which release of the Gateway API the cluster's CRDs come from. The meaning of some fields depends on it, so every
 // replica of the operator passes it to compile, as an internal object that users cannot write.
 
-import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Store } from '#operator/control/store.ts';
 import type { StartContext } from '#operator/extension.ts';
@@ -21,24 +21,24 @@ interface WatchDeps {
 const intervalMs = 30_000;
 const timeoutMs = 10_000;
 
-/** The annotation `bundle-version` of a CRD of the Gateway API, such as `httproutes`. */
-export async function readBundleVersion(
+export async function readCrdAnnotations(
   client: WatchDeps['client'],
-  plural: string,
+  name: string,
   signal: AbortSignal,
-): Promise<unknown> {
+): Promise<Mapping> {
   const crd = await client.request({
-    path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${plural}.${gatewayGroup}`,
+    path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
     accept: 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',
     signal,
   });
-  return mappingOf(mappingOf(mappingOf(crd)['metadata'])['annotations'])[`${gatewayGroup}/bundle-version`];
+  return mappingOf(mappingOf(mappingOf(crd)['metadata'])['annotations']);
 }
 
 /** The version of the CRD of HTTPRoute. Empty if that CRD is missing, has no version, or may not be read. */
 export async function readCrdVersion(client: WatchDeps['client']): Promise<string> {
   try {
-    const version = await readBundleVersion(client, 'httproutes', AbortSignal.timeout(timeoutMs));
+    const annotations = await readCrdAnnotations(client, `httproutes.${gatewayGroup}`, AbortSignal.timeout(timeoutMs));
+    const version = annotations[`${gatewayGroup}/bundle-version`];
     return typeof version === 'string' ? version : '';
   } catch (error) {
     if (error instanceof ApiError && (error.status === 403 || error.status === 404)) return '';

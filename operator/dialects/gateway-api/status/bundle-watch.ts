@@ -2,10 +2,10 @@
 // features of our classes, and for the fields of a Gateway's status.
 // Only the leader reads, and only their metadata. CRDs of any release are served as far as their fields are known.
 
-import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Fault } from '../compile/facts.ts';
+import { readCrdAnnotations } from '../crd-version.ts';
 import { gatewayKinds } from '#operator/dialects/gateway-api/kinds.ts';
 import { ApiError, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import { gatewayGroup } from '../resources/shared.ts';
@@ -77,12 +77,7 @@ export class BundleWatch {
   /** Null if the CRD is missing: older releases have fewer kinds. */
   private async readCrd(name: string, signal: AbortSignal): Promise<Crd | null> {
     try {
-      const response = await this.deps.client.request({
-        path: `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
-        accept: 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',
-        signal,
-      });
-      const annotations = mappingOf(mappingOf(mappingOf(response)['metadata'])['annotations']);
+      const annotations = await readCrdAnnotations(this.deps.client, name, signal);
       const version = annotations[`${gatewayGroup}/bundle-version`];
       const minor = typeof version === 'string' ? Number(/^v1\.(\d+)\./.exec(version)?.[1]) : NaN;
       return { name, version, minor, isExperimental: annotations[`${gatewayGroup}/channel`] === 'experimental' };
