@@ -67,7 +67,9 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
                   </div>
                 }
               >
-                {value.nodes.length === 0 && <p class="padded muted">No route matches.</p>}
+                {value.nodes.length === 0 && (
+                  <p class="padded muted">{q === '' ? 'No HTTP route leads here.' : 'No route matches.'}</p>
+                )}
                 {value.nodes.length > 0 && (
                   <TrafficGraphView graph={value} focus={focus} slowFirst={order === 'latency'} />
                 )}
