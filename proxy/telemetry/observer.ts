@@ -18,6 +18,9 @@ export function createObserver(
       for (const other of others) other.done(record);
       log?.add(record);
     },
+    packetDone(run) {
+      for (const other of others) other.packetDone?.(run);
+    },
   };
 }
 

@@ -8,6 +8,7 @@ import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
 import type { Packet } from '#proxy/pipeline/packet.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { RareWarning, type Warn } from '#proxy/pipeline/rare-warning.ts';
+import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import type { Client, PacketHooks, Refusal, Verdict } from './broker-types.ts';
 import { packetContext, type PacketFacts } from './packet-request.ts';
 import { splitShared } from '#proxy/common/primitives/mqtt-topics.ts';
@@ -31,10 +32,10 @@ const maxDiscardedBytes = 64 * 1024;
 const late = new ProxyError('DeadlineExceeded', `the pipeline took more than ${maxRunMs / 1000} s`);
 
 /** `warn` is called with the reason why a pipeline cannot decide, once a minute for each packet type. */
-export function packetHooks(slots: PacketSlots, warn?: Warn): PacketHooks {
+export function packetHooks(slots: PacketSlots, warn?: Warn, observer?: RequestObserver): PacketHooks {
   const [connect, publish, subscribe, unsubscribe, disconnect] = (
     ['Connect', 'Publish', 'Subscribe', 'Unsubscribe', 'Disconnect'] as const
-  ).map((type) => slots[type] && new PacketPipeline(slots[type], warn));
+  ).map((type) => slots[type] && new PacketPipeline(slots[type], warn, observer));
   return {
     ...(connect && {
       connect: (client, { password, will }) => connect.run(client, { type: 'Connect', password, topic: will?.topic }),
@@ -69,10 +70,12 @@ interface Run {
 class PacketPipeline {
   private readonly slot: Slot;
   private readonly warning: RareWarning;
+  private readonly observer: RequestObserver | undefined;
   private waitingBytes = 0;
 
-  constructor(slot: Slot, warn: Warn | undefined) {
+  constructor(slot: Slot, warn: Warn | undefined, observer: RequestObserver | undefined) {
     this.slot = slot;
+    this.observer = observer;
     this.warning = new RareWarning({ pipeline: slot.name }, warn);
   }
 
@@ -106,6 +109,18 @@ class PacketPipeline {
   private finish(ctx: Context, { pipeline, client }: Run, end: FlowEnd | undefined): Verdict {
     if (ctx.packet?.type === 'Connect' && ctx.packet.username !== '') client.username = ctx.packet.username;
     const status = end === 'passed' || end === 'ended' ? statusOf(ctx) : 500;
+    let durationMs = 0;
+    for (const step of ctx.steps) durationMs += step.durationMs;
+    this.observer?.packetDone?.({
+      pipeline: pipeline.name,
+      status,
+      error: null,
+      durationMs,
+      bytesIn: 0,
+      bytesOut: 0,
+      traces: ctx.traces,
+      upstreams: ctx.upstreamNotes ?? [],
+    });
     discard(ctx.close(ctx.aborted)?.body ?? null, () => {
       ctx.runDoneHooks();
       pipeline.release();

@@ -77,8 +77,14 @@ export interface RequestRecord {
   upstreams: readonly UpstreamNote[];
 }
 
+/** The part of a record that describes one run of a pipeline. For an MQTT packet, `status` stands for the verdict. */
+export type PipelineRun = Pick<
+  RequestRecord,
+  'pipeline' | 'status' | 'grpcStatus' | 'error' | 'durationMs' | 'bytesIn' | 'bytesOut' | 'traces' | 'upstreams'
+>;
+
 /** The upstream call whose response the client got, if any. The request's bytes are attributed to its pool. */
-export function answeringCall({ upstreams, status }: RequestRecord): UpstreamNote | null {
+export function answeringCall({ upstreams, status }: PipelineRun): UpstreamNote | null {
   const last = upstreams.at(-1);
   return last !== undefined && last.error === null && last.status === status ? last : null;
 }
@@ -90,4 +96,6 @@ export function lateError({ operations }: RequestRecord): string | undefined {
 
 export interface RequestObserver {
   done(record: RequestRecord): void;
+  /** An MQTT packet has run through a pipeline. Only the statistics count such runs. */
+  packetDone?(run: PipelineRun): void;
 }

@@ -111,8 +111,9 @@ function rowOf(id: string, { table, series }: TrafficSources, query: FullQuery):
   const kind = kindsOfUnits.get(id.slice(0, id.indexOf('/')));
   if (kind === undefined || !series.has(id)) return row;
   const totals = totalsOf(series, id);
-  // The series of a pipeline do not count the requests that pass it on their way to another pipeline.
-  if (row !== null) return kind === 'pipeline' && row.totals.requests > totals.requests ? row : { ...row, totals };
+  // The series count neither MQTT packets, nor the requests that pass a pipeline on their way to another pipeline.
+  if (row !== null)
+    return (kind === 'pipeline' || kind === 'pool') && row.totals.requests > totals.requests ? row : { ...row, totals };
   const history = query.history ? Array.from({ length: historySteps * columnCount }, () => 0) : [];
   return { kind, unit: id, part: '', pipeline: '', rates: [], totals, latency: [], codes: [], history };
 }

@@ -7,7 +7,12 @@ import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/erro
 import { isGrpcFailure } from '#proxy/protocols/exchange/grpc.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
-import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import {
+  answeringCall,
+  type PipelineRun,
+  type RequestObserver,
+  type RequestRecord,
+} from '#proxy/telemetry/metrics/record.ts';
 import type { HostTrafficTable } from './host-traffic.ts';
 import type { MeterTable } from './meter-table.ts';
 import type { TrafficMeter, Sample } from './meter.ts';
@@ -67,10 +72,21 @@ export class TrafficCounter implements RequestObserver {
     for (const note of record.upstreams) this.addToPool(note, record);
   }
 
-  private setOutcome(
-    { status, error, durationMs }: UpstreamNote | RequestRecord,
-    grpcStatus: number | undefined,
-  ): void {
+  packetDone(run: PipelineRun): void {
+    const { sample } = this;
+    sample.step = Math.floor(this.table.now());
+    this.setOutcome(run, undefined);
+    sample.bytesIn = sample.bytesOut = 0;
+    this.addToUnit('pipeline', run.pipeline, '');
+    const { errors, failures } = sample;
+    for (const trace of run.traces) {
+      if (endsWithResult(trace)) this.addToFilters(trace, errors, failures);
+      else this.addToFilters(trace, 0, 0);
+    }
+    for (const note of run.upstreams) this.addToPool(note, run);
+  }
+
+  private setOutcome({ status, error, durationMs }: UpstreamNote | PipelineRun, grpcStatus: number | undefined): void {
     const { sample } = this;
     const isFailure = status >= 500 || isGrpcFailure(grpcStatus) || (error !== null && isOurs(error, status));
     sample.code = status;
@@ -165,7 +181,7 @@ export class TrafficCounter implements RequestObserver {
     }
   }
 
-  private addToPool(note: UpstreamNote, record: RequestRecord): void {
+  private addToPool(note: UpstreamNote, record: PipelineRun): void {
     const { table, sample } = this;
     const hasAnswered = note === answeringCall(record);
     this.setOutcome(note, hasAnswered ? record.grpcStatus : undefined);
@@ -200,7 +216,7 @@ function isOurs(error: ProxyErrorCode, status: number): boolean {
 }
 
 /** A pool's name contains the name of its pipeline, which may run before or after the route's own pipeline. */
-function pipelineOf({ upstream }: UpstreamNote, { traces, pipeline }: RequestRecord): string {
+function pipelineOf({ upstream }: UpstreamNote, { traces, pipeline }: PipelineRun): string {
   const owns = ({ unit }: PipelineTrace): boolean => upstream.startsWith(`upstream${unit.slice('pipeline'.length)}/`);
   return traces.find(owns)?.unit ?? pipeline;
 }

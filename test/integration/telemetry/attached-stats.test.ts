@@ -1,5 +1,7 @@
-// Everything that runs for a request has statistics: attached Pipelines and Filters, GlobalFilters and BackendPolicies.
+// Everything that runs has statistics: attached Pipelines and Filters, GlobalFilters, BackendPolicies, and the
+// pipelines of a broker.
 
+import { connectAsync } from 'mqtt';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { allRights, type Rights } from '#operator/admin/console/access/viewer.ts';
 import type { ObjectDetail, TrafficGraph } from '#operator/admin/console/api.ts';
@@ -15,6 +17,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 
 const [port, securePort, ownPort] = [await reservePort(), await reservePort(), await reservePort()];
+const mqttPort = await reservePort();
 const origin = await startEchoUpstream('origin');
 const responding = (path: string, code: number) => ({ kind: 'Mock', rules: [{ match: { path }, code }] });
 const stamp = { name: 'stamp', kind: 'RequestAdaptor', header: { set: { 'X-Seen': '1' } } };
@@ -52,6 +55,13 @@ const world = await startWorld({
         beforePipeline: { filters: [stamp, { name: 'ban', ...responding('/banned', 451) }] },
       }),
       mock('page', 'page'),
+      object('MQTTProxy', 'devices', {
+        address: '127.0.0.1',
+        port: mqttPort,
+        anonymous: true,
+        rules: [{ when: { packetType: 'Publish' }, pipeline: 'readings' }],
+      }),
+      mock('readings', 'stored'),
     ),
   },
 });
@@ -63,6 +73,9 @@ afterAll(async () => {
 beforeAll(async () => {
   for (const path of ['/', '/', '/', '/closed', '/closed', '/broken']) await world.get(port, path, 'shop.test');
   for (const path of ['/', '/banned']) await world.get(ownPort, path);
+  const device = await connectAsync(`mqtt://127.0.0.1:${mqttPort}`, { protocolVersion: 5, reconnectPeriod: 0 }, false);
+  for (const reading of ['20', '21']) await device.publishAsync('heat', reading, { qos: 1 });
+  await device.endAsync();
 });
 
 async function top(...words: string[]): Promise<TopPage> {
@@ -78,6 +91,7 @@ it('counts each request once for each pipeline that it reached, and a status for
     'default/web:http': { 200: 3 },
     'edge#before': { passed: 1, 451: 1 },
     page: { 200: 1 },
+    readings: { 200: 2 },
   });
   expect(rows.find(({ name }) => name === 'doorman')?.totals).toMatchObject({ requests: 6, errors: 2 });
 });

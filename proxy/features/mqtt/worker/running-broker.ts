@@ -15,11 +15,13 @@ import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import { BrokerLog } from './broker-log.ts';
 
 export interface RunningDeps {
   readonly log: Log;
   readonly outbound: Outbound;
+  readonly observer?: RequestObserver;
   /** The value of --state-dir, or empty if it is not set. */
   readonly stateDir: string;
   readonly slot: (pipeline: string) => PipelineSlot<PipelineInstance>;
@@ -148,7 +150,7 @@ export class RunningBroker {
   private hooksOf({ pipelines, acl }: PreparedService): PacketHooks {
     const { object, deps } = this;
     const slots = Object.fromEntries(Object.entries(pipelines).map(([type, unit]) => [type, deps.slot(unit)]));
-    const hooks = packetHooks(slots, (fields, message) => deps.log.warn({ object, ...fields }, message));
+    const hooks = packetHooks(slots, (fields, message) => deps.log.warn({ object, ...fields }, message), deps.observer);
     return acl?.guard(hooks) ?? hooks;
   }
 
