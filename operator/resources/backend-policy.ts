@@ -59,6 +59,14 @@ export const backendSettingsSchema = z.strictObject({
     .optional(),
 });
 
+/**
+ * The result of merging valid policies. It must accept every such combination, so it has no limit that only a sum can exceed.
+ * Headers are the only map, and a list always comes from a single policy.
+ */
+export const mergedSettingsSchema = backendSettingsSchema.extend({
+  healthCheck: healthCheckSchema.extend({ headers: z.record(z.string(), z.string()).default({}) }).optional(),
+});
+
 export type BackendSettings = z.infer<typeof backendSettingsSchema>;
 export type SettingName = keyof BackendSettings;
 export const settingNames = backendSettingsSchema.keyof().options;

@@ -1,4 +1,4 @@
-// Puts the settings of BackendPolicies into a pool, before upstreams.ts compiles the pool as usual. What the pool states
+// Puts the settings of BackendPolicies into a pool, before upstreams.ts compiles the pool as usual. A setting of the pool
 // itself wins over all policies. The upstream unit keeps a note of where each setting came from, for `explain` and status.
 
 import type { PersistenceContent } from '#proxy/common/contract/units/session-persistence.ts';
@@ -6,6 +6,7 @@ import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import type { Pool } from '#proxy/filters/schemas.ts';
 import { type SettingName, settingNames } from '#operator/resources/backend-policy.ts';
+import { titleOf } from '#operator/resources/object.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import { digest, type Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
@@ -37,7 +38,7 @@ interface PoolSettings {
 export interface AppliedPolicies extends PoolSettings {
   /** The fields that the pool has from BackendPolicies. */
   readonly inherited: Mapping;
-  /** All effective settings that an object states. */
+  /** All effective settings, each with the object that configures it. */
   readonly fields: readonly ConfiguredField[];
   readonly sources: readonly Source[];
 }
@@ -94,7 +95,7 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
   };
 }
 
-/** A Pipeline is shared by all of its routes, so only its Services have a say, and only in its own namespace. */
+/** A Pipeline is shared by all of its routes, so it only gets the policies of its Services, and only those in its own namespace. */
 function scopeOfPool(read: Reader, { pool: { service }, origin: { namespace } }: OwnPool): BackendScope {
   if (service === undefined || (service.namespace || namespace) !== namespace) return { targets: [] };
   return { targets: targetsWithPolicies(read, () => serviceTargets(read, service, namespace)) };
@@ -104,7 +105,7 @@ function isResilience(name: SettingName): name is keyof typeof resilienceKinds {
   return name in resilienceKinds;
 }
 
-/** What a pool states itself, under the names that a BackendPolicy has. */
+/** The pool's own settings, under the names that a BackendPolicy has. */
 function configuredBy({ pool, policies, filter }: OwnPool, defaults: readonly SettingName[]): Mapping {
   const { healthCheck, ...loadBalance } = pool.loadBalance;
   const configured: Record<string, unknown> = {
@@ -134,7 +135,7 @@ function withCodes(policy: ResiliencePolicy, { pool }: OwnPool): ResiliencePolic
 }
 
 /**
- * Adds the note to an upstream unit. Its inputs cover the policies, so that their status can wait for the proxies.
+ * Records in an upstream unit where each setting came from. The unit's inputs cover the policies, so that their status can wait for the proxies.
  * `ineffective` has the paths of the settings that were left out of the unit.
  */
 export function withPolicyNote(
@@ -143,15 +144,19 @@ export function withPolicyNote(
   ineffective: readonly string[],
 ): CompiledUnit {
   const { sources } = applied;
-  const fields = applied.fields.filter(({ path }) => !ineffective.includes(path.join('.')));
+  const fields = applied.fields.filter(({ path }) => !ineffective.some((left) => `${path.join('.')}.`.startsWith(`${left}.`)));
   const policies = sources.map(({ origin }) => origin);
   return { ...made, inputs: digest([made.inputs, sources]), settings: { policies, fields } };
 }
 
-/** Whether the setting at a path such as `loadBalance.slowStart` comes from a policy. */
-export function isInherited({ fields }: AppliedPolicies, path: string): boolean {
+/**
+ * The titles of the policies that contribute to the setting at a path such as `healthCheck.method`. Each field of
+ * `loadBalance` counts as a setting of its own.
+ */
+export function policiesBehind({ fields }: AppliedPolicies, path: string): string[] {
   const [name, inner] = path.split('.');
   const isPart = ({ path: steps }: ConfiguredField): boolean =>
     steps[0] === name && (name !== 'loadBalance' || steps[1] === inner);
-  return fields.some((field) => field.from.kind === 'BackendPolicy' && isPart(field));
+  const inherited = fields.filter((field) => field.from.kind === 'BackendPolicy' && isPart(field));
+  return [...new Set(inherited.map(({ from }) => titleOf(from)))];
 }

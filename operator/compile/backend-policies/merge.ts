@@ -7,7 +7,7 @@
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { type BackendSettings, backendSettingsSchema, type SettingName } from '#operator/resources/backend-policy.ts';
+import { type BackendSettings, mergedSettingsSchema, type SettingName } from '#operator/resources/backend-policy.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Source } from '../engine/emit.ts';
 import { type CellKind, type InputKind, levels, type Reader } from '../engine/graph.ts';
@@ -92,14 +92,19 @@ const mergedCell: CellKind<MergedPolicies> = {
       fields = [...kept, ...policy.fields];
     }
     // Each field was valid in its policy, and a mapping's required fields come from the policy that began the mapping.
-    const settings = backendSettingsSchema.parse(mappingFrom(fields));
+    const settings = mergedSettingsSchema.parse(mappingFrom(fields));
     return { settings, fields, sources: [...new Set(policies.map(({ source }) => source))] };
   },
 };
 
 /** Whether `policy` replaces or removes a field of a weaker policy. */
 export function overrides({ fields, unset }: AttachedPolicy, { path }: ConfiguredField): boolean {
-  return unset.some((name) => name === path[0]) || fields.some((field) => sameValue(field.path, path));
+  return unset.some((name) => name === path[0]) || fields.some((field) => isSameField(field.path, path));
+}
+
+/** The names of headers are equal in any letter case. No two fields of the schema differ in letter case alone. */
+function isSameField(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((step, at) => step.toLowerCase() === b[at]?.toLowerCase());
 }
 
 /** Splits mappings into their fields. A list is one value. */

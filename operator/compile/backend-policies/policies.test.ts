@@ -100,6 +100,33 @@ describe('the most specific policy', () => {
   });
 });
 
+describe('policies that are each valid', () => {
+  const merged = (weaker: Fields, stronger: Fields) =>
+    compiled([web(), policy('a', ourClass, { healthCheck: weaker }), policy('b', app, { healthCheck: stronger })]);
+  const headersOf = (compiler: Compiler) => contentsOf(compiler)[0]?.health?.probes[0]?.headers ?? {};
+
+  it('may together have more headers than one policy may have', () => {
+    const many = (prefix: string) => Object.fromEntries(Array.from({ length: 64 }, (_, at) => [prefix + at, 'v']));
+    expect(Object.keys(headersOf(merged({ headers: many('A') }, { headers: many('B') })))).toHaveLength(128);
+  });
+
+  it('override a header in any letter case', () => {
+    expect(headersOf(merged({ headers: { Host: 'a' } }, { headers: { host: 'b' } }))).toEqual({ host: 'b' });
+  });
+
+  it('give the route a warning if together they cannot work, and are not listed as effective', () => {
+    const compiler = merged({ method: 'HEAD' }, { match: { body: { value: 'ok' } } });
+    expect([...compiler.diagnostics()].flatMap(([, all]) => all)).toMatchObject([
+      {
+        code: 'PoolSettingIgnored',
+        object: { kind: 'Ingress' },
+        message: expect.stringMatching(/default\/a and .*default\/b.*servers are not checked/),
+      },
+    ]);
+    expect(effectiveSettings(compiler.units(), upstreamsOf(compiler)[0]?.name ?? '').map(({ field }) => field)).toEqual([]);
+  });
+});
+
 describe('what a route, an Ingress or a pool states', () => {
   const all = policy('all', app, {
     timeout: '7s',

@@ -8,12 +8,13 @@ import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import {
   type AppliedPolicies,
   applyPolicies,
   type BackendScope,
-  isInherited,
+  policiesBehind,
   withPolicyNote,
 } from '../backend-policies/apply.ts';
 import { balancingOf, type Warn } from './balancing.ts';
@@ -228,9 +229,11 @@ function upstreamOf(
   const ineffective: string[] = [];
   const warn: Warn = (path, message) => {
     ineffective.push(path);
-    // A BackendPolicy gets the warnings about its settings itself.
-    if (applied !== null && isInherited(applied, path)) return;
-    found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, message));
+    // A BackendPolicy gets the warnings about its settings itself, but a fault may only appear when policies are merged.
+    const policies = applied === null ? [] : policiesBehind(applied, path);
+    if (policies.length === 1) return;
+    const origin = policies.length === 0 ? '' : `in the merged \`${path}\` of ${someOf(policies, 4).join(' and ')}, `;
+    found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, origin + message));
   };
   if (pool.memoryCache !== undefined) for (const warning of cacheWarnings(pool.memoryCache)) warn(...warning);
   const content: UpstreamContent = {
@@ -253,6 +256,9 @@ function upstreamOf(
     ...(use.redirects ? { redirects: use.redirects } : {}),
     tls: around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values),
   };
+  // One faulty field switches the whole setting off.
+  if (content.health === undefined) ineffective.push('healthCheck');
+  if (content.sticky === undefined && content.sessionHeader === undefined) ineffective.push('loadBalance.stickySession');
   return { content, found, ineffective };
 }
 
