@@ -42,4 +42,9 @@ describe('a ServiceMesh', () => {
   ])('%#: gets the verdict %s', async (expected, after) => {
     expect(await verdict(mesh(), after)).toBe(expected);
   });
+
+  it('is judged when its errors are corrected', async () => {
+    const open = mesh(grant({ from: ['*'] }), { mtls: { mode: 'disable' } });
+    expect(await verdict(mesh({ tenant: 'Not valid' }), open)).toBe('other-protection');
+  });
 });

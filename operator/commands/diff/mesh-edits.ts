@@ -31,8 +31,9 @@ export function meshEdits(before: State, after: State): { changes: Change[]; und
     if (now === undefined || now === null) {
       const fate = now === null ? 'has errors' : 'is no longer served';
       undecided.push(`${title} ${fate}, so its services lose their rules`);
-    } else if (old !== null) {
-      const change = changeOf(meshDifferences(old, now), { example: title });
+    } else {
+      // A ServiceMesh with errors had no effect, so correcting it is judged like adding it.
+      const change = changeOf(meshDifferences(old ?? undefined, now), { example: title });
       if (change !== null) changes.push(change);
     }
   }
