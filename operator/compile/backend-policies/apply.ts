@@ -144,7 +144,9 @@ export function withPolicyNote(
   ineffective: readonly string[],
 ): CompiledUnit {
   const { sources } = applied;
-  const fields = applied.fields.filter(({ path }) => !ineffective.some((left) => `${path.join('.')}.`.startsWith(`${left}.`)));
+  const fields = applied.fields.filter(
+    ({ path }) => !ineffective.some((left) => `${path.join('.')}.`.startsWith(`${left}.`)),
+  );
   const policies = sources.map(({ origin }) => origin);
   return { ...made, inputs: digest([made.inputs, sources]), settings: { policies, fields } };
 }

@@ -123,7 +123,9 @@ describe('policies that are each valid', () => {
         message: expect.stringMatching(/default\/a and .*default\/b.*servers are not checked/),
       },
     ]);
-    expect(effectiveSettings(compiler.units(), upstreamsOf(compiler)[0]?.name ?? '').map(({ field }) => field)).toEqual([]);
+    expect(effectiveSettings(compiler.units(), upstreamsOf(compiler)[0]?.name ?? '').map(({ field }) => field)).toEqual(
+      [],
+    );
   });
 });
 

@@ -258,7 +258,8 @@ function upstreamOf(
   };
   // One faulty field switches the whole setting off.
   if (content.health === undefined) ineffective.push('healthCheck');
-  if (content.sticky === undefined && content.sessionHeader === undefined) ineffective.push('loadBalance.stickySession');
+  if (content.sticky === undefined && content.sessionHeader === undefined)
+    ineffective.push('loadBalance.stickySession');
   return { content, found, ineffective };
 }
 

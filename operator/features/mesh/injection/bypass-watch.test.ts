@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { logTo } from '#proxy/common/process/log.ts';
+import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
 import { asYaml, podManifests, serviceManifests } from '#test/support/fixtures/mesh-manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { BypassWatch } from './bypass-watch.ts';
@@ -43,4 +44,23 @@ it.each([
   [['10.0.0.0/8', 'fd00:2::/64'], ['Pod shop/stock-1 has the address fd00:1::1']],
 ])('with the networks %j, warns of %j', async (networks, texts) => {
   expect(await warningsOf(null, networks)).toEqual(texts.map((text) => expect.stringContaining(text)));
+});
+
+it('has no sample for Cilium while its settings cannot be read', async () => {
+  let status = 403;
+  const metrics = createMetrics(logTo(() => undefined));
+  using watch = new BypassWatch({
+    client: { request: () => Promise.reject(new ApiError(status, {})) },
+    store: { list: () => [] },
+    networks: [],
+    metrics,
+    log: logTo(() => undefined),
+  });
+  const samples = async () => {
+    await watch.check();
+    return (await metrics.render()).match(/cause=.*/g);
+  };
+  expect(await samples()).toEqual(['cause="networks"} 0']);
+  status = 404;
+  expect(await samples()).toEqual(['cause="networks"} 0', 'cause="cilium"} 0']);
 });

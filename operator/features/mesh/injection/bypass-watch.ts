@@ -1,5 +1,5 @@
 // Finds settings of the cluster under which connections silently bypass their sidecars, or the routes of the mesh. Nothing
-// fails in these cases, so the operator says it in its log, in a metric, and to whoever creates a Pod.
+// fails in these cases, so the operator reports them in its log, in a metric, and as a warning when a Pod is created.
 
 import { z } from 'zod';
 import type { Store } from '#operator/control/store.ts';
@@ -12,6 +12,8 @@ import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 const ciliumNamespaces = ['kube-system', 'cilium', 'cilium-system'];
 const intervalMs = 300_000;
 
+type Cause = 'cilium' | 'networks';
+
 interface BypassDeps {
   readonly client: Pick<ApiClient, 'request'>;
   readonly store: Pick<Store, 'list'>;
@@ -23,7 +25,8 @@ interface BypassDeps {
 
 export class BypassWatch implements Disposable {
   private readonly deps: BypassDeps;
-  private readonly found: Record<'cilium' | 'networks', string | null> = { cilium: null, networks: null };
+  /** The warning for each cause, or null if there is none. A cause is absent until it could be checked. */
+  private readonly found = new Map<Cause, string | null>();
   private readonly ended = new AbortController();
   private readonly timer = setInterval(() => void this.check(), intervalMs).unref();
 
@@ -34,12 +37,12 @@ export class BypassWatch implements Disposable {
         name: 'easegress_operator_mesh_bypassed',
         help: '1 if a setting of the cluster lets connections bypass the mesh.',
       },
-      () => Object.entries(this.found).map(([cause, text]): Sample => [{ cause }, text === null ? 0 : 1]),
+      () => [...this.found].map(([cause, text]): Sample => [{ cause }, text === null ? 0 : 1]),
     );
   }
 
   get warnings(): string[] {
-    return Object.values(this.found).filter((text) => text !== null);
+    return [...this.found.values()].filter((text) => text !== null);
   }
 
   /** Never rejects. */
@@ -59,9 +62,9 @@ export class BypassWatch implements Disposable {
     this.ended.abort();
   }
 
-  private note(cause: keyof BypassWatch['found'], reason: string | null): void {
-    if (reason !== null && this.found[cause] === null) this.deps.log.warn({ reason }, 'connections bypass the mesh');
-    this.found[cause] = reason;
+  private note(cause: Cause, reason: string | null): void {
+    if (reason !== null && !this.found.get(cause)) this.deps.log.warn({ reason }, 'connections bypass the mesh');
+    this.found.set(cause, reason);
   }
 
   private async readCilium(namespace: string): Promise<Readonly<Record<string, string>>> {
