@@ -1,7 +1,9 @@
 // The filters of a Gateway's listener, which run before a route is chosen (GEP-5224), on a port that others share.
 
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
-import type { IncomingMessage } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { diffCommand } from '#operator/commands/diff/diff.ts';
 import { explainRequest } from '#proxy/runtime/explain/explain.ts';
@@ -71,6 +73,7 @@ function objects(guard: Fields[] = [auth()]): Fields[] {
       listener('red.test', extension('blue'), extension('red')),
       listener('blue.test', extension('red'), extension('blue')),
       listener('moved.test', extension('moves'), extension('stamps')),
+      listener('stored.test', extension('cache')),
       listener('lost.test', auth('missing')),
     ),
     gateway('other', { name: 'http', protocol: 'HTTP', port }),
@@ -85,6 +88,7 @@ function objects(guard: Fields[] = [auth()]): Fields[] {
     route('red.test', [ofTenant('red'), ofTenant('blue')]),
     route('blue.test', [ofTenant('red'), ofTenant('blue')]),
     route('moved.test', [rule('old', { path: { value: '/old' } }), rule('new', { path: { value: '/new/page' } })]),
+    route('stored.test', [ofTenant('red'), ofTenant('blue')]),
     route('lost.test', [rule('lost')]),
     route('team.test', [rule('team')], { kind: 'ListenerSet', name: 'team' }),
     route('other.shop.test', [rule('other', { path: { value: '/other' } })], { name: 'other' }),
@@ -93,6 +97,7 @@ function objects(guard: Fields[] = [auth()]): Fields[] {
     setsTenant('blue'),
     object('Filter', 'moves', { kind: 'RequestAdaptor', host: 'a.shop.test', path: { addPrefix: '/new' } }),
     object('Filter', 'stamps', { kind: 'ResponseAdaptor', finalHeader: { set: { 'X-Stamp': 'listener' } } }),
+    object('Filter', 'cache', { kind: 'Cache', memoryCache: { expiration: '1m', codes: [200] } }),
     proxying('cached', appPort, cached),
     ...service('app', appPort),
     ...service('auth', authPort),
@@ -106,7 +111,7 @@ beforeAll(async () => {
     const tenant = request.headers.authorization;
     response.writeHead(tenant === undefined ? 401 : 200, { 'X-Tenant': tenant ?? '' }).end('verdict');
   });
-  const app = await serveLocally((request, response) => {
+  const app = createServer((request, response) => {
     const { url, headers } = request;
     const seen = {
       rule: headers['x-rule'],
@@ -118,7 +123,13 @@ beforeAll(async () => {
     let body = '';
     request.on('data', (data) => (body += data)).on('end', () => response.end(JSON.stringify({ ...seen, body })));
   });
-  [authPort, appPort, port] = [resources.use(server).port, resources.use(app).port, await reservePort()];
+  app.on('upgrade', (_, socket) => {
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
+    socket.on('error', () => socket.destroy()).pipe(socket);
+  });
+  [authPort, appPort, port] = [resources.use(server).port, await reservePort(), await reservePort()];
+  await once(app.listen(appPort, '127.0.0.1'), 'listening');
+  resources.defer(() => app.close().closeAllConnections());
   const operatorFlags = { 'ingress-ports': `${port},${await reservePort()}` };
   world = resources.use(await startWorld({ manifests: { 'all.yaml': manifest(...objects()) }, operatorFlags }));
 });
@@ -191,6 +202,25 @@ describe("a listener's filters", () => {
     const before = served;
     for (const tenant of ['red', 'blue']) await seen('cached.shop.test', '/', `Authorization: ${tenant}`);
     expect([served - before, await seen('cached.shop.test', '/')]).toEqual([2, 401]);
+  });
+
+  it('may cache, for each route apart', async () => {
+    const before = served;
+    for (const tenant of ['red', 'blue', 'red']) {
+      expect(await seen('stored.test', '/', `X-Tenant: ${tenant}`)).toMatchObject({ rule: tenant });
+    }
+    expect(served - before).toBe(2);
+  });
+
+  it('run before a WebSocket opens', async () => {
+    const upgrade = ['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: eA=='];
+    const head = ['GET / HTTP/1.1', 'Host: a.shop.test', ...upgrade];
+    const socket = connect(port, '127.0.0.1');
+    const reply = async (sent: string) => String((socket.write(sent), await once(socket, 'data'))[0]);
+    expect(await reply([...head, 'Authorization: red', '', ''].join('\r\n'))).toMatch(/^HTTP\/1.1 101/);
+    expect(await reply('frame')).toBe('frame');
+    socket.destroy();
+    expect((await world.ask(port, [...head, '', ''].join('\r\n'))).status).toBe(401);
   });
 
   it('close their listener while a reference is unresolved', async () => {

@@ -301,6 +301,17 @@ describe('with strict tenancy, a shared listener', () => {
     expect(made.findings()).toEqual(has ? [] : ['HostNotGranted spec.listeners[0].hostname']);
   });
 
+  it.each([
+    ['a.test', ['a.test']],
+    ['held.test', []],
+    ['*.test', []],
+    [undefined, []],
+  ])('for %s runs its filters for requests without a route on the hosts %j', (hostname, hostnames) => {
+    const ingress = rawObject('Ingress', 'i', { rules: [{ host: 'held.test', http: { paths } }] }, theirs);
+    const made = world([ingress, { ...gateway([{ ...filtered(externalAuth()), hostname }]), createdAt: '2021' }], strict);
+    expect(made.content('owner/Gateway/default/web/filters/http')).toMatchObject({ listenerFilters: { hostnames } });
+  });
+
   it('may use the hostname of an older route that refers to its Gateway', () => {
     const spec = { parentRefs: [{ name: 'web', namespace: 'default' }], hostnames: ['a.test'] };
     expect(world([secret(), rawObject('HTTPRoute', 'r', spec, theirs), web('a.test')], strict).listeners()).toEqual([
