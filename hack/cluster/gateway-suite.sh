@@ -4,12 +4,14 @@
 # about four minutes.
 set -euo pipefail
 . "$(dirname "$0")/build-suite.sh"
-cd "$(dirname "$0")/tools/gateway-api"
+cd "$(dirname "$0")/tools/gateway-suite"
 
+# The suite needs Go 1.27. An older Go downloads that release as a module.
+toolchain=auto
 module=sigs.k8s.io/gateway-api
 build() {
   nice go test -c -vet=off "${flags[@]}" -o "$1/conformance" "$module/conformance"
-  nice go build "${flags[@]}" -o "$1/" "$module/conformance/echo-basic"
+  nice go build "${flags[@]}" -o "$1/" "$module-conformance-images/echo-basic"
   cp -R "$(go list -m -f '{{.Dir}}' "$module")/config/crd" "$1/crds"
   # Go keeps its modules read-only.
   chmod -R u+w "$1/crds"

@@ -213,7 +213,12 @@ describe("a listener's filters", () => {
   });
 
   it('run before a WebSocket opens', async () => {
-    const upgrade = ['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: eA=='];
+    const upgrade = [
+      'Connection: Upgrade',
+      'Upgrade: websocket',
+      'Sec-WebSocket-Version: 13',
+      'Sec-WebSocket-Key: eA==',
+    ];
     const head = ['GET / HTTP/1.1', 'Host: a.shop.test', ...upgrade];
     const socket = connect(port, '127.0.0.1');
     const reply = async (sent: string) => String((socket.write(sent), await once(socket, 'data'))[0]);

@@ -1,19 +1,20 @@
 // The Gateway API's own conformance suite (hack/cluster/gateway-suite.sh), against a second release that has
-// `gatewayAPI.enabled`. The suite tests every feature that the GatewayClass lists in its status, with its default timeouts.
-// Its report and its output are saved in `.reports/`.
+// `gatewayAPI.enabled`. The suite tests every feature that the GatewayClass lists in its status, with its default timeouts
+// except for cleaning up. Its report and its output are saved in `.reports/`.
 
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it, vi } from 'vitest';
 import { load } from 'js-yaml';
 import { importImages, makeImage } from '#hack/cluster/images.ts';
 import { build } from '#proxy/common/process/build.ts';
-import { clusterPrograms } from '#test/support/kubernetes/api-server.ts';
+import { manifest } from '#test/support/fixtures/manifests.ts';
+import { gatewayObject } from '#test/support/fixtures/stream-manifests.ts';
 import { chartFolder } from '#test/support/kubernetes/chart.ts';
-import { command } from '#test/support/kubernetes/cluster.ts';
+import { askAt, command } from '#test/support/kubernetes/cluster.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
@@ -59,7 +60,7 @@ let profiles: readonly { readonly name: string; readonly core: Results; readonly
 beforeAll(async () => {
   const suite = (await run(join(root, 'hack', 'cluster', 'gateway-suite.sh'))).stdout.trim();
   await importTestImages(suite);
-  // Retries are only in the experimental channel.
+  // The class lists features that are only in the experimental channel.
   await command('kubectl', ['apply', '--server-side', '-k', join(suite, 'crds', 'experimental')]);
   await command('kubectl', ['create', 'namespace', suiteNamespace]);
   const values = `--set=${chartValues.join(',')}`;
@@ -75,7 +76,7 @@ beforeAll(async () => {
   });
   console.log(report);
   ({ profiles } = load(report) as { profiles: typeof profiles });
-}, 25 * minutes);
+}, 35 * minutes);
 
 afterAll(async () => {
   await command('helm', ['uninstall', 'suite', '-n', namespace, '--ignore-not-found']);
@@ -84,18 +85,12 @@ afterAll(async () => {
 
 /** Imports the images under the names that the suite's manifests use. */
 async function importTestImages(suite: string): Promise<void> {
-  const echo = join(suite, 'echo-basic');
-  const programs = {
-    'gateway-api/echo-basic:v1.5.1': echo,
-    'gateway-api/echo-basic:v1.6.0-dev.2': echo,
-    'gateway-api/echo-basic:v1.6.0-dev.3': echo,
-    'coredns/coredns:v1.12.2': join(await clusterPrograms('coredns'), 'coredns'),
-  };
   const dir = await mkdtemp(join(tmpdir(), 'easegress-gateway-api-'));
   try {
-    for (const [name, program] of Object.entries(programs)) {
+    for (const version of ['v0.1.0', 'v0.2.0']) {
       const archive = join(dir, 'image.tar');
-      await makeImage(archive, `registry.k8s.io/${name}`, { files: { '/app': program }, entry: ['/app'] });
+      const name = `registry.k8s.io/gateway-api/conformance/echo-basic:${version}`;
+      await makeImage(archive, name, { files: { '/app': join(suite, 'echo-basic') }, entry: ['/app'] });
       await importImages([archive]);
     }
   } finally {
@@ -108,8 +103,11 @@ function runSuite(program: string, further: readonly string[]): Promise<string> 
   const flags = [
     '-test.run=^TestConformance$',
     '-test.v',
-    '-test.parallel=8',
-    '-test.timeout=20m',
+    // The ReferenceGrant of ListenerSetReferenceGrant permits references that two other cases expect to be refused.
+    '-disable-parallel-tests',
+    // A case waits for the deletion of its namespaces, which only Kubernetes takes part in.
+    '-timeout-config-overrides=DeleteTimeout:120',
+    '-test.timeout=30m',
     `-kubeconfig=${inject('cluster').kubeconfig}`,
     '-gateway-class=suite-separate',
     ...further,
@@ -121,11 +119,11 @@ function runSuite(program: string, further: readonly string[]): Promise<string> 
 
 describe("the Gateway API's conformance suite", () => {
   it.each([
-    ['GATEWAY-HTTP', 36],
-    ['GATEWAY-GRPC', 14],
-    ['GATEWAY-TLS', 19],
-    ['GATEWAY-TCP', 18],
-    ['GATEWAY-UDP', 19],
+    ['GATEWAY-HTTP', 40],
+    ['GATEWAY-GRPC', 17],
+    ['GATEWAY-TLS', 21],
+    ['GATEWAY-TCP', 20],
+    ['GATEWAY-UDP', 21],
   ])('passes the core of %s, %i cases, and its extended cases', (profile, count) => {
     const { core, extended } = profiles.find(({ name }) => name === profile) ?? {};
     expect(extended).toMatchObject({ result: 'success', statistics: { Failed: 0, Skipped: 0 } });
@@ -142,3 +140,35 @@ describe("the Gateway API's conformance suite", () => {
     expect([output.match(/--- FAIL: \S+/g), /^PASS$/m.test(output)]).toEqual([null, true]);
   });
 });
+
+// The suite has no cases for these two features.
+it(
+  'serves a listener with filters on a cluster IP, and reports the routability',
+  async () => {
+    // The suite's backend responds to /status/401 with 401, so the path of a request decides whether it is admitted.
+    const http = { path: '/status', allowedResponseHeaders: ['X-User'] };
+    const externalAuth = { protocol: 'HTTP', backendRef: { name: 'infra-backend-v2', port: 8080 }, http };
+    const filters = { requests: [{ type: 'ExternalAuth', externalAuth }] };
+    const metadata = { name: 'guarded', namespace: suiteNamespace };
+    const gateway = gatewayObject('Gateway', metadata, {
+      gatewayClassName: 'suite-separate',
+      addresses: [{ type: 'IPAddress', routability: 'Cluster' }],
+      listeners: [{ name: 'http', protocol: 'HTTP', port: 80, filters }],
+    });
+    const rules = [{ backendRefs: [{ name: 'infra-backend-v1', port: 8080 }] }];
+    const route = gatewayObject('HTTPRoute', metadata, { parentRefs: [{ name: 'guarded' }], rules });
+    await command('kubectl', ['apply', '-f', '-'], `---\n${manifest(gateway, route)}`);
+    const named = ['-n', suiteNamespace, 'gateway/guarded'];
+    for (const type of ['AddressesAssigned', 'Programmed']) {
+      await command('kubectl', ['wait', `--for=condition=${type}`, '--timeout=60s', ...named]);
+    }
+    const reported = await command('kubectl', ['get', ...named, '-o=jsonpath={.status.addresses[*]}']);
+    const { value: address, ...others } = JSON.parse(reported) as { value: string };
+    expect(others).toEqual({ type: 'IPAddress', routability: 'Cluster' });
+    const admitted = async () =>
+      expect((await askAt(address, 'guarded.test', '/200')).body).toContain('infra-backend-v1');
+    await vi.waitFor(admitted, { timeout: minutes, interval: 500 });
+    expect((await askAt(address, 'guarded.test', '/401')).status).toBe(401);
+  },
+  3 * minutes,
+);

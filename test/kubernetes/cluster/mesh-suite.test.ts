@@ -46,7 +46,7 @@ it('passes all cases of MESH-HTTP and MESH-GRPC', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'easegress-mesh-echo-'));
   const archive = join(folder.path, 'image.tar');
   const image = { files: { '/bin/server': echo, '/bin/client': echo }, entry: ['/bin/server'], env: ['PATH=/bin'] };
-  await makeImage(archive, 'registry.k8s.io/gateway-api/echo-advanced:v1.5.1', image);
+  await makeImage(archive, 'registry.k8s.io/gateway-api/conformance/echo-advanced:v0.1.0', image);
   await importImages([archive]);
   await command('kubectl', ['apply', '--server-side', '-k', join(suite, 'crds', 'experimental')]);
   await untilReplaced(inject('cluster').namespace, 'app.kubernetes.io/component=operator', () =>

@@ -308,7 +308,10 @@ describe('with strict tenancy, a shared listener', () => {
     [undefined, []],
   ])('for %s runs its filters for requests without a route on the hosts %j', (hostname, hostnames) => {
     const ingress = rawObject('Ingress', 'i', { rules: [{ host: 'held.test', http: { paths } }] }, theirs);
-    const made = world([ingress, { ...gateway([{ ...filtered(externalAuth()), hostname }]), createdAt: '2021' }], strict);
+    const made = world(
+      [ingress, { ...gateway([{ ...filtered(externalAuth()), hostname }]), createdAt: '2021' }],
+      strict,
+    );
     expect(made.content('owner/Gateway/default/web/filters/http')).toMatchObject({ listenerFilters: { hostnames } });
   });
 
