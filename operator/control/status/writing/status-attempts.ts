@@ -67,6 +67,7 @@ interface Track {
   overwrittenSince: number | null;
   overwritten: number;
   written: unknown;
+  lastWriteEnded: number;
   /** The API server's response, kept until the source has seen that version. */
   answer: Observed | null;
 }
@@ -147,6 +148,7 @@ export class StatusAttempts {
       },
       termWait: (missing) => this.termGraceMs(missing),
       wait: (ms, reason) => this.wait(track, ms, reason),
+      waitAfterWrite: (ms) => Math.max(0, track.lastWriteEnded + ms - this.options.clock.now()),
       awaitProxies: (awaiting) => void (awaiting ? this.awaiting.add(key) : this.awaiting.delete(key)),
     };
   }
@@ -261,6 +263,8 @@ export class StatusAttempts {
         }
         if (error instanceof ApiError) failed?.(error);
         throw error;
+      } finally {
+        track.lastWriteEnded = clock.now();
       }
     };
     return { kind: 'write', run: () => this.options.observer?.writing(looked.key, run) ?? run() };
@@ -303,6 +307,7 @@ function newTrack(): Track {
     overwrittenSince: null,
     overwritten: 0,
     written: null,
+    lastWriteEnded: Number.NEGATIVE_INFINITY,
     answer: null,
   };
 }

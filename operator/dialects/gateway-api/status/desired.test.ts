@@ -55,10 +55,27 @@ async function running(objects: readonly RawObject[], before: Record<string, Map
 async function change(world: WriterWorld, ...objects: readonly RawObject[]): Promise<void> {
   world.put(...objects);
   world.ack();
-  await world.settle();
+  // A Gateway's status is written at most once a second.
+  await world.settle(1000);
 }
 
 describe('the status of Gateway API objects', () => {
+  it('of a Gateway is written at most once a second while routes are attached, and ends with the right count', async () => {
+    using world = await running(all);
+    const counts = () => world.sent.filter(({ path }) => path.includes('/gateways/')).length;
+    await world.settle(1000);
+    const before = counts();
+    for (let added = 0; added < 25; added++) {
+      world.put({ ...route(), name: `more-${added}` });
+      world.ack();
+      await world.settle(100);
+      if (added === 0) expect(listeners(world)).toMatchObject([{ attachedRoutes: 2 }]);
+    }
+    expect(counts() - before).toBe(3);
+    await world.settle(1000);
+    expect([counts() - before, listeners(world)]).toMatchObject([4, [{ attachedRoutes: 26 }]]);
+  });
+
   it('is written once for each object, and not again after a restart', async () => {
     using world = await running([...all, policy]);
     expect(lines(world.statusOf(keys.gateway))).toEqual(served);
@@ -244,7 +261,7 @@ describe('the status of a Gateway', () => {
     await world.settle(term);
     expect(lines(world.statusOf(keys.gateway))).toContain('Programmed=False Pending 1');
     world.ack();
-    await world.settle();
+    await world.settle(1000);
     expect(lines(world.statusOf(keys.gateway))).toEqual(served);
   });
 

@@ -8,6 +8,10 @@ import { BundleWatch } from './bundle-watch.ts';
 import { gatewayApiWrite, type GatewayApiOptions } from './desired.ts';
 import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/control/status/writing/kind-writer.ts';
 
+/** The status of these kinds changes with each route that is attached or removed, so it is written at intervals. */
+const countsRoutes: ReadonlySet<string> = new Set(['Gateway', 'ListenerSet']);
+const countIntervalMs = 1000;
+
 export function gatewayWriter(deps: WriterDeps, options: Omit<GatewayApiOptions, 'bundle'>): KindWriter {
   const { client, clock, statuses, recheck } = deps;
   const recheckGateways = (): void => {
@@ -35,7 +39,9 @@ export function gatewayWriter(deps: WriterDeps, options: Omit<GatewayApiOptions,
       const left = isClass ? 0 : write.termWait(wanted.doubt === 'missing');
       if (left > 0) return later(left);
       const wait = wanted.doubt === 'pending' ? write.wait(pendingMs) : 0;
-      return wait > 0 ? later(wait) : write.apply(wanted.body, wanted.id, failed);
+      if (wait > 0) return later(wait);
+      const pause = countsRoutes.has(write.object.kind) ? write.waitAfterWrite(countIntervalMs) : 0;
+      return pause > 0 ? later(pause) : write.apply(wanted.body, wanted.id, failed);
     },
     storedConditions: (status) => programmedHolder(status, options),
     unreported,
