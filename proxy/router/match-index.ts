@@ -46,7 +46,8 @@ export class MatchIndex<T> {
   keepers = 0;
   /** The `certificateNamespaces` of the owners, each with its number of entries. Null until an owner sets any. */
   certificateNamespaces: Map<string, number> | null = null;
-  private readonly exact = new Map<string, Entry<T>[]>();
+  /** Null until there is an exact path, because most of the thousands of hosts have none. */
+  private exact: Map<string, Entry<T>[]> | null = null;
   /** By prefix without a trailing slash. */
   private readonly prefixes = new Map<string, Entry<T>[]>();
   private readonly expressions: Entry<T>[] = [];
@@ -59,15 +60,17 @@ export class MatchIndex<T> {
 
   add(entry: Entry<T>): void {
     const { path } = entry;
-    let list = this.expressions;
+    const placeIn = (list: readonly Entry<T>[]): number => list.findLastIndex((other) => compare(other, entry) <= 0) + 1;
     if (path.regexp === null) {
       const [map, key] = this.placeOf(path);
-      const known = map.get(key);
-      list = known ?? [];
-      if (known === undefined) map.set(key, list);
+      const list = map.get(key);
+      // Most lists keep a single entry. Adding it to an empty array would reserve room for 17.
+      if (list === undefined) map.set(key, [entry]);
+      else list.splice(placeIn(list), 0, entry);
       this.maxPrefixLength = Math.max(this.maxPrefixLength, path.prefix.length);
+    } else {
+      this.expressions.splice(placeIn(this.expressions), 0, entry);
     }
-    list.splice(list.findLastIndex((other) => compare(other, entry) <= 0) + 1, 0, entry);
     this.count(entry, 1);
   }
 
@@ -94,7 +97,7 @@ export class MatchIndex<T> {
   /** Throws EffortError. */
   find(asked: Asked): Entry<T> | null {
     const { text } = asked;
-    const exact = firstAccepting(this.exact.get(text), asked);
+    const exact = firstAccepting(this.exact?.get(text), asked);
     if (exact !== null) return exact;
     const prefixed = this.byPrefix(asked);
     for (const entry of this.expressions) {
@@ -115,7 +118,7 @@ export class MatchIndex<T> {
   }
 
   private placeOf({ exact, prefix }: CompiledPath<T>): [Map<string, Entry<T>[]>, string] {
-    return exact === '' ? [this.prefixes, withoutSlash(prefix)] : [this.exact, exact];
+    return exact === '' ? [this.prefixes, withoutSlash(prefix)] : [(this.exact ??= new Map()), exact];
   }
 }
 

@@ -55,7 +55,8 @@ export class MergedRoutes<T> {
         }
       }
     }
-    this.placed.set(owner.name, placed);
+    // The copy has no spare capacity.
+    this.placed.set(owner.name, placed.slice());
   }
 
   remove(name: string): void {

@@ -62,7 +62,7 @@ let watch: NodeJS.Timeout | null = null;
  * `expectsWork` says that it is only waiting for more.
  */
 export function trimAfter(size: number, trim: () => void = trimHeap, expectsWork = () => false): void {
-  if (size < large) return;
+  if (size < large) return releaseAfterMany(size);
   if (watch !== null) clearInterval(watch);
   let before = process.cpuUsage();
   let looks = 0;
@@ -76,6 +76,16 @@ export function trimAfter(size: number, trim: () => void = trimHeap, expectsWork
     releaseFreedMemory();
   }, lookMs).unref();
   watch = looking;
+}
+
+let smallChangesSize = 0;
+
+/** Many small changes leave as much freed memory behind as a large one. Returning it to the system needs no pause. */
+function releaseAfterMany(size: number): void {
+  smallChangesSize += size;
+  if (smallChangesSize < large) return;
+  smallChangesSize = 0;
+  releaseFreedMemory();
 }
 
 const restMs = 10_000;

@@ -16,7 +16,8 @@ export interface MeterTableDeps {
 
 interface Entry {
   own: TrafficMeter | null;
-  parts: Map<string, TrafficMeter> | null;
+  /** Most units have a single part, which is stored without a map to save memory. */
+  parts: TrafficMeter | Map<string, TrafficMeter> | null;
 }
 
 /** The assumed size of a meter until the next sweep measures it. */
@@ -53,7 +54,10 @@ export class MeterTable {
   find(unit: string, part: string): TrafficMeter | null {
     const entry = this.entries.get(unit);
     if (entry === undefined) return null;
-    return part === '' ? entry.own : (entry.parts?.get(part) ?? null);
+    const { own, parts } = entry;
+    if (part === '') return own;
+    if (parts instanceof Map) return parts.get(part) ?? null;
+    return parts?.name.part === part ? parts : null;
   }
 
   /** Null if there is no room. Listeners are always counted, because the totals of the proxy come from them. */
@@ -85,7 +89,7 @@ export class MeterTable {
     for (const { own, parts } of this.entries.values()) {
       if (own !== null) visitor(own, now);
       visited++;
-      for (const first of parts?.values() ?? []) {
+      for (const first of parts instanceof Map ? parts.values() : [parts]) {
         for (let meter: TrafficMeter | null = first; meter !== null; meter = meter.sibling, visited++)
           visitor(meter, now);
       }
@@ -152,11 +156,19 @@ export class MeterTable {
   private setFirst({ unit, part }: MeterName, meter: TrafficMeter | null): void {
     const entry = this.entries.get(unit) ?? { own: null, parts: null };
     if (part === '') entry.own = meter;
-    else if (meter === null) entry.parts?.delete(part);
-    else (entry.parts ??= new Map()).set(part, meter);
-    if (entry.own === null && (entry.parts?.size ?? 0) === 0) this.entries.delete(unit);
+    else entry.parts = withPart(entry.parts, part, meter);
+    if (entry.own === null && entry.parts === null) this.entries.delete(unit);
     else this.entries.set(unit, entry);
   }
+}
+
+/** Sets the first meter of a part, or removes the part if `meter` is null. */
+function withPart(parts: Entry['parts'], part: string, meter: TrafficMeter | null): Entry['parts'] {
+  if (parts === null || (parts instanceof TrafficMeter && parts.name.part === part)) return meter;
+  const byPart = parts instanceof Map ? parts : new Map([[parts.name.part, parts]]);
+  if (meter === null) byPart.delete(part);
+  else byPart.set(part, meter);
+  return byPart.size === 0 ? null : byPart;
 }
 
 /** A meter with failures is kept longer, even if it has few requests. */
