@@ -1,4 +1,4 @@
-// A Pod of the cluster bench: a separate server at a Pod address, `node cluster-pod.ts ADDRESS PORT`. Every response
+// A Pod of the cluster bench: a separate server at a Pod address, `node cluster-pod.ts ADDRESS PORT STATUS`. Every response
 // states which address was called and how many bytes arrived. SIGTERM ends it at once, like a program without a
 // handler, which is the case that a preStop is for.
 
@@ -9,11 +9,11 @@ function answer(request: IncomingMessage, response: ServerResponse): void {
   request.on('data', (chunk: Buffer) => (bytes += chunk.length));
   request.on('end', () => {
     const body = `${request.socket.localAddress} ${bytes}`;
-    response.writeHead(200, { 'content-length': body.length });
+    response.writeHead(Number(status), { 'content-length': body.length });
     response.end(body);
   });
 }
 
-const [, , host = '', port = ''] = process.argv;
+const [, , host = '', port = '', status = ''] = process.argv;
 const server = createServer({ keepAliveTimeout: 300_000 }, answer);
 server.listen({ port: Number(port), host, backlog: 1024 }, () => process.stdout.write('listening\n'));

@@ -2,17 +2,13 @@
 // It needs Pod addresses, so it runs in its own network (hack/cluster/pod-network.sh).
 
 import { parseArgs } from 'node:util';
-import { clientFor, installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { change } from './cluster/change.ts';
 import { coldStart } from './cluster/cold-start.ts';
 import { endpoints } from './cluster/endpoints.ts';
-import type { Bench } from './cluster/gateway.ts';
-import { Pod } from './cluster/pods.ts';
+import { type Bench, startBench } from './cluster/gateway.ts';
 import { routes } from './cluster/routes.ts';
 import { type Figure, report } from './figures.ts';
-import { setup } from '#test/support/command.ts';
 import { webhook } from './cluster/webhook.ts';
-import { World } from './cluster/world.ts';
 
 /** The order matters, because the world only grows. */
 const rows: Readonly<Record<string, (bench: Bench) => Promise<Figure[]>>> = {
@@ -29,16 +25,8 @@ const unknown = wanted.filter((name) => !Object.hasOwn(rows, name));
 if (unknown.length > 0)
   throw new Error(`no such part: ${unknown.join(', ')}; there are ${Object.keys(rows).join(', ')}`);
 
-// As in the image.
-process.env['MALLOC_ARENA_MAX'] = '2';
 await using run = new AsyncDisposableStack();
-run.defer(setup() ?? (() => {}));
-const server = run.use(await startApiServer());
-const { kubeconfig } = server.access;
-await installCrds(kubeconfig);
-const world = new World(run.use(await clientFor(kubeconfig)));
-run.use(await Pod.start('0.0.0.0'));
-const command = process.env['EASEGRESS_TEST_COMMAND'] ?? '';
+const bench = await startBench(run, values.short);
 for (const [name, row] of Object.entries(rows)) {
-  if (wanted.includes(name)) report(...(await row({ world, server, kubeconfig, command, short: values.short })));
+  if (wanted.includes(name)) report(...(await row(bench)));
 }

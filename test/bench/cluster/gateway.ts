@@ -2,11 +2,13 @@
 // them.
 
 import { peakMb, residentMb } from '#test/bench/processes.ts';
-import type { OwnApiServer } from '#test/support/kubernetes/api-server.ts';
+import { clientFor, installCrds, type OwnApiServer, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { KeptConnection, get } from '#test/support/clients/answers.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
 import { until, type Member } from '#test/support/gateway/fleet.ts';
-import type { World } from './world.ts';
+import { setup } from '#test/support/command.ts';
+import { Pod } from './pods.ts';
+import { World } from './world.ts';
 
 export interface Bench {
   readonly world: World;
@@ -15,6 +17,20 @@ export interface Bench {
   /** The bundle. */
   readonly command: string;
   readonly short: boolean;
+}
+
+/** Starts an API server with our CRDs, and one server that responds for all Pod addresses. Both end with `run`. */
+export async function startBench(run: AsyncDisposableStack, short: boolean): Promise<Bench> {
+// As in the image.
+process.env['MALLOC_ARENA_MAX'] = '2';
+run.defer(setup() ?? (() => {}));
+const server = run.use(await startApiServer());
+const { kubeconfig } = server.access;
+await installCrds(kubeconfig);
+const world = new World(run.use(await clientFor(kubeconfig)));
+run.use(await Pod.start('0.0.0.0'));
+const command = process.env['EASEGRESS_TEST_COMMAND'] ?? '';
+return { world, server, kubeconfig, command, short };
 }
 
 export class Gateway implements AsyncDisposable {

@@ -15,12 +15,12 @@ export class Pod implements AsyncDisposable {
     this.child = child;
   }
 
-  /** Resolves when it listens. `0.0.0.0` stands for any address. */
-  static async start(address: string, port = 8080): Promise<Pod> {
+  /** Resolves when it listens. `0.0.0.0` stands for any address. All responses have `status`. */
+  static async start(address: string, port = 8080, status = 200): Promise<Pod> {
     if ((process.env['EASEGRESS_POD_ADDRESSES'] ?? '') === '') {
       throw new Error('Pods have no addresses here; run `npm run bench:cluster`');
     }
-    const child = spawn(process.execPath, [program, address, String(port)], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn(process.execPath, [program, address, String(port), String(status)], { stdio: ['ignore', 'pipe', 'inherit'] });
     const exited = once(child, 'exit').then(() => Promise.reject(new Error(`a Pod at ${address}:${port} has ended`)));
     await Promise.race([once(child.stdout, 'data'), exited]);
     exited.catch(() => undefined);

@@ -154,7 +154,7 @@ export class World {
     ]);
   }
 
-  private async createCertificate(namespace: string, name: string, host: string): Promise<void> {
+  async createCertificate(namespace: string, name: string, host: string): Promise<void> {
     const { certificate, key } = this.authority.server(host);
     await this.create(`/api/v1/namespaces/${namespace}/secrets`, {
       ...named(name),

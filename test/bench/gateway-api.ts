@@ -1,0 +1,31 @@
+// The situations of howardjohn/gateway-api-bench, a public comparison of Gateway API implementations, and two of ours
+// with a BackendPolicy. `node gateway-api.ts ROW` measures one of them on a new API server. It needs Pod addresses, so it
+// runs in its own network (hack/cluster/pod-network.sh).
+
+import { parseArgs } from 'node:util';
+import { startBench } from './cluster/gateway.ts';
+import { type Figure, report } from './figures.ts';
+import { attachedRoutes } from './gateway-api/attached-routes.ts';
+import { failingPod, policyEdit } from './gateway-api/backend-policy.ts';
+import { listenerSets } from './gateway-api/listener-sets.ts';
+import { routeChanges } from './gateway-api/route-changes.ts';
+import { Site } from './gateway-api/site.ts';
+
+const rows: Readonly<Record<string, (site: Site) => Promise<Figure[]>>> = {
+  'listener-sets': listenerSets,
+  'attached-routes': attachedRoutes,
+  'route-changes': routeChanges,
+  'failing-pod': failingPod,
+  'policy-edit': policyEdit,
+};
+
+const { values, positionals } = parseArgs({
+  options: { short: { type: 'boolean', default: false } },
+  allowPositionals: true,
+});
+const [name = ''] = positionals;
+const measure = Object.hasOwn(rows, name) ? rows[name] : undefined;
+if (measure === undefined) throw new Error(`no such row: ${name}; there are ${Object.keys(rows).join(', ')}`);
+
+await using run = new AsyncDisposableStack();
+report(...(await measure(run.use(await Site.create(await startBench(run, values.short))))));
