@@ -175,15 +175,17 @@ export function pipelineOf(entry: FilterEntry): PipelineSpec {
   return { flow: [], filters: [entry], resilience: [], data: {}, refused: false };
 }
 
-/** Specs of generated pipelines, keyed by their fields. Thousands of Ingresses share a few specs. */
+/** Specs of generated pipelines, keyed by their fields. Thousands of Ingresses and routes share a few specs. */
 const poolSpecs = new Map<string, NonNullable<FilterEntry['spec']>>();
 const maxPoolSpecs = 1000;
 
-function poolSpecOf(fields: Readonly<Record<string, unknown>>): NonNullable<FilterEntry['spec']> {
+/** Parses the fields of a Proxy filter. Null if they are invalid. */
+export function sharedProxySpec(fields: Readonly<Record<string, unknown>>): FilterEntry['spec'] {
   const id = JSON.stringify(fields);
   const known = poolSpecs.get(id);
   if (known !== undefined) return known;
-  const spec = backendPoolFilter.spec.parse({ pools: [fields] });
+  const { data: spec } = backendPoolFilter.spec.safeParse(fields);
+  if (spec === undefined) return null;
   const [oldest] = poolSpecs.keys();
   if (poolSpecs.size >= maxPoolSpecs && oldest !== undefined) poolSpecs.delete(oldest);
   poolSpecs.set(id, spec);
@@ -202,7 +204,9 @@ export function servicePipeline(
   { fields, service, scope }: ServiceBackend,
   from: { readonly source: Source; readonly key: string; readonly title: string; readonly path: string },
 ): PipelineOutput & { readonly name: string } {
-  const spec = poolSpecOf(service === undefined ? fields : { ...fields, service: placeholderService });
+  const proxy = { pools: [service === undefined ? fields : { ...fields, service: placeholderService }] };
+  // Invalid fields are a fault of the dialect, so parsing them again throws.
+  const spec = sharedProxySpec(proxy) ?? backendPoolFilter.spec.parse(proxy);
   const entry: FilterEntry = { name: poolFilter.name, kind: poolFilter.kind, filterRef: null, spec };
   const { key, title, source, path } = from;
   // As in Easegress, certificates of Services are not verified, because an Ingress has no field for a CA.

@@ -2,14 +2,16 @@
 // and changing weights or the order of rules rebuilds nothing.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
 import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import { digest, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
-import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
+import { compilePipeline, placeholderService, sharedProxySpec } from '#operator/compile/pipelines/pipelines.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import type { ServiceReference } from '#operator/compile/tenancy/references.ts';
 import type { FilterFault, FilterStep } from './filter-steps.ts';
 
 export interface PipelinePlan {
@@ -55,12 +57,16 @@ export class RulePipelines {
   private compile({ steps, policies, title, scope }: PipelinePlan, id: string): Made {
     const { source } = this;
     const filters: FilterEntry[] = [];
+    const services: Record<string, ServiceReference | undefined> = {};
     for (const [index, step] of steps.entries()) {
-      const parsed = filterSchemas.get(step.kind)?.spec.safeParse(step.fields);
-      if (parsed?.success !== true) return { fault: invalidStep(step, parsed?.error.issues[0]) };
+      const shared = scope === undefined ? null : sharedBackend(step);
+      const parsed = shared === null ? filterSchemas.get(step.kind)?.spec.safeParse(step.fields) : undefined;
+      const spec = shared?.spec ?? parsed?.data;
+      if (spec === undefined) return { fault: invalidStep(step, parsed?.error?.issues[0]) };
       const earlier = steps.slice(0, index).filter(({ name }) => name === step.name).length;
       const name = earlier === 0 ? step.name : `${step.name}-${earlier + 1}`;
-      filters.push({ name, kind: step.kind, filterRef: null, spec: parsed.data });
+      filters.push({ name, kind: step.kind, filterRef: null, spec });
+      services[name] = shared?.service;
     }
     const key = `${source.origin.kind}/${source.origin.namespace}/${source.origin.name}/${id}`;
     const spec = { flow: [], filters, resilience: [...policies], data: {}, refused: false };
@@ -71,6 +77,7 @@ export class RulePipelines {
       source,
       imported: false,
       path: '',
+      services,
       scopes: { proxy: scope },
     });
     const findings = made.diagnostics.map((found) => {
@@ -86,6 +93,18 @@ export class RulePipelines {
     this.diagnostics.push(...findings.filter((_, index) => made.diagnostics[index]?.path.startsWith('.filters')));
     return { name: `pipeline/${key}` };
   }
+}
+
+/**
+ * The backends of most routes differ only in their Service, so they share one parsed spec. That matters when an edit of a
+ * BackendPolicy compiles thousands of routes again. Null for other steps, and for TLS settings, which may contain a key.
+ */
+function sharedBackend({ name, kind, fields }: FilterStep): { spec: FilterEntry['spec']; service: ServiceReference } | null {
+  const [pool] = mappingsIn(fields['pools']);
+  if (name !== 'proxy' || kind !== 'Proxy' || pool?.['service'] === undefined || 'mtls' in fields) return null;
+  const spec = sharedProxySpec({ ...fields, pools: [{ ...pool, service: placeholderService }] });
+  // Type-safe because backends.ts has written the reference, for a Service that exists.
+  return spec === null ? null : { spec, service: pool['service'] as ServiceReference };
 }
 
 function isError({ severity }: Diagnostic): boolean {
