@@ -46,6 +46,9 @@ const settings: Omit<Settings, 'dir'> = {
 const { comparedRows, plainCost } = await import('./compare/compare.ts');
 const { versions } = await import('./compare/versions.ts');
 
+const podNetwork = path.join(root, 'hack/cluster/pod-network.sh');
+const gatewayApiRows = ['listener-sets', 'attached-routes', 'route-changes', 'failing-pod', 'policy-edit'];
+
 const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Figure[]>>> = {
   ...comparedRows(flags.peers?.split(',')),
   'first-seconds': async (own) => (await import('./compare/first-seconds.ts')).measureFirstSeconds(own),
@@ -78,7 +81,8 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   interception: () =>
     program('interception.ts', 'env', 'EASEGRESS_IPV6=1', path.join(root, 'hack/cluster/namespaces.sh')),
   scale: async (own) => (await import('./scale.ts')).measureScale(own),
-  cluster: () => program('cluster.ts', path.join(root, 'hack/cluster/pod-network.sh')),
+  cluster: () => program('cluster.ts', podNetwork),
+  ...Object.fromEntries(gatewayApiRows.map((row) => [row, () => program(['gateway-api.ts', row], podNetwork)])),
 };
 
 const wanted = flags.only?.split(',') ?? Object.keys(rows);
@@ -111,9 +115,10 @@ if (flags.write) {
   writePage(run, results);
 }
 
-/** These rows pin their own process or need their own network. */
-async function program(file: string, wrapper = 'env', ...wrapperArgs: string[]): Promise<Figure[]> {
-  const args = [...wrapperArgs, process.execPath, path.join(import.meta.dirname, file), ...(short ? ['--short'] : [])];
+/** These rows pin their own process or need their own network. `command` is a file, or a file with its argument. */
+async function program(command: string | [string, string], wrapper = 'env', ...wrapperArgs: string[]): Promise<Figure[]> {
+  const [file = '', ...own] = [command, short ? ['--short'] : []].flat();
+  const args = [...wrapperArgs, process.execPath, path.join(import.meta.dirname, file), ...own];
   const child = spawn(wrapper, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
   if (code !== 0) throw new Error(`${file} ended with ${code}:\n${output}`);
