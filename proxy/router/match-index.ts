@@ -60,7 +60,8 @@ export class MatchIndex<T> {
 
   add(entry: Entry<T>): void {
     const { path } = entry;
-    const placeIn = (list: readonly Entry<T>[]): number => list.findLastIndex((other) => compare(other, entry) <= 0) + 1;
+    const placeIn = (list: readonly Entry<T>[]): number =>
+      list.findLastIndex((other) => compare(other, entry) <= 0) + 1;
     if (path.regexp === null) {
       const [map, key] = this.placeOf(path);
       const list = map.get(key);

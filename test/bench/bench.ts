@@ -116,7 +116,11 @@ if (flags.write) {
 }
 
 /** These rows pin their own process or need their own network. `command` is a file, or a file with its argument. */
-async function program(command: string | [string, string], wrapper = 'env', ...wrapperArgs: string[]): Promise<Figure[]> {
+async function program(
+  command: string | [string, string],
+  wrapper = 'env',
+  ...wrapperArgs: string[]
+): Promise<Figure[]> {
   const [file = '', ...own] = [command, short ? ['--short'] : []].flat();
   const args = [...wrapperArgs, process.execPath, path.join(import.meta.dirname, file), ...own];
   const child = spawn(wrapper, args, { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -21,16 +21,16 @@ export interface Bench {
 
 /** Starts an API server with our CRDs, and one server that responds for all Pod addresses. Both end with `run`. */
 export async function startBench(run: AsyncDisposableStack, short: boolean): Promise<Bench> {
-// As in the image.
-process.env['MALLOC_ARENA_MAX'] = '2';
-run.defer(setup() ?? (() => {}));
-const server = run.use(await startApiServer());
-const { kubeconfig } = server.access;
-await installCrds(kubeconfig);
-const world = new World(run.use(await clientFor(kubeconfig)));
-run.use(await Pod.start('0.0.0.0'));
-const command = process.env['EASEGRESS_TEST_COMMAND'] ?? '';
-return { world, server, kubeconfig, command, short };
+  // As in the image.
+  process.env['MALLOC_ARENA_MAX'] = '2';
+  run.defer(setup() ?? (() => {}));
+  const server = run.use(await startApiServer());
+  const { kubeconfig } = server.access;
+  await installCrds(kubeconfig);
+  const world = new World(run.use(await clientFor(kubeconfig)));
+  run.use(await Pod.start('0.0.0.0'));
+  const command = process.env['EASEGRESS_TEST_COMMAND'] ?? '';
+  return { world, server, kubeconfig, command, short };
 }
 
 export class Gateway implements AsyncDisposable {

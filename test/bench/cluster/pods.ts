@@ -20,7 +20,9 @@ export class Pod implements AsyncDisposable {
     if ((process.env['EASEGRESS_POD_ADDRESSES'] ?? '') === '') {
       throw new Error('Pods have no addresses here; run `npm run bench:cluster`');
     }
-    const child = spawn(process.execPath, [program, address, String(port), String(status)], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn(process.execPath, [program, address, String(port), String(status)], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
     const exited = once(child, 'exit').then(() => Promise.reject(new Error(`a Pod at ${address}:${port} has ended`)));
     await Promise.race([once(child.stdout, 'data'), exited]);
     exited.catch(() => undefined);

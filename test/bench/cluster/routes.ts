@@ -51,4 +51,3 @@ async function measure(site: Site): Promise<Figure[]> {
     atMost(`${title}: one changed, p50`, 30, quantile(delays, 0.5), ' ms'),
   ];
 }
-

@@ -34,7 +34,10 @@ export async function failingPod(site: Site): Promise<Figure[]> {
   }
   await site.start();
   // The cases run together, and for long enough that an ejected Pod is tried again.
-  const running = cases.map((each) => ({ ...each, traffic: new Traffic(gateway.port, () => `${each.name}.bench.test`, 40) }));
+  const running = cases.map((each) => ({
+    ...each,
+    traffic: new Traffic(gateway.port, () => `${each.name}.bench.test`, 40),
+  }));
   await sleep(site.bench.short ? 10_000 : 45_000);
   return Promise.all(
     running.map(async ({ title, policy, traffic }) => {
@@ -81,7 +84,12 @@ export async function policyEdit(site: Site): Promise<Figure[]> {
   const detail = await traffic.stop();
   return [
     {
-      ...atMost(`an edit of a BackendPolicy with ${shown(size)} routes is served after, at worst`, 2, Math.max(...seconds), ' s'),
+      ...atMost(
+        `an edit of a BackendPolicy with ${shown(size)} routes is served after, at worst`,
+        2,
+        Math.max(...seconds),
+        ' s',
+      ),
       detail: `median ${shown(median(seconds), ' s')}, with ${shown(median(cpuMs), ' ms')} of CPU`,
     },
     { ...exactly('requests that failed meanwhile', 0, traffic.failures.length), detail },

@@ -68,7 +68,11 @@ async function addSet(site: Site, n: number): Promise<void> {
 /** Whether the set's host responds with 200, behind the set's own certificate. */
 async function isServed({ gateway }: Site, n: number): Promise<boolean> {
   const host = hostOf(n);
-  const { names, text } = await askTls({ port: gateway.tlsPort, servername: host, send: get('/', host, 'Connection: close') });
+  const { names, text } = await askTls({
+    port: gateway.tlsPort,
+    servername: host,
+    send: get('/', host, 'Connection: close'),
+  });
   return names.includes(host) && text.startsWith('HTTP/1.1 200');
 }
 

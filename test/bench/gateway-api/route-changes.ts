@@ -52,7 +52,10 @@ export async function routeChanges(site: Site): Promise<Figure[]> {
   const title = `${shown(size)} routes under constant change`;
   const figures = [
     { ...exactly(`${title}: requests that failed`, 0, traffic.failures.length), detail },
-    { ...atMost(`${title}: peak RSS of the proxy`, 250, peakOf(proxy), ' MB'), detail: `operator ${shown(peakOf(operator), ' MB')}` },
+    {
+      ...atMost(`${title}: peak RSS of the proxy`, 250, peakOf(proxy), ' MB'),
+      detail: `operator ${shown(peakOf(operator), ' MB')}`,
+    },
   ];
   const toAll = new Traffic(gateway.port, (request) => world.app(request % size).host, 8);
   await sleep(rounds * roundMs);

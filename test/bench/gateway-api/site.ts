@@ -173,4 +173,3 @@ async function installGatewayCrds(kubeconfig: string): Promise<void> {
   ]);
   execFileSync(kubectl, ['--kubeconfig', kubeconfig, 'wait', '--for=condition=Established', 'crd', '--all']);
 }
-

@@ -91,7 +91,10 @@ it('keeps requests on the node or in the zone of the proxy if the Service asks f
 });
 
 it("keeps the calls of an application on its sidecar's node or in its zone in the same way", async () => {
-  const serviceMesh = ownManifest('ServiceMesh', 'default/shop', { mtls: { mode: 'disable' }, services: [{ name: 'orders' }, { name: 'web' }] });
+  const serviceMesh = ownManifest('ServiceMesh', 'default/shop', {
+    mtls: { mode: 'disable' },
+    services: [{ name: 'orders' }, { name: 'web' }],
+  });
   // With this label, callers use the port of the slice instead of the fixed port of a Pod's sidecar.
   const manifests = (distribution: Distribution) =>
     manifest(serviceMesh, ...service(distribution, { [announcedInstanceLabel]: 'true' }));

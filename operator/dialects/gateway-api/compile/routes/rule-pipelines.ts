@@ -99,7 +99,11 @@ export class RulePipelines {
  * The backends of most routes differ only in their Service, so they share one parsed spec. That matters when an edit of a
  * BackendPolicy compiles thousands of routes again. Null for other steps, and for TLS settings, which may contain a key.
  */
-function sharedBackend({ name, kind, fields }: FilterStep): { spec: FilterEntry['spec']; service: ServiceReference } | null {
+function sharedBackend({
+  name,
+  kind,
+  fields,
+}: FilterStep): { spec: FilterEntry['spec']; service: ServiceReference } | null {
   const [pool] = mappingsIn(fields['pools']);
   if (name !== 'proxy' || kind !== 'Proxy' || pool?.['service'] === undefined || 'mtls' in fields) return null;
   const spec = sharedProxySpec({ ...fields, pools: [{ ...pool, service: placeholderService }] });
