@@ -2,6 +2,8 @@
 // with a BackendPolicy. `node gateway-api.ts ROW` measures one of them on a new API server. It needs Pod addresses, so it
 // runs in its own network (hack/cluster/pod-network.sh).
 
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { startBench } from './cluster/gateway.ts';
 import { type Figure, report } from './figures.ts';
@@ -28,4 +30,12 @@ const measure = Object.hasOwn(rows, name) ? rows[name] : undefined;
 if (measure === undefined) throw new Error(`no such row: ${name}; there are ${Object.keys(rows).join(', ')}`);
 
 await using run = new AsyncDisposableStack();
-report(...(await measure(run.use(await Site.create(await startBench(run, values.short))))));
+const site = run.use(await Site.create(await startBench(run, values.short)));
+try {
+  report(...(await measure(site)));
+} catch (error) {
+  // The logs are deleted with the site.
+  for (const log of globSync(join(site.gateway.cluster.dir, '*.log')))
+    console.error(log, readFileSync(log, 'utf8').slice(-3000));
+  throw error;
+}

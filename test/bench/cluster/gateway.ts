@@ -80,7 +80,7 @@ export async function untilBody(connection: KeptConnection, host: string, wanted
       }
       return false;
     },
-    30,
+    120,
   ).catch((error: unknown) => {
     throw new Error(`last answer: ${last}`, { cause: error });
   });

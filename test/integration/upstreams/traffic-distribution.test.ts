@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { announcedInstanceLabel } from '#proxy/common/contract/sidecar.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
-import { ownManifest } from '#test/support/fixtures/mesh-manifests.ts';
+import { asYaml, ownManifest } from '#test/support/fixtures/mesh-manifests.ts';
 import { startMesh } from '#test/support/gateway/mesh.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -97,7 +97,7 @@ it("keeps the calls of an application on its sidecar's node or in its zone in th
   });
   // With this label, callers use the port of the slice instead of the fixed port of a Pod's sidecar.
   const manifests = (distribution: Distribution) =>
-    manifest(serviceMesh, ...service(distribution, { [announcedInstanceLabel]: 'true' }));
+    asYaml([serviceMesh, ...service(distribution, { [announcedInstanceLabel]: 'true' })]);
   await using mesh = await startMesh(manifests({}));
   const orders = await mesh.instance('orders', { flags: ['--node-name=n1', '--zone=a'] });
   const used = () => usedBy(() => orders.call('web'));
