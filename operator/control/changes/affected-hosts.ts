@@ -8,7 +8,7 @@ import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import { pipelinesOfPath, unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit, HostMatch, PathContent, Unit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
+import { addAll, getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { CompileDelta, CompiledUnit } from '#operator/compile/result.ts';
 
@@ -39,8 +39,10 @@ export interface HostRoutes {
   readonly after: Route[];
 }
 
-/** Bounds the work for an edit that concerns every host, such as that of a filter on the class. */
-const maxComparedHosts = 10_000;
+type HostRule = Pick<HostRoutes, 'name' | 'match'> & Pick<Route, 'owner' | 'rule'>;
+
+/** For each of the two versions. Bounds the work for an edit that concerns every host, such as that of a filter on the class. */
+const maxComparedHosts = 500;
 
 export class AffectedHosts {
   /** Unit → the units that refer to it. An owner counts as referring to its listener. */
@@ -48,36 +50,36 @@ export class AffectedHosts {
 
   /** Must be called with the result of every compile. */
   take({ upserts, removes }: CompileDelta, before: UnitLookup): void {
-    for (const name of removes.concat(upserts.map(({ unit }) => unit.name)))
+    const changed = upserts.filter(({ unit }) => unit.hash !== before(unit.name)?.unit.hash);
+    for (const name of removes.concat(changed.map(({ unit }) => unit.name)))
       for (const target of targetsOf(before(name)?.unit)) this.referrers.remove(target, name);
-    for (const { unit } of upserts) for (const target of targetsOf(unit)) this.referrers.add(target, unit.name);
+    for (const { unit } of changed) for (const target of targetsOf(unit)) this.referrers.add(target, unit.name);
   }
 
-  /** `isCut`: there were too many hosts to compare all. */
-  find(units: UnitVersions): { readonly hosts: HostRoutes[]; readonly isCut: boolean } {
+  /** `omitted` is the number of further hosts, which were not compared. */
+  find(units: UnitVersions): { readonly hosts: HostRoutes[]; readonly omitted: number } {
     // A unit that has lost a reference has changed itself, so the current references are enough.
     const reached = new Set(units.changed);
     for (const name of reached) for (const referrer of this.referrers.of(name)) reached.add(referrer);
+    const sides = (['after', 'before'] as const).map((side) => ({ side, served: affectedRules(units, side, reached) }));
     const hosts = new Map<string, HostRoutes>();
-    let isCut = false;
-    for (const side of ['after', 'before'] as const) {
+    for (const { served } of sides) {
+      const limit = hosts.size + maxComparedHosts;
+      for (const { name, match } of served)
+        if (hosts.size < limit && !hosts.has(name)) hosts.set(name, { name, match, before: [], after: [] });
+    }
+    const omitted = new Set<string>();
+    for (const { side, served } of sides) {
       const routesOf = routeReader(units[side]);
-      for (const { owner, rule } of affectedRules(units, side, reached)) {
-        const { listener } = owner.content;
-        let routes: Route[] | undefined;
-        for (const match of rule.content.hosts.length === 0 ? [null] : rule.content.hosts) {
-          const name = match === null ? `*${listener.slice(listener.lastIndexOf(':'))}` : hostText(match);
-          if (hosts.size >= maxComparedHosts && !hosts.has(name)) isCut = true;
-          else {
-            const host = getOrInsert(hosts, name, () => ({ name, match, before: [], after: [] }));
-            host[side].push(...(routes ??= routesOf(owner, rule)));
-          }
-        }
+      for (const { name, owner, rule } of served) {
+        const host = hosts.get(name);
+        if (host === undefined) omitted.add(name);
+        else addAll(host[side], routesOf(owner, rule));
       }
     }
     const differing = [...hosts.values()].filter((host) => differs(host, units.changed));
     // Rules that only changed places still compete differently for requests.
-    return { hosts: differing.length > 0 ? differing : [...hosts.values()], isCut };
+    return { hosts: differing.length > 0 ? differing : [...hosts.values()], omitted: omitted.size };
   }
 }
 
@@ -91,8 +93,9 @@ export function servesHttp({ content }: Unit<'owner'>): boolean {
   return content.stream === undefined && content.challenges !== true && !isSidecarListener(content.listener);
 }
 
-/** The rules that lead to a changed unit, and all rules of an owner whose own settings have changed. */
-function* affectedRules(units: UnitVersions, side: 'before' | 'after', reached: ReadonlySet<string>) {
+/** The rules that lead to a changed unit, and all rules of an owner whose own settings have changed, once for each host. */
+function affectedRules(units: UnitVersions, side: 'before' | 'after', reached: ReadonlySet<string>): HostRule[] {
+  const found: HostRule[] = [];
   for (const name of [...reached].filter((one) => one.startsWith('owner/')).toSorted()) {
     const owner = units[side](name)?.unit;
     if (owner?.kind !== 'owner' || !servesHttp(owner)) continue;
@@ -104,9 +107,14 @@ function* affectedRules(units: UnitVersions, side: 'before' | 'after', reached: 
     const kept = new Set(isWhole ? [] : other.content.rules);
     for (const ruleName of owner.content.rules) {
       const rule = reached.has(ruleName) || !kept.has(ruleName) ? units[side](ruleName)?.unit : undefined;
-      if (rule?.kind === 'rule') yield { owner, rule };
+      if (rule?.kind !== 'rule') continue;
+      const { listener } = owner.content;
+      if (rule.content.hosts.length === 0)
+        found.push({ name: `*${listener.slice(listener.lastIndexOf(':'))}`, match: null, owner, rule });
+      for (const match of rule.content.hosts) found.push({ name: hostText(match), match, owner, rule });
     }
   }
+  return found;
 }
 
 function routeReader(lookup: UnitLookup): (owner: Unit<'owner'>, rule: Unit<'rule'>) => Route[] {

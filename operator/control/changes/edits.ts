@@ -41,7 +41,12 @@ export function editOf({ kind, namespace, name, before, after }: Versions, kinds
     } else fields.push(truncated(path, maxPathLength));
   };
   if (kinds.get(kind)?.body === 'spec')
-    compare('spec', before.spec, after.spec, memberOf(redactedObject(after, kinds), 'spec'));
+    compare(
+      'spec',
+      before.spec,
+      after.spec,
+      memberOf(redactedObject({ ...after, spec: changedRules(before, after) }, kinds), 'spec'),
+    );
   for (const part of ['annotations', 'labels'] as const) compare(`metadata.${part}`, before[part], after[part], {});
   return { ...edit, action: 'changed', fields };
 }
@@ -52,6 +57,17 @@ export function joinEdits(first: Edit, second: Edit): Edit {
   if (first.action === 'created') return { ...second, action: 'created', fields: [] };
   const fields = [...new Set([...first.fields, ...second.fields])].slice(0, maxFields);
   return { ...second, action: 'changed', fields };
+}
+
+/** Blanks the rules that stay the same, because redacting thousands of them would slow every edit down. */
+function changedRules({ spec: { rules: old } }: RawObject, { spec }: RawObject): RawObject['spec'] {
+  const { rules } = spec;
+  if (!Array.isArray(old) || !Array.isArray(rules)) return spec;
+  const isShifted = old.length !== rules.length;
+  return {
+    ...spec,
+    rules: rules.map((rule: unknown, index) => (isShifted || sameValue(old[index], rule) ? null : rule)),
+  };
 }
 
 function hasOnlySecrets(shown: Mapping): boolean {

@@ -26,6 +26,8 @@ export interface HostEffect {
 export interface Effect {
   readonly edited: Set<Versions>;
   readonly hosts: HostEffect[];
+  /** Further hosts, which were not compared. */
+  omittedHosts: number;
   isProtective: boolean;
 }
 
@@ -46,14 +48,14 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
     getOrInsert(sources, name, () => originsOf(name, units).flatMap((origin) => byKey.get(keyOf(origin)) ?? []));
   const effects = new Map<string, Effect>();
   const effectOf = ({ namespace }: Versions): Effect =>
-    getOrInsert(effects, namespace, () => ({ edited: new Set(), hosts: [], isProtective: false }));
+    getOrInsert(effects, namespace, () => ({ edited: new Set(), hosts: [], omittedHosts: 0, isProtective: false }));
   const direct = new Set([...units.changed].flatMap(editsOf));
   // Some objects, such as a Secret or a ReferenceGrant, change units without being among their origins.
   const indirect = edited.filter((object) => !direct.has(object));
   const isOneNamespace = new Set(edited.map(({ namespace }) => namespace)).size === 1;
   for (const object of direct) effectOf(object).edited.add(object);
 
-  const { hosts, isCut } = index.find(units);
+  const { hosts, omitted } = index.find(units);
   const withoutHost = new Set(units.changed);
   for (const host of hosts) {
     const routes = [...host.after, ...host.before];
@@ -75,10 +77,11 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
       );
       return isPlain && errors.length > 0 && errors.every(isBackendFault);
     };
-    const protects = isCut || isProtective(host, units, hasWrongBackend);
+    const protects = omitted > 0 || isProtective(host, units, hasWrongBackend);
     for (const [effect, own] of Map.groupBy(blamed, ([, object]) => effectOf(object))) {
       for (const [, object] of own) effect.edited.add(object);
       effect.isProtective ||= protects;
+      effect.omittedHosts = omitted;
       effect.hosts.push({
         name: host.name,
         target: targetOf(host, routes),

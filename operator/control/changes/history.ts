@@ -134,6 +134,7 @@ export class ChangeHistory implements Disposable {
     const last = this.changes.findLast((one) => one.namespace === namespace);
     const change = last?.accepts(now) === true ? last : this.open(namespace);
     change.editedAt = now;
+    change.hostCount += effect.omittedHosts;
     change.isProtective ||= effect.isProtective;
     for (const object of effect.edited) change.addEdit(object, this.deps.kinds);
     const names = new Set(effect.hosts.map(({ name }) => name));

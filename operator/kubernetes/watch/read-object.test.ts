@@ -30,3 +30,13 @@ it('truncates values nested deeper than any schema, so that no reader overflows 
   const sound = { deep: nested(100) };
   expect(readKept(pipelineKind, { metadata, spec: sound }).raw.spec).toBe(sound);
 });
+
+it('names the manager that wrote the object last, other than its status', () => {
+  const managedFields = [
+    { manager: 'helm', time: '2026-03-02T10:05:00Z' },
+    { manager: 'kubectl-edit', time: '2026-03-02T10:00:00Z' },
+    { manager: 'easegress/edge', time: '2026-03-02T10:05:01Z', subresource: 'status' },
+  ];
+  const metadata = { name: 'shop', namespace: 'default', resourceVersion: '7', managedFields };
+  expect(readKept(ingressKind, { metadata }).raw.manager).toBe('helm');
+});

@@ -44,7 +44,8 @@ const noNotes: readonly UpstreamNote[] = [];
 
 export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord {
   const { ctx, exchange, listener } = run;
-  const durationMs = listener.now() - exchange.startedAt;
+  const endedAt = listener.now();
+  const durationMs = endedAt - exchange.startedAt;
   const status = outcome.status === 0 && outcome.error?.code === 'ClientAbort' ? 499 : outcome.status;
   const record: RequestRecord = {
     listener: listener.name,
@@ -75,6 +76,7 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     error: null,
     errorLayer: '',
     errorDetail: '',
+    endedAt,
     time: listener.wallClock() - durationMs,
     durationMs,
     bytesIn: outcome.bytesIn,

@@ -81,7 +81,12 @@ function assemblePlane(
   const cache = new CacheStore(start.cache, start.index);
   const tables = new TableRequests(answer);
   const accessLog = openAccessLog(start, { cells: series.thread, arena, log, threads: start.count ?? 1 });
-  const figures = openStats({ series, memoryBudget: start.memoryBudget, now: processNow, timer: runInBackground });
+  const figures = openStats({
+    series,
+    memoryBudget: start.memoryBudget,
+    now: () => performance.now(),
+    timer: runInBackground,
+  });
   const requests = new RequestKeeper(processNow);
   const optional = start.easegressMetrics === true ? [easegressCounter(series)] : [];
   if (start.hooks !== undefined) optional.push(start.hooks.observer);

@@ -61,6 +61,8 @@ export interface RequestRecord {
   errorLayer: string;
   errorDetail: string;
 
+  /** `performance.now()` at its end, if known. Reading the clock again would cost as much as counting it by host. */
+  endedAt?: number;
   /** Milliseconds since 1970 when the request's head was complete. */
   time: number;
   durationMs: number;

@@ -43,7 +43,7 @@ export class TrafficCounter implements RequestObserver {
 
   done(record: RequestRecord): void {
     const { sample } = this;
-    const now = this.table.now();
+    const now = this.table.now(record.endedAt);
     sample.step = Math.floor(now);
     this.setOutcome(record, record.grpcStatus);
     sample.bytesIn = record.bytesIn;
@@ -53,8 +53,10 @@ export class TrafficCounter implements RequestObserver {
       sample.durationMs = 0;
       sample.bucket = -1;
     }
-    this.addToHost(record, now * stepSeconds);
-    if (record.rule !== '' && record.pathIndex >= 0) this.addToRoute(record);
+    this.addToUnit('listener', record.listener, '');
+    if (record.owner !== '') this.addToUnit('owner', record.owner, record.listener);
+    const route = record.rule !== '' && record.pathIndex >= 0 ? this.addToRoute(record) : null;
+    this.addToHost(record, route, now * stepSeconds);
     const responder = earlyResponder(record);
     if (record.pipeline !== '' && responder === '') this.addToUnit('pipeline', record.pipeline, '');
     const { errors, failures } = sample;
@@ -100,31 +102,18 @@ export class TrafficCounter implements RequestObserver {
     this.sample.bucket = bucketOf(this.sample.durationMs);
   }
 
-  /** Also adds to the listener and the owner. */
-  private addToHost(record: RequestRecord, seconds: number): void {
-    const { listener, owner } = record;
-    const host = this.hosts?.add(record, seconds, this.sample.errors) ?? null;
-    const listenerMeter = this.addToKnown(host?.listenerMeter) ?? this.addToUnit('listener', listener, '');
-    const ownerMeter =
-      owner === '' ? null : (this.addToKnown(host?.ownerMeter) ?? this.addToUnit('owner', owner, listener));
-    if (host === null) return;
-    host.listenerMeter = listenerMeter;
-    host.ownerMeter = ownerMeter;
+  private addToHost(record: RequestRecord, route: TrafficMeter | null, seconds: number): void {
+    const { errors } = this.sample;
+    if (route?.host?.tryAdd(record.authority, Math.floor(seconds), errors) === true) return;
+    const host = this.hosts?.add(record, seconds, errors) ?? null;
+    if (route !== null) route.host = host;
   }
 
-  /** Returns null for a meter without a request in this step, because the table may have removed it. */
-  private addToKnown(meter: TrafficMeter | null = null): TrafficMeter | null {
-    if (meter === null || meter.step !== this.sample.step) return null;
-    meter.add(this.sample);
-    return meter;
-  }
-
-  private addToUnit(kind: StatsKind, unit: string, from: string): TrafficMeter | null {
+  private addToUnit(kind: StatsKind, unit: string, from: string): void {
     const { table, sample } = this;
     const meter =
       table.find(unit, '') ?? table.create({ kind, unit, part: '', from, owner: '', pipeline: '' }, sample.step);
     meter?.add(sample);
-    return meter;
   }
 
   private addToPart(kind: StatsKind, unit: string, part: string): void {
@@ -134,7 +123,7 @@ export class TrafficCounter implements RequestObserver {
     meter?.add(sample);
   }
 
-  private addToRoute({ listener, owner, rule, pathIndex, pipeline }: RequestRecord): void {
+  private addToRoute({ listener, owner, rule, pathIndex, pipeline }: RequestRecord): TrafficMeter | null {
     const { table, sample } = this;
     const part = String(pathIndex);
     let meter = table.find(rule, part);
@@ -151,6 +140,7 @@ export class TrafficCounter implements RequestObserver {
     }
     meter ??= table.create({ kind: 'route', unit: rule, part, from: listener, owner, pipeline }, sample.step);
     meter?.add(sample);
+    return meter;
   }
 
   /** A pipeline that runs before or after the route's own counts its own time, and only the statuses that it caused. */

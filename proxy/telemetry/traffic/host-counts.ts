@@ -3,7 +3,6 @@
 
 import type { Counts, HostTraffic } from '#proxy/common/contract/reports/host-traffic.ts';
 import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
-import type { TrafficMeter } from './meter.ts';
 
 /** The last seconds have a slot each, and so have the steps of the last five minutes. */
 const secondSlots = 8;
@@ -29,9 +28,6 @@ export class HostCounts {
   formerOwner = '';
   /** Null unless the host is watched. */
   tallies: Tally[] | null = null;
-  /** The meters of `listener` and `owner`. Keeping them here saves a request more lookups than finding its host costs. */
-  listenerMeter: TrafficMeter | null = null;
-  ownerMeter: TrafficMeter | null = null;
   /** The counts of the current second, which are not in the slots yet. */
   private second = 0;
   private requests = 0;
@@ -41,6 +37,14 @@ export class HostCounts {
   constructor(authority: string, listener: string) {
     this.authority = authority;
     this.listener = listener;
+  }
+
+  /** Adds a request without the table, if it is for this host, in the same second as the last one, and not watched. */
+  tryAdd(authority: string, second: number, errors: number): boolean {
+    if (second !== this.second || this.tallies !== null || authority !== this.authority) return false;
+    this.requests++;
+    this.errors += errors;
+    return true;
   }
 
   /** `errors` is 0 or 1. */

@@ -120,7 +120,6 @@ export class HostTrafficTable {
   private changeOwner(host: HostCounts, owner: string, now: number): void {
     host.formerOwner = host.owner;
     host.owner = owner;
-    host.ownerMeter = null;
     if (this.watches.size > 0) this.attachWatches(host, now);
   }
 

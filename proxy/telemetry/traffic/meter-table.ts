@@ -40,9 +40,9 @@ export class MeterTable {
     deps.counted(0, 0);
   }
 
-  /** The time since the table was created, in steps of `stepSeconds`, with a fraction. */
-  now(): number {
-    return (this.deps.now() - this.startedAt) / (stepSeconds * 1000);
+  /** The time since the table was created, in steps of `stepSeconds`, with a fraction. `ms` is a reading of its clock. */
+  now(ms = this.deps.now()): number {
+    return (ms - this.startedAt) / (stepSeconds * 1000);
   }
 
   /** Some requests of the last 15 minutes are missing for lack of memory. */

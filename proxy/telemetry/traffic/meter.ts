@@ -15,6 +15,7 @@ import {
   type RateWindow,
   type TrafficRow,
 } from '#proxy/common/contract/reports/traffic.ts';
+import type { HostCounts } from './host-counts.ts';
 import { PastLatency } from './past-latency.ts';
 import { TrafficPeriod, type Code } from './period.ts';
 
@@ -53,6 +54,8 @@ export class TrafficMeter {
   readonly name: MeterName;
   /** The next meter of the same route, which has one for each owner and listener. */
   sibling: TrafficMeter | null = null;
+  /** For a route, the host of its last request. It saves most requests the lookup of their host. */
+  host: HostCounts | null = null;
   /** The step of the last request, and its columns. */
   step: number;
   private requests = 0;

@@ -2,19 +2,21 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import type { CompileChange } from '#operator/compile/compile.ts';
+import { type CompileChange, createCompiler } from '#operator/compile/compile.ts';
 import type { AskFleet, MissingAnswer } from '#operator/fleet/publish/ask-fleet.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
+import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
 import { hostTrafficQuery } from '#proxy/common/contract/reports/host-traffic.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { HostTrafficTable } from '#proxy/telemetry/traffic/host-traffic.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
-import { createCompiler, optionsOf } from '#test/support/extensions.ts';
-import { attaching, keyCheck } from '#test/support/fixtures/attached.ts';
+import { attaching, edge, edgeGateway, edgeRoute, globalFilter, keyCheck } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { fc } from '#test/support/property.ts';
 import type { Change } from '#operator/control/changes/change.ts';
@@ -38,9 +40,10 @@ function gateway(...initial: Fields[]) {
     const value = { hosts: table.answer(hostTrafficQuery.parse(input)), isPartial: false };
     return Promise.resolve({ answers: [{ ...proxy, value }], missing });
   };
-  const compiler = createCompiler();
+  const compiling = compilerOptionsOf(readOperatorSettings(['--files=.', '--nginx-class=nginx'], {}));
+  const compiler = createCompiler(compiling);
   const log = logTo((_, { err }) => expect.unreachable(String(err)));
-  const history = new ChangeHistory({ compiler, kinds: optionsOf().kinds, askFleet, clock, log, onBad: () => {} });
+  const history = new ChangeHistory({ compiler, kinds: compiling.kinds, askFleet, clock, log, onBad: () => {} });
   let keys: string[] = [];
   const apply = (...objects: Fields[]): void => {
     const all = objectsFromYaml(manifest(...objects, ...services));
@@ -196,6 +199,14 @@ describe('a change', () => {
   const guarded = (to: string) => site({ '/': to }, attaching('Pipeline/login'));
   const web = (more: Fields = {}) => server('web', 10_080, [route('/', 'app', more)]);
   const app = proxying('app', 3000);
+  const routed = (name: string) => [
+    edgeGateway(10_080),
+    {
+      ...edgeRoute('web'),
+      spec: { parentRefs: [{ name: 'edge', sectionName: 'one' }], rules: [{ backendRefs: [{ name, port: 80 }] }] },
+    },
+  ];
+  const nginx = (keys: Record<string, string>, to = 'app') => nginxIngress('web', keys, { paths: { '/': to } });
   const removing = (del: string[]) => pipeline('login', [{ name: 'strip', kind: 'RequestAdaptor', header: { del } }]);
 
   it.each<[string, boolean, Fields[], Fields[]]>([
@@ -217,6 +228,17 @@ describe('a change', () => {
     ],
     ['a list of addresses', true, [web(), app], [web({ ipFilter: { blockIPs: ['10.0.0.1'] } }), app]],
     ['a new MQTT broker', true, [site()], [swapped, object('MQTTProxy', 'broker', { port: 11_883 })]],
+    ['another backend of an HTTPRoute', false, routed('app'), routed('next')],
+    [
+      'a Validator on a listener of a Gateway',
+      true,
+      routed('app'),
+      [...routed('app'), globalFilter('key', [{ ...edge, sectionName: 'one' }])],
+    ],
+    ['another backend of the class nginx', false, [nginx({})], [nginx({}, 'next')]],
+    ['a rewrite of the class nginx', false, [nginx({})], [nginx({ 'rewrite-target': '/v2' })]],
+    ['a limit of the class nginx', true, [nginx({})], [nginx({ 'limit-rps': '5' })]],
+    ['an allow list of the class nginx', true, [nginx({})], [nginx({ 'whitelist-source-range': '10.0.0.0/8' })]],
     ['a deleted backend', true, [web(), app], [web()]],
   ])('with %s is protective: %s', (_, isProtective, before, after) => {
     const { apply, latest } = gateway(...before);
