@@ -90,6 +90,9 @@ const broker = (more: Fields) => [
   object('MQTTProxy', 'm', { port: 1883, ...more }),
   pipeline('bans', [{ name: 'bans', kind: 'ConnectControl', bannedClients: ['x'] }]),
 ];
+const devices = testAuthority('devices');
+const { certificate: cert, key: brokerKey } = devices.server('localhost');
+const withClientCa = { useTLS: true, certificate: [{ cert, key: brokerKey }], caCertBase64: btoa(devices.ca) };
 const limit = (limitForPeriod: number) => ({
   name: 'limit',
   kind: 'RateLimiter',
@@ -165,6 +168,7 @@ it.each<[string, Fields[], Fields[]]>([
   ['lost: setHeaders.x-user', web(route('/', 'open', { setHeaders: { 'X-User': 'guest' } })), web(route('/', 'open'))],
   ['lost: the binding', guarded, through([login(), proxy()], {}, { address: '' })],
   ['lost: the ACL', broker({ aclFile: 'topic read a/#' }), broker({})],
+  ['lost: user names', broker({ ...withClientCa, usernameFromCertificate: true }), broker(withClientCa)],
   ['lost: bans', broker({ rules: [{ when: { packetType: 'Connect' }, pipeline: 'bans' }] }), broker({})],
 ])('%#: reports a change as less protected, but not its reverse: %s', async (text, before, after) => {
   expect(JSON.stringify((await reportOf(before, after)).changes[0])).toMatch(new RegExp(`less-protected.*${text}`));

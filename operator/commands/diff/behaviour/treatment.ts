@@ -113,17 +113,10 @@ export class Treatment {
 
   private addBroker(name: string): void {
     const configured = this.state.content(name, 'broker')?.service ?? { anonymous: false };
-    const {
-      pipelines = {},
-      redis,
-      passwordFile,
-      aclFile,
-      usernameFromCertificate,
-      ...service
-    }: Partial<BrokerService> = configured;
+    const { pipelines = {}, redis, passwordFile, aclFile, ...service }: Partial<BrokerService> = configured;
     if (passwordFile !== undefined) this.protections.add('the password file of the MQTT broker');
     if (aclFile !== undefined) this.protections.add('the ACL of the MQTT broker');
-    if (usernameFromCertificate === true) this.protections.add('user names from the certificates of MQTT clients');
+    if (service.usernameFromCertificate === true) this.protections.add('user names from the certificates of MQTT clients');
     this.add(
       'other-protection',
       { mqtt: { passwordFile, aclFile } },
@@ -212,15 +205,16 @@ export class Treatment {
 
 export function differencesOf(before: Treatment, after: Treatment): Difference[] {
   const settings = settingDifferences(before.settings, after.settings);
-  if (settings.length === 0 && before.consumersVersion === after.consumersVersion) return [];
   const lost = [...before.protections].filter((one) => !after.protections.has(one)).map((one) => `lost: ${one}`);
   const hasSameBackend = !settings.some(({ kind }) => kind === 'other-backend');
   if (hasSameBackend)
     for (const name of before.overwritten) if (!after.overwritten.has(name)) lost.push(`lost: setHeaders.${name}`);
   const gained = [...after.weaknesses].filter((one) => !before.weaknesses.has(one));
+  // Comparing the filters is costly, and finds nothing if their settings and Consumers are equal.
+  const hasSameFilters = settings.length === 0 && before.consumersVersion === after.consumersVersion;
   return [
     ...[...lost, ...gained].map((text) => ({ kind: 'less-protected' as const, text })),
-    ...accessDifferences(before.filters, after.filters, hasSameBackend),
+    ...(hasSameFilters ? [] : accessDifferences(before.filters, after.filters, hasSameBackend)),
     ...settings,
   ];
 }
