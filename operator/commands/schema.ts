@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { ownGroup } from '#operator/resources/index.ts';
-import type { ResourceKind } from '#operator/resources/kind.ts';
+import { apiVersionOf } from '#operator/resources/kind.ts';
 import { filterEntrySchema } from '#operator/resources/pipeline/pipeline.ts';
 import { filterSchema } from '#operator/resources/pipeline/filter.ts';
 import { kinds } from '#operator/startup/extensions.ts';
@@ -68,10 +68,6 @@ function when(fields: Readonly<Record<string, string>>, then: Mapping): Mapping 
   const properties = Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, { const: value }]));
   // oxlint-disable-next-line unicorn/no-thenable -- a keyword of JSON Schema, and no function
   return { if: { required: Object.keys(fields), properties }, then };
-}
-
-function apiVersionOf({ group, version }: ResourceKind): string {
-  return group === '' ? version : `${group}/${version}`;
 }
 
 /** `isOpen` allows unknown fields. It is for other projects' kinds, whose schemas only list the fields that we read. */

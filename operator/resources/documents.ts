@@ -9,7 +9,7 @@ import { metaOf } from '#proxy/common/primitives/schema/shape.ts';
 import { isOtherGroup } from './api-groups.ts';
 import type { FieldPath } from './validation/finding.ts';
 import { findKind, ownGroup } from '#operator/resources/index.ts';
-import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
+import { apiVersionOf, type Kinds, type ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import type { DocumentFinding, DocumentReading } from './document-reading.ts';
 
@@ -114,7 +114,7 @@ function unknownKind(kind: string, apiVersion: unknown, kinds: Kinds): DocumentR
 
 function readCustomResource(kind: ResourceKind, value: Mapping, metadata: unknown, location: string): DocumentReading {
   const meta = isMapping(metadata) ? metadata : {};
-  const expected = kind.group === '' ? kind.version : `${kind.group}/${kind.version}`;
+  const expected = apiVersionOf(kind);
   const accepted: unknown[] = [
     undefined,
     expected,

@@ -146,3 +146,8 @@ export interface Kinds {
 
 /** Reads a document that is not a manifest of a known kind. Returns null to leave it to the next reader. */
 export type DocumentReader = (document: Mapping, location: string, kinds: Kinds) => DocumentReading | null;
+
+/** The `apiVersion` of manifests, such as `v1` or `networking.k8s.io/v1`. */
+export function apiVersionOf({ group, version }: Pick<ResourceKind, 'group' | 'version'>): string {
+  return group === '' ? version : `${group}/${version}`;
+}

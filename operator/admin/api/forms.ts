@@ -6,7 +6,7 @@ import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { grpcFieldsOf } from '#operator/resources/http-server/grpc-server.ts';
 import { ownGroup } from '#operator/resources/index.ts';
-import type { Kinds } from '#operator/resources/kind.ts';
+import { apiVersionOf, type Kinds } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
 
@@ -74,7 +74,7 @@ function redacted(object: RawObject, kinds: Kinds): RawObject {
 function manifestOf({ kind, namespace, name, labels, annotations, createdAt, spec }: RawObject, kinds: Kinds): Mapping {
   const { group = '', version = '', apiKind = kind, body } = kinds.get(kind) ?? {};
   return {
-    apiVersion: group === '' ? version : `${group}/${version}`,
+    apiVersion: apiVersionOf({ group, version }),
     kind: apiKind,
     metadata: withoutEmpty({ name, namespace, labels, annotations, creationTimestamp: createdAt }),
     ...(body === 'whole' ? spec : { spec }),

@@ -21,10 +21,6 @@ export function effectiveSettings(units: ReadonlyMap<string, CompiledUnit>, upst
     .toSorted((a, b) => (a.field < b.field ? -1 : 1));
 }
 
-export function originText({ kind, namespace, name }: Origin): string {
-  return `${kind} ${namespace}/${name}`;
-}
-
 /** The request of a health check may carry credentials. */
 const hiddenFields: ReadonlySet<string | undefined> = new Set(['headers', 'body', 'password']);
 

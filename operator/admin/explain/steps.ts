@@ -3,8 +3,8 @@
 
 import type { ExplainedPipeline, ExplainedUpstream } from '#proxy/common/contract/reports/explanation.ts';
 import { isServed, waitsFor, type ListenerAnswer } from './request.ts';
-import { effectiveSettings, originText } from './backend-settings.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { effectiveSettings } from './backend-settings.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { callText } from './function-calls.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { originsOf } from './origins.ts';
@@ -35,7 +35,7 @@ function settingSteps({ unit, objects }: WhyStep, units: Units): WhyStep[] {
       unit: '',
       objects: from.kind === 'BackendPolicy' ? [from, ...objects] : objects,
       isOk: true,
-      text: `The pool has these settings from ${originText(from)}.`,
+      text: `The pool has these settings from ${titleOf(from)}.`,
       details: settings.map(({ field, value }) => `${field}: ${value}`),
     };
   });

@@ -27,7 +27,10 @@ interface Attached {
   readonly findings: readonly PlacedFinding[];
 }
 
-/** Attaches the contents of the files that an object names. Null if the object names no file. */
+/**
+ * Puts the files that an object names into ConfigMaps or Secrets, and returns a spec that refers to those instead. Null if
+ * the object names no file.
+ */
 export function attachFiles(object: RawObject, store: Pick<Store, 'get'>, namespaces: Namespaces): Attached | null {
   const uses = kinds.get(object.kind)?.sources?.(object.spec) ?? [];
   const spec = structuredClone(object.spec);

@@ -12,7 +12,7 @@ import { type ExplainedUpstream, type Explanation, unitsOnPath } from '#proxy/co
 import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { debugUrl } from '../call-port.ts';
 import { commandFields, readArguments, settingField } from '../input/arguments.ts';
 import { askSidecars } from '#operator/features/mesh/explain.ts';
@@ -27,7 +27,7 @@ import {
   publicPortsOf,
   waitsFor,
 } from '#operator/admin/explain/request.ts';
-import { type EffectiveSetting, effectiveSettings, originText } from '#operator/admin/explain/backend-settings.ts';
+import { type EffectiveSetting, effectiveSettings } from '#operator/admin/explain/backend-settings.ts';
 import { withConsoleLabels } from '#operator/admin/explain/label-answer.ts';
 import { callText } from '#operator/admin/explain/function-calls.ts';
 import { hostsOfListener, claimsByObject } from '#operator/admin/explain/host-claims.ts';
@@ -213,7 +213,7 @@ function settingLines({ settings, pipeline }: Answer): string[] {
   return [...Map.groupBy(settings, ({ upstream }) => upstream)].flatMap(([upstream, own]) =>
     listed(
       pipeline?.upstreams.length === 1 ? 'settings' : `settings of ${upstream}`,
-      own.map(({ field, value, from }) => `${field}: ${value} (${originText(from)})`),
+      own.map(({ field, value, from }) => `${field}: ${value} (${titleOf(from)})`),
     ),
   );
 }
@@ -270,7 +270,7 @@ function listed(title: string, entries: readonly string[]): string[] {
 /** Explains why each object that declares the host does not serve it, as far as the objects show. */
 function claimsOf(host: string, input: Input, { findings, units, statuses }: CheckResult): string[] {
   return claimsByObject(host, { ...input, units, statuses }).flatMap(({ object, reason }) => {
-    const title = `${object.kind} ${object.namespace}/${object.name}`;
+    const title = titleOf(object);
     if (reason !== null) return [`${title}: ${reason}`];
     const ownFindings = findings.filter((found) => keyOf(found.object) === keyOf(object));
     return ownFindings.length > 0 ? findingLines(ownFindings) : [`${title}: produces no routes`];

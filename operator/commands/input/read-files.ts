@@ -117,7 +117,7 @@ function withoutUsedFiles(skipped: readonly Skipped[], events: readonly ObjectEv
 /** Whether any file at or below `place` defines objects, including files that were read through another path. */
 function states(table: FileTable, place: string): boolean {
   const below = path.join(place, '-').slice(0, -1);
-  return [...table.places].some((file) => (file === place || file.startsWith(below)) && table.states(file));
+  return [...table.places].some((file) => (file === place || file.startsWith(below)) && table.definesObjects(file));
 }
 
 /** The error for an input without objects. Without it, a wrong folder or a failed pipe would look like success. */

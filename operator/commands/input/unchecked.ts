@@ -4,7 +4,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { PolicyIndex } from '#operator/control/sources/rego/policy-index.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import type { CheckResult } from './check-input.ts';
 import type { Input } from './read-input.ts';
 
@@ -33,7 +33,7 @@ function leftToProxies({ checked }: Input, { units }: CheckResult): string[] {
       const schema = filterSchemas.get(kind);
       const check = (schema?.expandsTo ?? schema)?.checkedOnLoad?.(spec) ?? '';
       if (check !== '')
-        getOrInsert(objectsByCheck, check, () => new Set()).add(`${origin.kind} ${origin.namespace}/${origin.name}`);
+        getOrInsert(objectsByCheck, check, () => new Set()).add(titleOf(origin));
     }
   }
   return Array.from(

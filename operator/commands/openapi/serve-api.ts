@@ -1,7 +1,7 @@
 // Reads the document of `--openapi`, prints its warnings, and returns the routes, pipelines and ConfigMap that serve it.
 
 import path from 'node:path';
-import { type Api, readApi } from '#operator/features/openapi/compile/read-api.ts';
+import { type Api, type ApiOptions, readApi } from '#operator/features/openapi/compile/read-api.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { type Mapping, mappingOf, memberOf } from '#proxy/common/primitives/mapping.ts';
 import { quoted } from '#proxy/common/primitives/text/wording.ts';
@@ -11,7 +11,7 @@ import type { Site } from '../serve/site.ts';
 import type { Terminal } from '../terminal.ts';
 import { type ApiSite, apiSiteOf } from './api-site.ts';
 import { pruned } from './prune.ts';
-import { readApiFile } from './read-file.ts';
+import { type ApiFile, readApiFile } from './read-file.ts';
 
 export interface ServedApi extends ApiSite {
   readonly name: string;
@@ -50,25 +50,8 @@ export async function servedApi(file: string, site: Site, terminal: Terminal): P
   const own = new URL(url).pathname.replace(/\/$/, '');
   if (own !== '' && api.rules.operations[0]?.paths[0]?.startsWith(`${own}/`) === true)
     warnings.push(`the server would get ${own} twice; leave it out of --to, or set --base-path /`);
-  // A gateway that reads the file follows its changes.
-  let valueFrom: Mapping = { file: path.resolve(file) };
-  const objects: Mapping[] = [];
-  if (api.isConverted && !print) warnings.push('it had to be converted, so its changes only apply after a restart');
-  if (print || api.isConverted) {
-    const rules = pruned(api.document);
-    const asYaml = writeYaml(rules);
-    const text = asYaml.length > maxAppliedBytes ? JSON.stringify(rules) : asYaml;
-    // Pruning drops `true` and `false` where only a reference makes them schemas.
-    const whole = 'fault' in readApi(text, options) ? JSON.stringify(api.document.root) : text;
-    if (Buffer.byteLength(whole) > maxConfigMapBytes && file !== '-' && !api.isConverted) {
-      warnings.push('it is too large for a ConfigMap, so the manifests name the file; for a cluster, split it');
-    } else {
-      if (print && whole.length > maxAppliedBytes)
-        warnings.push('in a cluster, its ConfigMap needs `kubectl apply --server-side`');
-      valueFrom = { configMapKeyRef: { name, key: 'openapi' } };
-      objects.push({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { openapi: whole } });
-    }
-  }
+  const source = documentSource(api, { file, name, print, options });
+  warnings.push(...source.warnings);
   const { forwardKey, passPaths = [], serverSchemes = [], strictTimes, validation } = site;
   const served = apiSiteOf(
     api,
@@ -78,7 +61,7 @@ export async function servedApi(file: string, site: Site, terminal: Terminal): P
       ...(serverSchemes.length > 0 && { serverSchemes }),
       ...(strictTimes && { strictTimes }),
       ...options,
-      document: { valueFrom },
+      document: { valueFrom: source.valueFrom },
     },
   );
   const howTo =
@@ -88,7 +71,46 @@ export async function servedApi(file: string, site: Site, terminal: Terminal): P
   terminal.err(
     lines([...warnings.map((text) => `warning: ${file}: ${text}`), ...served.notes, ...howTo, ...pathHints(api, site)]),
   );
-  return { ...served, name, objects };
+  return { ...served, name, objects: source.objects };
+}
+
+interface DocumentUse {
+  readonly file: string;
+  /** The name of the API, and of its ConfigMap. */
+  readonly name: string;
+  readonly print: boolean;
+  readonly options: ApiOptions;
+}
+
+/** Where the filter gets the document: from its file if possible, so that the gateway follows changes, or from a ConfigMap. */
+function documentSource(
+  api: ApiFile,
+  { file, name, print, options }: DocumentUse,
+): { readonly valueFrom: Mapping; readonly objects: Mapping[]; readonly warnings: string[] } {
+  const fromFile = { valueFrom: { file: path.resolve(file) }, objects: [], warnings: [] };
+  if (!print && !api.isConverted) return fromFile;
+  const text = compactText(api, options);
+  if (Buffer.byteLength(text) > maxConfigMapBytes && file !== '-' && !api.isConverted) {
+    const warning = 'it is too large for a ConfigMap, so the manifests name the file; for a cluster, split it';
+    return { ...fromFile, warnings: [warning] };
+  }
+  const warnings: string[] = [];
+  if (!print) warnings.push('it had to be converted, so its changes only apply after a restart');
+  else if (text.length > maxAppliedBytes) warnings.push('in a cluster, its ConfigMap needs `kubectl apply --server-side`');
+  return {
+    valueFrom: { configMapKeyRef: { name, key: 'openapi' } },
+    objects: [{ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { openapi: text } }],
+    warnings,
+  };
+}
+
+/** The document without the parts that requests do not depend on. */
+function compactText({ document }: Api, options: ApiOptions): string {
+  const rules = pruned(document);
+  const asYaml = writeYaml(rules);
+  const text = asYaml.length > maxAppliedBytes ? JSON.stringify(rules) : asYaml;
+  // Pruning drops `true` and `false` where only a reference makes them schemas.
+  return 'fault' in readApi(text, options) ? JSON.stringify(document.root) : text;
 }
 
 function checkServerSchemes({ document }: Api, { serverSchemes = [] }: Site): void {

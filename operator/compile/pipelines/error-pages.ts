@@ -10,7 +10,7 @@ import type { CompiledUnit } from '../result.ts';
 import { ownerContent } from '../routes/owner-content.ts';
 import { mayTarget, targetKey, targetLookups } from '../targets.ts';
 
-/** `units` are those of the GlobalFilter's pipelines. */
+/** One owner unit for each listener of each target. `units` are those of the GlobalFilter's pipelines. */
 export function errorPageOwners(
   read: Reader,
   source: Source,

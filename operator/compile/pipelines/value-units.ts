@@ -38,7 +38,7 @@ function contentOf(read: Reader, place: string): { readonly base64: string; read
   return found === null || base64 === null ? null : { base64, source: found.source };
 }
 
-/** The value of a key in a Secret or ConfigMap. Null if the object has no such key. */
+/** The value of a key in a Secret or ConfigMap, as base64. Null if the object has no such key. */
 export function valueIn(object: TypedObject<'Secret' | 'ConfigMap'>, key: string): string | null {
   const { text, encoded } =
     object.kind === 'Secret'

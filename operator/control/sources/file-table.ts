@@ -23,7 +23,7 @@ import { resemblesManifest, resemblesManifestText } from './resemblance.ts';
 /** Returns the errors that reject an edit, in which case the previous version stays. An empty list accepts the edit. */
 export type EditValidator = (known: RawObject, edited: RawObject) => readonly Diagnostic[];
 
-interface FileState extends Statement {
+interface FileState extends FileVersion {
   readonly documents: FileDocuments;
   /** The first definition of each key. */
   readonly objects: Map<string, RawObject>;
@@ -57,7 +57,7 @@ export class FileTable {
   }
 
   /** Whether the file defines any object. */
-  states(place: string): boolean {
+  definesObjects(place: string): boolean {
     return (this.files.get(place)?.objects.size ?? 0) > 0;
   }
 
@@ -70,7 +70,7 @@ export class FileTable {
   update(place: string, contents: FileText | FileProblem | null, settled = true): ObjectEvent[] {
     const before = this.files.get(place);
     const after = contents === null ? null : stateOf(place, contents, before, this.kinds);
-    if (before !== undefined && !settled && takesAway(before, after)) return this.wait(place, before, after);
+    if (before !== undefined && !settled && losesContent(before, after)) return this.wait(place, before, after);
     if (after !== null) {
       this.refuse(place, before?.objects ?? nothing, after);
       this.files.set(place, after);
@@ -315,7 +315,7 @@ function duplicate(object: RawObject, location: string, first: RawObject): Diagn
 // later, start with a comment, or append the output of a second command. In between, the file is readable but
 // incomplete.
 
-interface Statement {
+interface FileVersion {
   readonly objects: ReadonlyMap<string, RawObject>;
   /** Keys of objects that are missing from this version but were in an earlier one. */
   readonly missing: ReadonlySet<string>;
@@ -327,8 +327,8 @@ interface Statement {
   readonly waits: boolean;
 }
 
-/** `after`: null = the file is gone. */
-function takesAway(before: Statement, after: Statement | null): boolean {
+/** Whether the new version lacks something that the old one had. `after` is null if the file is gone. */
+function losesContent(before: FileVersion, after: FileVersion | null): boolean {
   if (after === null) return before.objects.size > 0;
   for (const key of before.objects.keys()) if (!after.objects.has(key)) return true;
   for (const key of after.missing) if (before.waits || !before.missing.has(key)) return true;

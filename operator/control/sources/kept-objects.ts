@@ -10,7 +10,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import { sharedValue } from '#proxy/common/primitives/same-value.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import type { FindObject, Kinds } from '#operator/resources/kind.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, type RawObject, titleOf } from '#operator/resources/object.ts';
 
 /** Returns those of the `removed` objects that the `retained` versions need. `find` has all other objects. */
 export type FindNeeded = (
@@ -67,7 +67,7 @@ export function keepObjects(
   // Objects without a status are named nowhere else, so they come first.
   const names = kept
     .toSorted((a, b) => Number(hasStatus(a)) - Number(hasStatus(b)))
-    .map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`);
+    .map(titleOf);
   const message = `the previous version of these objects is served until the next restart: ${someOf(names, maxNamesShown).join(', ')}`;
   return [diagnostic('EarlierVersionServed', { kind: 'File', namespace: '', name: place }, '', `${place}: ${message}`)];
 }

@@ -126,12 +126,6 @@ export function relatedSchemas(schemas: readonly SchemaRules[], id: SchemaId, al
   return [...found];
 }
 
-/** `application/json` for `Application/JSON; charset=utf-8`. */
-export function mediaTypeOf(contentType: string): string {
-  const end = contentType.indexOf(';');
-  return (end === -1 ? contentType : contentType.slice(0, end)).trim().toLowerCase();
-}
-
 export function isJsonType(mediaType: string): boolean {
   return mediaType.endsWith('/json') || mediaType.endsWith('+json');
 }

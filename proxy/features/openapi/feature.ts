@@ -21,7 +21,7 @@ export const openApi: ProxyFeature = {
     return {
       listeners: {
         apiProblems: (report: FilterProblems) =>
-          void filters.set(report.filter, added(filters.get(report.filter), report)),
+          void filters.set(report.filter, addReport(filters.get(report.filter), report)),
       },
       answers: {
         apiProblems: (input) => Promise.resolve(answer([...filters.values()], problemsQuestion.parse(input))),
@@ -30,7 +30,7 @@ export const openApi: ProxyFeature = {
   },
 };
 
-function added(known: Totals | undefined, report: FilterProblems): Totals {
+function addReport(known: Totals | undefined, report: FilterProblems): Totals {
   const groups = known?.groups ?? new LRUCache({ max: apiProblemLimits.groupsOfFilter });
   let isCut = report.isCut || known?.isCut === true;
   for (const group of report.groups) {

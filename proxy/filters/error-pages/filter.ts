@@ -1,9 +1,10 @@
 // ErrorPages: replaces the body of error responses. It does nothing in the flow. The request path asks it about the final
 // response, so that it also sees the refusals of earlier filters and the gateway's own errors.
 
+import { mediaTypeOf } from '#proxy/common/primitives/media-type.ts';
 import { replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { defineFilter, type FailedRequest, type FilterScope, type PipelineResponse } from '#proxy/pipeline/filter.ts';
-import { matchContentTypes, mediaTypeOf } from '#proxy/toolkit/compression/content-types.ts';
+import { matchContentTypes } from '#proxy/toolkit/compression/content-types.ts';
 import { addVary } from '#proxy/toolkit/fields/vary.ts';
 import { PageService, type RenderedPage } from './page-service.ts';
 import { compilePageText, type PageText } from './page-text.ts';

@@ -17,13 +17,13 @@ export class PageService {
   private readonly upstream: Upstream;
   private readonly path: string;
   private readonly scope: FilterScope;
-  private readonly trouble: (error: unknown) => void;
+  private readonly warn: (error: unknown) => void;
 
   constructor(upstream: Upstream, path: string, scope: FilterScope) {
     this.upstream = upstream;
     this.path = path;
     this.scope = scope;
-    this.trouble = scope.trouble(upstream.name, 'cannot fetch an error page');
+    this.warn = scope.trouble(upstream.name, 'cannot fetch an error page');
   }
 
   /** Calls `done` once, possibly before this returns, and with null if the Service has failed. */
@@ -37,7 +37,7 @@ export class PageService {
       if (!(outcome instanceof ProxyError)) return done(outcome);
       call?.cancel(outcome);
       this.scope.count('service_failed');
-      this.trouble(outcome);
+      this.warn(outcome);
       done(null);
     };
     // Unlike the timeout of a pool, this one includes the body.
@@ -46,12 +46,12 @@ export class PageService {
     );
     call = this.upstream.send(this.requestFor(request, status), {
       inform() {},
-      head({ status: answered, headers }, body) {
-        // Servers of error pages answer either with 200 or with the status that they were asked about.
-        if (body === null || (answered !== 200 && answered !== status) || headers.has('content-encoding')) {
+      head({ status: received, headers }, body) {
+        // Servers of error pages respond either with 200 or with the status that they were asked about.
+        if (body === null || (received !== 200 && received !== status) || headers.has('content-encoding')) {
           body?.cancel(null);
           return finish(
-            new ProxyError('FilterFailed', `the Service responds with ${answered} instead of a plain page`),
+            new ProxyError('FilterFailed', `the Service responds with ${received} instead of a plain page`),
           );
         }
         const contentType = headers.get('content-type') ?? 'text/html';

@@ -2,7 +2,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { gunzipSync } from 'node:zlib';
-import { isJsonType, mediaTypeOf, type OperationRules, type SchemaId } from '#proxy/common/contract/api-rules.ts';
+import { mediaTypeOf } from '#proxy/common/primitives/media-type.ts';
+import { isJsonType, type OperationRules, type SchemaId } from '#proxy/common/contract/api-rules.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';

@@ -10,7 +10,7 @@ import {
   templateParts,
 } from '#proxy/common/contract/api-rules.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { decodeConfigured, decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { compile } from '#proxy/common/primitives/text/regexp.ts';
 import type { Validation } from './json-schema/validation.ts';
 
@@ -113,14 +113,11 @@ export function decoded(text: string): string {
   return /[%\x80-\xff]/.test(text) ? decodeEscapes(text) : text;
 }
 
-/** A document may write its paths with or without escapes. */
-const plain = (text: string): string => decoded(text.toWellFormed().replace(/[^ -~]+/g, encodeURIComponent));
-
 function childOf(parent: Node, segment: string): Node {
   const texts = templateParts(segment)
     .filter((_, at) => at % 2 === 0)
-    .map(plain);
-  if (texts.length === 1) return getOrInsert<string, Node>((parent.fixed ??= new Map()), plain(segment), () => ({}));
+    .map(decodeConfigured);
+  if (texts.length === 1) return getOrInsert<string, Node>((parent.fixed ??= new Map()), decodeConfigured(segment), () => ({}));
   parent.templated ??= new Map();
   return getOrInsert(parent.templated, texts.join('{}'), () => ({ texts, node: {} })).node;
 }

@@ -4,12 +4,13 @@
 // `passPaths` and parameters with slashes accept paths that the document does not spell out. Such a path must also stay
 // clear of other operations on servers that ignore letter case or a final slash, as Express and ASP.NET do.
 
+import { decodeConfigured } from '#proxy/common/primitives/paths/decoded-path.ts';
 import type { OperationRules } from '#proxy/common/contract/api-rules.ts';
 import { isAmbiguous, readingsOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { hasParentSegment } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Validation } from './json-schema/validation.ts';
-import { decoded, encoded, type Match, Operations } from './operations.ts';
+import { encoded, type Match, Operations } from './operations.ts';
 import type { Problem } from './problem.ts';
 
 const notFound: Problem = { status: 404, detail: 'the API has no such path' };
@@ -25,7 +26,7 @@ export class Routing {
   constructor(rules: readonly OperationRules[], passPaths: readonly string[]) {
     this.rules = rules;
     this.operations = new Operations(rules);
-    this.passPaths = passPaths.map((path) => decoded(path.toWellFormed().replace(/[^ -~]+/g, encodeURIComponent)));
+    this.passPaths = passPaths.map(decodeConfigured);
   }
 
   /** Null if the path passes without an operation. `path` has its escapes. */

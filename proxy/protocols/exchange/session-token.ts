@@ -14,7 +14,7 @@ export interface SessionToken {
 
 export const sessionTokenForm = /^([0-9a-f]{8})-([0-9a-f]{16})-(\d{1,11})$/;
 
-/** Reads the token of a sticky session. Null if the request has no token, or if its session has ended. */
+/** Reads the token of a persistent session. Null if the request has no token, or if its session has ended. */
 export function sessionTokenOf(
   headers: HeaderList,
   place: { readonly in: 'cookie' | 'header'; readonly name: string },

@@ -217,7 +217,7 @@ function dropForwardingHeaders(headers: HeaderList, withId: boolean): void {
   let { checked } = headers;
   for (let from = 0; from < names.length; from++) {
     const name = names[from] as string;
-    if (statesOrigin(name) || (withId && sameName(name, 'x-request-id'))) {
+    if (isForwardingHeader(name) || (withId && sameName(name, 'x-request-id'))) {
       if (from < headers.checked) checked--;
       continue;
     }
@@ -234,7 +234,7 @@ function dropForwardingHeaders(headers: HeaderList, withId: boolean): void {
 }
 
 /** Forwarded, X-Real-Ip, and any name that begins with `X-Forwarded-`. */
-function statesOrigin(name: string): boolean {
+function isForwardingHeader(name: string): boolean {
   const { length } = name;
   if (length === 9) {
     const first = name.charCodeAt(0) | 0x20;

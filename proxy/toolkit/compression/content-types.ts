@@ -1,3 +1,5 @@
+import { mediaTypeOf } from '#proxy/common/primitives/media-type.ts';
+
 /** Text and uncompressed binary formats. Most images, videos, web fonts and archives are compressed already. */
 export const compressibleTypes: readonly string[] = [
   'text/*',
@@ -31,9 +33,4 @@ export function matchContentTypes(patterns: readonly string[]): (contentType: st
     if (listed.has(type) || listed.has(`${type.slice(0, type.indexOf('/') + 1)}*`)) return true;
     return type.includes('+') && listed.has(`*${type.slice(type.lastIndexOf('+'))}`);
   };
-}
-
-export function mediaTypeOf(contentType: string): string {
-  const end = contentType.indexOf(';');
-  return (end === -1 ? contentType : contentType.slice(0, end)).trim().toLowerCase();
 }

@@ -29,7 +29,7 @@ export function consumerWithIdentity(
   return refusals.unlisted;
 }
 
-/** Refuses a consumer that is disabled or not selected. Null if the consumer may pass. */
+/** The refusal for a consumer that is disabled or not selected. Null if the consumer may pass. */
 export function accessRefusal({ content }: Consumer, selector: ConsumerSelector): ConsumerRefusal | null {
   if (content.disabled === true) return refusals.disabled;
   if (selector === undefined) return null;

@@ -17,10 +17,10 @@ export function sendBuffered(
   send: () => HandleResult<PoolResult>,
 ): HandleResult<PoolResult> {
   const { body } = request;
-  if (body === null || isComplete(body) || isDialogue(ctx, request)) return send();
+  if (body === null || isComplete(body) || isBidirectional(ctx, request)) return send();
   const collector = new BodyCollector(body, buffer, ctx.realIp);
   const release = (): void => collector.release(ctx.aborted);
-  const turn = ctx.defer<PoolResult>({
+  const deferred = ctx.defer<PoolResult>({
     aborted(cause) {
       request.body = new BrokenBody(body.length, cause);
       collector.release(cause);
@@ -33,17 +33,17 @@ export function sendBuffered(
   collector.begin((outcome) => {
     request.body = outcome instanceof ProxyError ? new BrokenBody(body.length, outcome) : outcome;
     try {
-      if (outcome instanceof ProxyError) turn.complete(failCall(ctx, outcome));
+      if (outcome instanceof ProxyError) deferred.complete(failCall(ctx, outcome));
       else void send();
     } catch (error) {
       // The client's connection or the file system is on the call stack, and must not see the exception.
-      turn.fail(error);
+      deferred.fail(error);
     }
   });
-  return turn;
+  return deferred;
 }
 
 /** The client of an upgrade or a gRPC call may wait for the server before it ends its body. */
-function isDialogue({ encodeGrpc }: RequestContext, { tunnel, version, headers }: PipelineRequest): boolean {
+function isBidirectional({ encodeGrpc }: RequestContext, { tunnel, version, headers }: PipelineRequest): boolean {
   return tunnel !== null || encodeGrpc !== null || ((version === '2' || version === '3') && isGrpc(headers));
 }

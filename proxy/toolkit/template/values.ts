@@ -257,7 +257,7 @@ export function fieldOf(receiver: unknown, name: string): unknown {
   throw noField(receiver, name);
 }
 
-/** Looks up a member of a template value. Undefined when `name` can only be a key. */
+/** Looks up a member of a Go object, or a method of a Go map. Undefined when `name` can only be a key. */
 export function methodOf(receiver: unknown, name: string): Member | undefined {
   if (receiver instanceof GoObject) return receiver.members.get(name);
   return receiver instanceof GoMap ? receiver.methods.get(name) : undefined;

@@ -59,7 +59,7 @@ class StoredCopy implements Body {
     if (!this.body.repeatable) return sink.error(new ProxyError('Internal', 'the buffered request body is gone'));
     this.body.file.retain();
     this.sink = sink;
-    this.readOn();
+    this.readNext();
   }
 
   pause(): void {
@@ -68,7 +68,7 @@ class StoredCopy implements Body {
 
   resume(): void {
     this.isPaused = false;
-    this.readOn();
+    this.readNext();
   }
 
   cancel(): void {
@@ -82,7 +82,7 @@ class StoredCopy implements Body {
     if (at !== -1) for (const slab of this.lent.splice(at, 1)) freeSlab(slab);
   };
 
-  private readOn(): void {
+  private readNext(): void {
     if (this.sink === null || this.isPaused || this.isReading) return;
     const { file } = this.body;
     this.isReading = true;
@@ -100,7 +100,7 @@ class StoredCopy implements Body {
       if (this.lent.push(slab) > maxLent) this.lent.shift();
       sink.chunk(data);
       this.isReading = false;
-      this.readOn();
+      this.readNext();
     });
   }
 

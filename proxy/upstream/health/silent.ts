@@ -6,7 +6,7 @@
 //
 // Probes only start when a request would have chosen the endpoint, so an endpoint that is no longer used gets none.
 
-import { unbracketed } from '#proxy/common/primitives/net/address.ts';
+import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { connect, type ConnectDeps, connectTimeoutMs } from '../connections/connect.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 
@@ -74,14 +74,13 @@ export class SilentEndpoints {
   }
 
   private probe(endpoint: string, silence: Silence, deps: ConnectDeps): void {
-    const colon = endpoint.lastIndexOf(':');
-    const to = { address: unbracketed(endpoint.slice(0, colon)), port: Number(endpoint.slice(colon + 1)) };
+    const { host: address, port } = splitHostPort(endpoint);
     const finish = (isSilent: boolean): void => {
       this.probes.delete(endpoint);
       silence.needsProbe = isSilent;
       silence.until = deps.deadlines.now() + (isSilent ? avoidMs : 0);
     };
-    const cancel = connect({ ...to, tls: null, protocol: 'http1' }, null, deps, {
+    const cancel = connect({ address, port, tls: null, protocol: 'http1' }, null, deps, {
       connected: (socket) => {
         socket.destroy();
         finish(false);

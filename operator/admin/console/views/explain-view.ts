@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { explainWhy } from '#operator/admin/explain/explain.ts';
 import type { WhyAnswer, WhyStep } from '#operator/admin/explain/types.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
@@ -113,8 +113,4 @@ function stepOf({ catalogue, rights }: ViewContext, step: WhyStep): ExplainResul
 /** Without a port, every listener is queried. The listener on which the request gets furthest is shown. */
 function progressOf({ isServed, steps }: WhyAnswer): number {
   return (isServed ? 1_000 : 0) + steps.filter(({ layer }) => layer !== 'certificate').length;
-}
-
-function titleOf({ kind, namespace, name }: ObjectRef): string {
-  return `${kind} ${namespace}/${name}`;
 }

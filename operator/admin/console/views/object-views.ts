@@ -5,7 +5,7 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
-import type { Kinds } from '#operator/resources/kind.ts';
+import { apiVersionOf, type Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { redactedObject } from '#operator/resources/redacted.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
@@ -182,7 +182,7 @@ function manifestOf(object: RawObject, kinds: Kinds): string {
     ([, value]) => Object.keys(value).length > 0,
   );
   return writeYaml({
-    apiVersion: group === '' ? version : `${group}/${version}`,
+    apiVersion: apiVersionOf({ group, version }),
     kind: apiKind,
     metadata: { name, ...Object.fromEntries(metadataFields) },
     ...(body === 'whole' ? spec : { spec }),

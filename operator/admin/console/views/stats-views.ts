@@ -6,7 +6,7 @@ import { maxNames } from '#proxy/common/contract/reports/traffic.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { sumStats } from '#operator/admin/traffic/stats.ts';
 import { readStats, type FleetStats } from '#operator/admin/traffic/read-stats.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
@@ -115,7 +115,7 @@ function caveatOf({ catalogue, control, rights }: ViewContext, route: Route, tro
     const { conditions = [] } = (object && control.statuses.all.get(keyOf(object))) ?? {};
     return conditions.some(({ reason }) => staleReasons.has(reason));
   });
-  return stale ? `The previous version of ${stale.kind} ${stale.namespace}/${stale.name} is served.` : '';
+  return stale ? `The previous version of ${titleOf(stale)} is served.` : '';
 }
 
 /** The reasons of the condition Programmed with which an older version of the object keeps serving. */

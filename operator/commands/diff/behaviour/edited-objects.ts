@@ -11,13 +11,13 @@ export class EditedObjects {
   private readonly other: State;
   private readonly byUnit = new Map<string, readonly string[]>();
 
-  /** The units are those of `state`. */
+  /** Units are looked up in `state`. An object counts as edited if it differs in `other`. */
   constructor(state: State, other: State) {
     this.state = state;
     this.other = other;
   }
 
-  /** As `Kind namespace/name`, for the unit alone. */
+  /** The edited objects from which this unit is built, as `Kind namespace/name`. */
   of(unit: string): string[] {
     const contentOf = (object?: RawObject): unknown => [object?.spec, object?.annotations, object?.labels];
     return (this.state.units.get(unit)?.origins ?? [])
@@ -26,7 +26,7 @@ export class EditedObjects {
       .map((key) => key.replace(/\/+/, ' '));
   }
 
-  /** Also for all units that the unit refers to. */
+  /** Like of(), but includes all units that the unit refers to, directly or indirectly. */
   behind(name: string): readonly string[] {
     return getOrInsert(this.byUnit, name, () => {
       const unit = this.state.units.get(name);

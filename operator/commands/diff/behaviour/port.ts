@@ -163,7 +163,7 @@ export class Port {
     }
   }
 
-  /** Those of all routes that clients outside a mesh can take. */
+  /** The treatments of all routes that clients outside a mesh can take. */
   treatments(): Treatment[] {
     if (this.listener === null || isSidecar([this.listener.audience])) return [];
     return this.rules.flatMap((rule) =>

@@ -4,7 +4,7 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
-import type { Kinds } from '#operator/resources/kind.ts';
+import { apiVersionOf, type Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { type Condition, conditionReasons, conditionTypes } from '../conditions.ts';
@@ -58,7 +58,7 @@ export class EventWriter implements Disposable {
   private readonly writtenKeys = new Set<string>();
   private readonly byObject = new Map<string, ReadonlySet<string>>();
   /** Events that wait to see whether another gateway serves the Ingress, with functions that cancel them. */
-  private readonly doubted = new Map<string, () => void>();
+  private readonly postponed = new Map<string, () => void>();
 
   constructor(options: EventOptions) {
     this.options = options;
@@ -90,8 +90,8 @@ export class EventWriter implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const cancel of this.doubted.values()) cancel();
-    this.doubted.clear();
+    for (const cancel of this.postponed.values()) cancel();
+    this.postponed.clear();
   }
 
   look(key: string, status: ObjectStatus): void {
@@ -107,7 +107,7 @@ export class EventWriter implements Disposable {
     else this.byObject.set(key, new Set(events.keys()));
     for (const [name, event] of events) {
       if (this.writtenKeys.has(name) || this.pending.has(name)) continue;
-      if (event.reason === 'IngressClassNotFound' || awaited.has(event.reason)) this.doubt(key, name, event);
+      if (event.reason === 'IngressClassNotFound' || awaited.has(event.reason)) this.postpone(key, name, event);
       else if (this.rateLimiter.admits(event, this.options.clock.now())) this.pending.add(name, event);
       else this.remember(name);
     }
@@ -132,9 +132,8 @@ export class EventWriter implements Disposable {
       const kind = this.options.kinds.get(object.kind);
       // An Event needs a namespace.
       if (kind === undefined || namespace === '') continue;
-      const apiVersion = kind.group === '' ? kind.version : `${kind.group}/${kind.version}`;
       const uid = this.options.source.observed(keyOf(object))?.uid ?? '';
-      const about = { apiVersion, uid, kind: kind.apiKind ?? kind.kind, namespace, name };
+      const about = { apiVersion: apiVersionOf(kind), uid, kind: kind.apiKind ?? kind.kind, namespace, name };
       const event = { about, reason: 'ErrorsAfterChange', action: 'JudgeChange', note: noteOf(text) };
       this.pending.add(eventKey(event, `${object.kind} ${id}`), event);
     }
@@ -145,21 +144,21 @@ export class EventWriter implements Disposable {
     const kind = this.options.kinds.get(object.kind);
     if (observed === undefined || kind === undefined) return null;
     return {
-      apiVersion: `${kind.group}/${kind.version}`,
+      apiVersion: apiVersionOf(kind),
       uid: observed.uid,
       ...object,
       kind: kind.apiKind ?? kind.kind,
     };
   }
 
-  private doubt(key: string, name: string, event: EventDraft): void {
-    if (this.doubted.has(name)) return;
+  private postpone(key: string, name: string, event: EventDraft): void {
+    if (this.postponed.has(name)) return;
     const cancel = this.options.clock.timer(elsewhereMs, () => {
-      this.doubted.delete(name);
+      this.postponed.delete(name);
       const status = this.options.source.observed(key)?.status ?? {};
       if (!hasAddresses(status)) this.pending.add(name, event);
     });
-    this.doubted.set(name, cancel);
+    this.postponed.set(name, cancel);
   }
 
   /** Reports each proxy that does not acknowledge with an Event on its Pod. */
@@ -179,8 +178,8 @@ export class EventWriter implements Disposable {
   }
 
   private forget(key: string): void {
-    this.doubted.get(key)?.();
-    this.doubted.delete(key);
+    this.postponed.get(key)?.();
+    this.postponed.delete(key);
     this.pending.remove(key);
     this.writtenKeys.delete(key);
   }

@@ -132,14 +132,7 @@ const logins: ReadonlySet<Purpose> = new Set(['login', 'oidc', 'external']);
 function findingOf(read: Reader, chain: RequestChain, target: string, protection: Protection): Diagnostic {
   const { id, purposes, isAnnotation, isShared } = protection;
   const isOwn = target === keyOf(chain.route);
-  const hasLogin = chain.hasLogin || chain.attached.some((key) => read.get(authenticatesCell, key));
-  const isCertain =
-    chain.staysOpen !== true && purposes.some((one) => one !== 'unknown' && !(hasLogin && logins.has(one)));
-  const code = read.get(onlyWarns, '')
-    ? 'ForeignAnnotation'
-    : isCertain
-      ? 'ForeignProtection'
-      : 'ForeignProtectionUnclear';
+  const code = codeOf(read, chain, purposes);
   const what = `${id}${isOwn ? '' : ` of ${target.replace(/\/+/, ' ')}`}`;
   const does = purposes.every((one) => one === 'unknown') ? 'may restrict' : 'restricts';
   const effect =
@@ -157,6 +150,17 @@ function findingOf(read: Reader, chain: RequestChain, target: string, protection
     path,
     `${what} ${does} access${isShared ? ' to this Ingress too' : ''} under another controller, but not here, ${effect}; ${remedy}`,
   );
+}
+
+/**
+ * Only `ForeignProtection` closes the route. A protection does not close it if its purpose is unknown, or if it is a login
+ * and the route already has a login of ours.
+ */
+function codeOf(read: Reader, chain: RequestChain, purposes: readonly Purpose[]): Diagnostic['code'] {
+  if (read.get(onlyWarns, '')) return 'ForeignAnnotation';
+  const hasLogin = chain.hasLogin || chain.attached.some((key) => read.get(authenticatesCell, key));
+  const isMissing = (purpose: Purpose): boolean => purpose !== 'unknown' && !(hasLogin && logins.has(purpose));
+  return chain.staysOpen !== true && purposes.some(isMissing) ? 'ForeignProtection' : 'ForeignProtectionUnclear';
 }
 
 /** Whether the object runs a login. Key: the object key of a GlobalFilter, Pipeline or Filter. */

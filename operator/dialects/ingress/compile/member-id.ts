@@ -1,5 +1,6 @@
 // Identifies a member of a host table: `namespace/name` for an Ingress, `namespace/name/Kind` for other kinds.
 
+import { titleOf } from '#operator/resources/object.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 
 export function memberId({ kind, namespace, name }: Origin): string {
@@ -13,6 +14,5 @@ export function memberOrigin(id: string): Origin {
 
 /** For messages: `Ingress shop/web`. */
 export function memberTitle(id: string): string {
-  const { kind, namespace, name } = memberOrigin(id);
-  return `${kind} ${namespace}/${name}`;
+  return titleOf(memberOrigin(id));
 }

@@ -106,29 +106,14 @@ export const setupAnnotations = [
 ] as const;
 
 export function readInjectionOptions(pod: Pod): InjectionOptions {
-  const errors: Cause[] = [];
-  const warnings: string[] = [];
-  const annotated: Partial<Record<string, string>> = {};
   const labels = pod.metadata.labels ?? {};
   const intercepts = labels[meshServiceLabel] === undefined;
   const names = [labels['app.kubernetes.io/name'], labels['app'], pod.spec.serviceAccountName];
   const service = labels[meshServiceLabel] ?? names.find((name) => dnsLabel.test(name ?? '')) ?? 'default';
-  const unused: readonly string[] = intercepts ? ['port', 'application-host', 'http-proxy'] : setupAnnotations;
+  const { annotated, errors, warnings } = readAnnotations(pod, intercepts);
   if (!dnsLabel.test(service)) {
     const message = `is ${quoted(service)}; expected the name of a service of a ServiceMesh, such as \`orders\``;
-    errors.push(cause(`metadata.labels["${meshServiceLabel}"]`, message));
-  }
-  for (const [name, value] of Object.entries(pod.metadata.annotations ?? {})) {
-    if (!name.startsWith(annotationPrefix)) continue;
-    const short = name.slice(annotationPrefix.length);
-    const [, rule] = Object.entries(annotations).find(([known]) => known === short) ?? [];
-    if (rule === undefined) warnings.push(unknownAnnotation(short));
-    else if (unused.includes(short))
-      warnings.push(
-        `the annotation ${name} has no effect ${intercepts ? 'without' : 'with'} the label ${meshServiceLabel}; remove it`,
-      );
-    else if (rule[0].test(value)) annotated[short] = value;
-    else errors.push(cause(annotationField(short), `is ${quoted(value)}; expected ${rule[1]}`));
+    errors.unshift(cause(`metadata.labels["${meshServiceLabel}"]`, message));
   }
   const port = errors.length > 0 || intercepts ? 0 : applicationPort(pod, annotated['port']);
   if (typeof port !== 'number') errors.push(port);
@@ -148,6 +133,27 @@ export function readInjectionOptions(pod: Pod): InjectionOptions {
     errors,
     warnings,
   };
+}
+
+/** An annotation with an invalid value is an error. One that is unknown, or has no effect on this kind of sidecar, is a warning. */
+function readAnnotations(pod: Pod, intercepts: boolean) {
+  const errors: Cause[] = [];
+  const warnings: string[] = [];
+  const annotated: Partial<Record<string, string>> = {};
+  const unused: readonly string[] = intercepts ? ['port', 'application-host', 'http-proxy'] : setupAnnotations;
+  for (const [name, value] of Object.entries(pod.metadata.annotations ?? {})) {
+    if (!name.startsWith(annotationPrefix)) continue;
+    const short = name.slice(annotationPrefix.length);
+    const [, rule] = Object.entries(annotations).find(([known]) => known === short) ?? [];
+    if (rule === undefined) warnings.push(unknownAnnotation(short));
+    else if (unused.includes(short))
+      warnings.push(
+        `the annotation ${name} has no effect ${intercepts ? 'without' : 'with'} the label ${meshServiceLabel}; remove it`,
+      );
+    else if (rule[0].test(value)) annotated[short] = value;
+    else errors.push(cause(annotationField(short), `is ${quoted(value)}; expected ${rule[1]}`));
+  }
+  return { annotated, errors, warnings };
 }
 
 /** Whether CPU and memory have limits, and requests that equal them. Kubernetes sets a missing request to the limit. */

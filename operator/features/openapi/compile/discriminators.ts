@@ -5,7 +5,7 @@ import { relatedSchemas, type SchemaId, type SchemaRules } from '#proxy/common/c
 import { listOf, type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ApiDocument } from './document.ts';
 
-/** The schemas as the document states them, each with its place. */
+/** The schemas as they are written in the document, each with its place. */
 export type SourceSchemas = ReadonlyMap<SchemaId, { readonly schema: Mapping; readonly at: string }>;
 
 interface Alternative {

@@ -3,7 +3,7 @@
 import { readYaml } from '#operator/resources/yaml/yaml.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { isMapping, type Mapping, mappingOf, memberOf, tryJson } from '#proxy/common/primitives/mapping.ts';
-import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
+import { decodeConfigured } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { abridged, quoted } from '#proxy/common/primitives/text/wording.ts';
 
 /** A part is a schema, a parameter, or 100 characters of them. References can multiply parts. */
@@ -104,7 +104,7 @@ export function parseDocument(text: string): unknown {
 
 /** `pointer` is a JSON Pointer as the fragment of a URI has it. */
 export function valueAt(root: unknown, pointer: string): unknown {
-  const steps = decodeEscapes(pointer.toWellFormed().replace(/[^ -~]+/g, encodeURIComponent))
+  const steps = decodeConfigured(pointer)
     .split('/')
     .slice(1);
   return steps.reduce((value, step) => memberOf(value, step.replaceAll('~1', '/').replaceAll('~0', '~')), root);

@@ -1,11 +1,11 @@
 // Turns an OpenAPI document into the rules that proxies apply (proxy/common/contract/api-rules.ts). Responses, callbacks
 // and webhooks are never read, so their faults do not matter.
 
+import { mediaTypeOf } from '#proxy/common/primitives/media-type.ts';
 import {
   anything,
   type ApiRules,
   isJsonType,
-  mediaTypeOf,
   type OperationRules,
   type ParameterRules,
   pointerStep,

@@ -7,7 +7,7 @@ import { BlockList, isIP } from 'node:net';
 /** `host`: a name, or an address without brackets. */
 type Destination = (host: string, port: number) => boolean;
 
-/** Parses the text of a destination. Null if the text has none of the forms. */
+/** Turns one such text into a test for connections. Null if the text has none of the forms above. */
 export function parseDestination(text: string): Destination | null {
   const [, v6, other, digits] = /^(?:\[([\da-f:./]+)\]|([^:]+)):([1-9]\d{0,4})$/.exec(text.toLowerCase()) ?? [];
   const listed = Number(digits ?? Infinity);

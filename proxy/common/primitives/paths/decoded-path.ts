@@ -31,6 +31,11 @@ export function decodeEscapes(raw: string): string {
   return text.includes('\ufffd') ? decodeLossless(bytes.subarray(0, length)) : text;
 }
 
+/** Decodes text from the configuration. Unlike a request's bytes, it may have any Unicode character beside its escapes. */
+export function decodeConfigured(text: string): string {
+  return decodeEscapes(text.toWellFormed().replace(/[^ -~]+/g, encodeURIComponent));
+}
+
 /** Value of the escape at `i`, or -1. */
 export function escapeAt(text: string, i: number): number {
   if (text.charCodeAt(i) !== percent) return -1;

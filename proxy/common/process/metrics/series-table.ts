@@ -10,7 +10,7 @@ import { cell, errorSlot, firstPageBytes, firstSlot, pageBytes, slotsPerPage, th
 /** A family whose owner decides what the cells mean, and renders them from `rows()`. */
 export interface CustomFamily {
   readonly custom: string;
-  /** Traffic creates its names. They get as many slots again as `cap`, so that they never displace those of units. */
+  /** Requests create the names of this family. Such names have their own `cap` slots, so they never displace units. */
   readonly isOnDemand?: true;
 }
 

@@ -53,7 +53,7 @@ export function algorithmCodes(content: TlsContent): number[] {
   return [...new Set([...allowed, initialSuite]), ...chosen.map(([code]) => code)];
 }
 
-/** Performs the server's side of the TLS key exchange. Null if the client's share is invalid. */
+/** The server's side of the TLS key exchange. Returns the shared secret followed by our share, or null for an invalid share. */
 export function exchangeKeys(group: number, share: Buffer): Buffer | null {
   try {
     return Buffer.concat(groups.find(([code]) => code === group)?.[2](share) ?? []);

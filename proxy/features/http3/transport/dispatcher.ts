@@ -2,8 +2,9 @@
 // connection has ended, the client gets a stateless reset, so that it can repeat its request at once (RFC 9000 10.3).
 //
 // Anyone who sees a packet can send a copy here, and a reset in response would let them end that connection (RFC 9000 21.11).
-// So a reset needs certainty, and silence is none. There are three cases: the thread that issued the connection ID does not
-// have the connection, that thread has closed the port, or the proxy that issued the ID has released its secret.
+// So a reset is only sent if the connection has certainly ended. A peer that does not respond is no proof of that. There are
+// three certain cases: the thread that issued the connection ID does not have the connection, that thread has closed the
+// port, or the proxy that issued the ID has released its secret.
 
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';

@@ -34,7 +34,7 @@ export class QuicPeers {
   private readonly own = new Map<string, string>();
   private search: { readonly peers: readonly Peer[]; readonly idKeys: Buffer } | null = null;
   private hasReported = false;
-  /** When the operator last named a port of another proxy. Without such news, the known ports are kept. */
+  /** When the operator last listed a port of another proxy. Ports age relative to this time, so an outage expires none. */
   private receivedAt = Number.NEGATIVE_INFINITY;
 
   constructor(thread: DataThread) {

@@ -17,16 +17,16 @@ import type { OpenSocket } from '#proxy/upstream/connections/connect.ts';
 import { grpcRequest } from '#proxy/upstream/health/health-probe.ts';
 import type { OpenAs } from './caller-address.ts';
 
-interface Probing {
+interface ProbeContext {
   /** The address of the Pod. */
   readonly host: string;
   readonly userAgent: string;
   readonly signal: AbortSignal;
-  /** The application sees the address of the kubelet. */
+  /** Connects to the application so that it sees the kubelet's address, if the Pod keeps the addresses of callers. */
   readonly open: OpenSocket;
 }
 
-interface Answer {
+interface ProbeResponse {
   readonly status: number;
   readonly location: string | undefined;
   readonly body: Buffer;
@@ -76,14 +76,14 @@ function abortAfter(seconds: number, controller: AbortController): void {
 }
 
 /** Resolves with the status for the kubelet. */
-async function run(probe: ForwardedProbe, probing: Probing): Promise<number> {
-  if (probe.type === 'httpGet') return askHttp(probe, probing);
-  if (probe.type === 'grpc') return askGrpc(probe, probing);
-  (await dial(probe.port, probing)).destroy();
+async function run(probe: ForwardedProbe, context: ProbeContext): Promise<number> {
+  if (probe.type === 'httpGet') return probeHttp(probe, context);
+  if (probe.type === 'grpc') return probeGrpc(probe, context);
+  (await dial(probe.port, context)).destroy();
   return 200;
 }
 
-async function dial(port: number, { host, open, signal }: Probing): Promise<Socket> {
+async function dial(port: number, { host, open, signal }: ProbeContext): Promise<Socket> {
   const socket = open({ host, port, signal });
   await once(socket, 'connect');
   // Later errors reach the request on this socket, or come after the result of the probe.
@@ -91,9 +91,9 @@ async function dial(port: number, { host, open, signal }: Probing): Promise<Sock
 }
 
 /** The kubelet verifies no certificates. */
-async function dialUrl(url: URL, protocol: 'http/1.1' | 'h2', probing: Probing, authority = ''): Promise<Socket> {
+async function dialUrl(url: URL, protocol: 'http/1.1' | 'h2', context: ProbeContext, authority = ''): Promise<Socket> {
   const isSecure = url.protocol === 'https:';
-  const socket = await dial(Number(url.port || (isSecure ? 443 : 80)), probing);
+  const socket = await dial(Number(url.port || (isSecure ? 443 : 80)), context);
   if (!isSecure) return socket;
   const name = unbracketed(URL.parse(`http://${authority}`)?.hostname ?? '');
   const servername = isIP(name) === 0 ? name : '';
@@ -102,14 +102,14 @@ async function dialUrl(url: URL, protocol: 'http/1.1' | 'h2', probing: Probing, 
   return secure;
 }
 
-async function askHttp(probe: ForwardedProbe & { type: 'httpGet' }, probing: Probing): Promise<number> {
-  const headers = headersOf(probe, probing.userAgent);
-  const ask = probe.protocol === 'HTTP2' ? askHttp2 : askHttp1;
+async function probeHttp(probe: ForwardedProbe & { type: 'httpGet' }, context: ProbeContext): Promise<number> {
+  const headers = headersOf(probe, context.userAgent);
+  const send = probe.protocol === 'HTTP2' ? requestHttp2 : requestHttp1;
   let url = new URL(
-    `${probe.scheme ?? 'http'}://${joinHostPort(probing.host, probe.port)}/${probe.path?.replace(/^\//, '') ?? ''}`,
+    `${probe.scheme ?? 'http'}://${joinHostPort(context.host, probe.port)}/${probe.path?.replace(/^\//, '') ?? ''}`,
   );
   for (let redirects = 0; redirects < maxRedirects; redirects++) {
-    const { status, location } = await ask(url, headers, probing);
+    const { status, location } = await send(url, headers, context);
     if (status < 300 || status >= 400) return status;
     const next = location === undefined ? null : URL.parse(location, url.href);
     if (next?.hostname !== url.hostname) return 200;
@@ -130,8 +130,8 @@ function headersOf({ httpHeaders }: ForwardedProbe & { type: 'httpGet' }, userAg
   return Object.fromEntries(headers);
 }
 
-async function askHttp1(url: URL, headers: OutgoingHttpHeaders, probing: Probing): Promise<Answer> {
-  const socket = await dialUrl(url, 'http/1.1', probing, headers.host);
+async function requestHttp1(url: URL, headers: OutgoingHttpHeaders, context: ProbeContext): Promise<ProbeResponse> {
+  const socket = await dialUrl(url, 'http/1.1', context, headers.host);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = { path: url.pathname + url.search, headers: { host: url.host, ...headers } };
     get({ ...request, ...likeKubelet, createConnection: () => socket }, resolve).on('error', reject);
@@ -140,14 +140,14 @@ async function askHttp1(url: URL, headers: OutgoingHttpHeaders, probing: Probing
 }
 
 /** With a `body`, the request is a POST. */
-async function askHttp2(url: URL, fields: OutgoingHttpHeaders, probing: Probing, body?: Buffer): Promise<Answer> {
-  const socket = await dialUrl(url, 'h2', probing);
+async function requestHttp2(url: URL, fields: OutgoingHttpHeaders, context: ProbeContext, body?: Buffer): Promise<ProbeResponse> {
+  const socket = await dialUrl(url, 'h2', context);
   // Errors of the session also end its stream.
   const session = connectHttp2(url, { createConnection: () => socket }).on('error', () => {});
   try {
     const { host = url.host, ...headers } = fields;
     const head = { ':method': body ? 'POST' : 'GET', ':authority': host, ':path': url.pathname + url.search };
-    const { signal } = probing;
+    const { signal } = context;
     const stream = session.request({ ...head, ...headers }, { signal }).end(body);
     const [response] = await once(stream, 'response', { signal });
     return { status: response[':status'], location: response.location, body: await readStart(stream) };
@@ -156,11 +156,11 @@ async function askHttp2(url: URL, fields: OutgoingHttpHeaders, probing: Probing,
   }
 }
 
-async function askGrpc({ port, service, mode }: ForwardedProbe & { type: 'grpc' }, probing: Probing): Promise<number> {
+async function probeGrpc({ port, service, mode }: ForwardedProbe & { type: 'grpc' }, context: ProbeContext): Promise<number> {
   const scheme = mode === 'TLS' ? 'https' : 'http';
-  const url = new URL(`${scheme}://${joinHostPort(probing.host, port)}/grpc.health.v1.Health/Check`);
+  const url = new URL(`${scheme}://${joinHostPort(context.host, port)}/grpc.health.v1.Health/Check`);
   const headers = { 'content-type': 'application/grpc', te: 'trailers' };
-  const { body } = await askHttp2(url, headers, probing, grpcRequest(service ?? ''));
+  const { body } = await requestHttp2(url, headers, context, grpcRequest(service ?? ''));
   // Field 1 of the message is the status, and 1 is SERVING.
   return body[5] === 0x08 && body[6] === 1 ? 200 : 503;
 }

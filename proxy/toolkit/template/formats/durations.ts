@@ -15,7 +15,7 @@ const units: Readonly<Record<string, bigint>> = {
   h: hour,
 };
 
-/** Parses a duration in Go's syntax. Null if `text` is not a duration. */
+/** Parses a duration in Go's syntax into nanoseconds. Null if `text` is not a duration. */
 export function parseDuration(text: string): bigint | null {
   const [, sign, parts = ''] = /^([-+]?)(.*)$/s.exec(text) ?? [];
   if (parts === '0') return 0n;
