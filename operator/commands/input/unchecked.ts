@@ -32,8 +32,7 @@ function leftToProxies({ checked }: Input, { units }: CheckResult): string[] {
     for (const { kind, spec } of unit.content.filters) {
       const schema = filterSchemas.get(kind);
       const check = (schema?.expandsTo ?? schema)?.checkedOnLoad?.(spec) ?? '';
-      if (check !== '')
-        getOrInsert(objectsByCheck, check, () => new Set()).add(titleOf(origin));
+      if (check !== '') getOrInsert(objectsByCheck, check, () => new Set()).add(titleOf(origin));
     }
   }
   return Array.from(

@@ -96,7 +96,8 @@ function documentSource(
   }
   const warnings: string[] = [];
   if (!print) warnings.push('it had to be converted, so its changes only apply after a restart');
-  else if (text.length > maxAppliedBytes) warnings.push('in a cluster, its ConfigMap needs `kubectl apply --server-side`');
+  else if (text.length > maxAppliedBytes)
+    warnings.push('in a cluster, its ConfigMap needs `kubectl apply --server-side`');
   return {
     valueFrom: { configMapKeyRef: { name, key: 'openapi' } },
     objects: [{ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data: { openapi: text } }],

@@ -65,9 +65,7 @@ export function keepObjects(
     objects.set(keyOf(object), hasStatus(object) ? sharedValue(object, { ...object, refusedEdit }) : object);
   }
   // Objects without a status are named nowhere else, so they come first.
-  const names = kept
-    .toSorted((a, b) => Number(hasStatus(a)) - Number(hasStatus(b)))
-    .map(titleOf);
+  const names = kept.toSorted((a, b) => Number(hasStatus(a)) - Number(hasStatus(b))).map(titleOf);
   const message = `the previous version of these objects is served until the next restart: ${someOf(names, maxNamesShown).join(', ')}`;
   return [diagnostic('EarlierVersionServed', { kind: 'File', namespace: '', name: place }, '', `${place}: ${message}`)];
 }

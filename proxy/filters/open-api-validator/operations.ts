@@ -117,7 +117,8 @@ function childOf(parent: Node, segment: string): Node {
   const texts = templateParts(segment)
     .filter((_, at) => at % 2 === 0)
     .map(decodeConfigured);
-  if (texts.length === 1) return getOrInsert<string, Node>((parent.fixed ??= new Map()), decodeConfigured(segment), () => ({}));
+  if (texts.length === 1)
+    return getOrInsert<string, Node>((parent.fixed ??= new Map()), decodeConfigured(segment), () => ({}));
   parent.templated ??= new Map();
   return getOrInsert(parent.templated, texts.join('{}'), () => ({ texts, node: {} })).node;
 }

@@ -116,7 +116,8 @@ export class Treatment {
     const { pipelines = {}, redis, passwordFile, aclFile, ...service }: Partial<BrokerService> = configured;
     if (passwordFile !== undefined) this.protections.add('the password file of the MQTT broker');
     if (aclFile !== undefined) this.protections.add('the ACL of the MQTT broker');
-    if (service.usernameFromCertificate === true) this.protections.add('user names from the certificates of MQTT clients');
+    if (service.usernameFromCertificate === true)
+      this.protections.add('user names from the certificates of MQTT clients');
     this.add(
       'other-protection',
       { mqtt: { passwordFile, aclFile } },

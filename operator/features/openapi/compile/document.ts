@@ -104,9 +104,7 @@ export function parseDocument(text: string): unknown {
 
 /** `pointer` is a JSON Pointer as the fragment of a URI has it. */
 export function valueAt(root: unknown, pointer: string): unknown {
-  const steps = decodeConfigured(pointer)
-    .split('/')
-    .slice(1);
+  const steps = decodeConfigured(pointer).split('/').slice(1);
   return steps.reduce((value, step) => memberOf(value, step.replaceAll('~1', '/').replaceAll('~0', '~')), root);
 }
 

@@ -13,7 +13,8 @@ const timeoutMs = 5000;
 /** Calls that wait for the same endpoint share one check. */
 export function livenessCheck(): IsAlive {
   const running = new Map<string, Promise<boolean>>();
-  return (endpoint) => getOrInsert(running, endpoint, () => isReachable(endpoint).finally(() => running.delete(endpoint)));
+  return (endpoint) =>
+    getOrInsert(running, endpoint, () => isReachable(endpoint).finally(() => running.delete(endpoint)));
 }
 
 /** A Pod that refuses the connection is alive too. Its kernel resets the open connections if their process ends. */

@@ -140,7 +140,12 @@ async function requestHttp1(url: URL, headers: OutgoingHttpHeaders, context: Pro
 }
 
 /** With a `body`, the request is a POST. */
-async function requestHttp2(url: URL, fields: OutgoingHttpHeaders, context: ProbeContext, body?: Buffer): Promise<ProbeResponse> {
+async function requestHttp2(
+  url: URL,
+  fields: OutgoingHttpHeaders,
+  context: ProbeContext,
+  body?: Buffer,
+): Promise<ProbeResponse> {
   const socket = await dialUrl(url, 'h2', context);
   // Errors of the session also end its stream.
   const session = connectHttp2(url, { createConnection: () => socket }).on('error', () => {});
@@ -156,7 +161,10 @@ async function requestHttp2(url: URL, fields: OutgoingHttpHeaders, context: Prob
   }
 }
 
-async function probeGrpc({ port, service, mode }: ForwardedProbe & { type: 'grpc' }, context: ProbeContext): Promise<number> {
+async function probeGrpc(
+  { port, service, mode }: ForwardedProbe & { type: 'grpc' },
+  context: ProbeContext,
+): Promise<number> {
   const scheme = mode === 'TLS' ? 'https' : 'http';
   const url = new URL(`${scheme}://${joinHostPort(context.host, port)}/grpc.health.v1.Health/Check`);
   const headers = { 'content-type': 'application/grpc', te: 'trailers' };
