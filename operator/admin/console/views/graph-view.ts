@@ -102,7 +102,7 @@ function routesAround(context: ViewContext, routes: readonly Route[], focus: str
   );
 }
 
-/** Orders routes: failing, without a backend, with requests, idle. Folds the idle ones only if the stats are complete. */
+/** Orders routes: failing, without a backend, mostly refused, busy, idle. Folds the idle ones only if the stats are complete. */
 export async function byActivity(
   { control, catalogue }: ViewContext,
   routes: readonly Route[],
@@ -114,15 +114,17 @@ export async function byActivity(
   const {
     failing = [],
     closed = [],
+    refused = [],
     busy = [],
     quiet = [],
   } = Object.groupBy(routes, ({ row }) => {
-    const { rate = 0, failureRate = 0 } = traffic.get(row.id) ?? {};
-    return failureRate > 0 ? 'failing' : rate > 0 ? 'busy' : row.backend === null ? 'closed' : 'quiet';
+    const { rate = 0, errorRate = 0, failureRate = 0 } = traffic.get(row.id) ?? {};
+    if (failureRate > 0) return 'failing';
+    return errorRate > rate / 2 ? 'refused' : rate > 0 ? 'busy' : row.backend === null ? 'closed' : 'quiet';
   });
   const isComplete = !read.isCut && !read.isPartial && read.missing.length === 0;
-  const folds = idle === 'folded' && isComplete && failing.length + busy.length > 0;
-  return [...failing, ...closed, ...busy, ...(folds ? [] : quiet)];
+  const folds = idle === 'folded' && isComplete && failing.length + refused.length + busy.length > 0;
+  return [...failing, ...closed, ...refused, ...busy, ...(folds ? [] : quiet)];
 }
 
 /** Selects failing or slow routes, then busy ones. Keeps their order, so that the layout stays stable. */

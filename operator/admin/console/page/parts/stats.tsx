@@ -97,6 +97,8 @@ const percentiles: readonly (readonly [Percentile, string])[] = [
 export function StatsDetails({ stats }: { readonly stats: NodeStats }) {
   const { latency, codes, windows } = stats;
   const rates = (name: WindowName): string => `${rate(windows[name].rate)}, ${rate(windows[name].errorRate)} errors`;
+  // Proxies do not count bytes for attached pipelines.
+  const hasBytes = stats.bytesIn + stats.bytesOut > 0;
   const none = <p class="padded muted">No recent requests.</p>;
   const times = percentiles.map(([key, name]) => ({ name, value: latency?.[key] ?? 0, tone: '' }));
   const statuses = Object.entries(codes).map(([name, value]) => ({
@@ -119,8 +121,8 @@ export function StatsDetails({ stats }: { readonly stats: NodeStats }) {
             ['15 minutes', rates('15m')],
             ['Requests', count(stats.requests)],
             ['Errors (4xx and 5xx)', count(stats.errors)],
-            ['Received', bytes(stats.bytesIn)],
-            ['Sent', bytes(stats.bytesOut)],
+            ['Received', hasBytes ? bytes(stats.bytesIn) : ''],
+            ['Sent', hasBytes ? bytes(stats.bytesOut) : ''],
           ]}
         />
       </Card>
