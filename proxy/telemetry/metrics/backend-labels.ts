@@ -47,10 +47,14 @@ function relativeTo({ namespace }: RouteLabels, name: string): string {
 }
 
 /** The rule of an Ingress is named `rule/Ingress/NAMESPACE/NAME/HOST`, with `*` for any host. */
+export function nginxHostOf(rule: string): string {
+  const [, , , , host = ''] = rule.split('/');
+  return host === '*' ? '_' : host;
+}
+
 export function nginxLabelsOf(record: RequestRecord, route: RouteLabels): NginxLabels {
-  const [, , , , host = ''] = record.rule.split('/');
   return {
-    host: host === '*' ? '_' : host,
+    host: nginxHostOf(record.rule),
     path: record.path === undefined || record.path === null ? '/' : writtenPath(record.path),
     method: methodLabel(record.method),
     service: backendOfPipeline(record, route).name,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import { SeriesPages, slotsPerPage } from '#proxy/common/process/metrics/series.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
@@ -6,17 +7,18 @@ import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { compileRule } from '#proxy/router/rule.ts';
 import type { ToThread } from '#proxy/runtime/threads/thread-messages.ts';
 import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
+import type { RecordedPath } from '#proxy/telemetry/metrics/record.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
 import { backendText } from './backend-metrics.ts';
 import { BackendSlots } from './backend-slots.ts';
 
 const keepMs = 300_000;
 const dayMs = 24 * 3_600_000;
-const ruleOf = (name: string): string => `rule/Ingress/shop/${name}/a.test`;
-const content = { hosts: [], ipFilter: null, paths: [openPath] };
+/** `name` is that of an Ingress, or `INGRESS/HOST`. */
+const ruleOf = (name: string): string => `rule/Ingress/shop/${name.includes('/') ? name : `${name}/a.test`}`;
 
 /** Two data threads and the main thread. Messages to the main thread wait until the page is read. */
-function createProxy(cap = 1000) {
+function createProxy(cap = 1000, withNginx = false) {
   let time = 0;
   const now = (): number => time;
   const table = new SeriesTable(2, { families: [], cap, keepMs, now });
@@ -24,7 +26,7 @@ function createProxy(cap = 1000) {
   const wanted: string[] = [];
   const pages = [0, 1].map((thread) => new SeriesPages(table.pages(thread)[0] as SharedArrayBuffer));
   const counters = pages.map(
-    (each) => new BackendCounter(each, { withNginx: false, wantSlot: (name) => wanted.push(name) }),
+    (each) => new BackendCounter(each, { withNginx, wantSlot: (name) => wanted.push(name) }),
   );
   const post = (message: ToThread): void =>
     pages.forEach((each, thread) => {
@@ -33,13 +35,17 @@ function createProxy(cap = 1000) {
       each.addPage(Math.floor(message.slot / slotsPerPage), message.pages[thread] as SharedArrayBuffer);
       each.assign(message.name, message.slot);
     });
-  const paths = new Map<string, ReturnType<typeof compileRule<never>>['paths'][number] | undefined>();
+  const paths = new Map<string, RecordedPath | null>();
   return {
-    request(name: string, { thread = 0, status = 200, sent = 200, error = null as ProxyErrorCode | null } = {}): void {
-      if (!paths.has(name)) paths.set(name, compileRule<never>(name, content, () => expect.unreachable()).paths[0]);
+    request(name: string, { thread = 0, prefix = '/', status = 200, sent = 200, error = null as ProxyErrorCode | null } = {}): void {
+      const content = { hosts: [], ipFilter: null, paths: [openPath] };
+      const path = getOrInsert(paths, `${name} ${prefix}`, () => {
+        const [compiled] = compileRule<never>(name, content, () => expect.unreachable()).paths;
+        return compiled === undefined ? null : { ...compiled, prefix };
+      });
       const call = {
         upstream: 'upstream/a',
-        title: '',
+        title: 'proxy#main',
         endpoints: 'endpoints/shop/app/80',
         endpoint: '',
         durationMs: 1,
@@ -48,7 +54,7 @@ function createProxy(cap = 1000) {
       counters[thread]?.done({
         ...requestTo(name),
         rule: ruleOf(name),
-        path: paths.get(name) ?? null,
+        path,
         status: sent,
         upstreams,
       });
@@ -60,6 +66,11 @@ function createProxy(cap = 1000) {
       return Array.from(page.matchAll(/route_name="(\w+)".*status="(\w+)"\} (\d+)/g), (found) =>
         found.slice(1).join(' '),
       );
+    },
+    /** Host and path of each series that is shown under the names of ingress-nginx. */
+    nginxPaths(): string[] {
+      const series = [...slots.all()].flatMap((backend) => backend.series);
+      return series.flatMap(({ labels: { nginx } }) => (nginx === undefined ? [] : `${nginx.host}${nginx.path}`));
     },
     sweepAfter(ms: number, ...routes: string[]): void {
       time += ms;
@@ -120,5 +131,21 @@ describe('the series of backends', () => {
     expect(proxy.counts()).toEqual([]);
     proxy.request('web');
     expect(proxy.counts()).toEqual(['web 200 1']);
+  });
+
+  it('end for the removed hosts and idle paths of an Ingress, while the count of their backend never decreases', () => {
+    const proxy = createProxy(3, true);
+    proxy.request('web/a.test', { prefix: '/old' });
+    for (const host of ['a.test', 'removed.test', 'waiting.test']) proxy.request(`web/${host}`);
+    expect(proxy.counts()).toEqual(['web 200 3']);
+    proxy.sweepAfter(keepMs, 'web/a.test', 'web/waiting.test');
+    expect(proxy.nginxPaths()).toEqual(['a.test/old', 'a.test/', 'waiting.test/']);
+    expect(proxy.counts()).toEqual(['web 200 4']);
+    proxy.request('web/a.test');
+    proxy.sweepAfter(dayMs, 'web/a.test');
+    expect(proxy.nginxPaths()).toEqual(['a.test/']);
+    expect(proxy.counts()).toEqual(['web 200 5']);
+    proxy.sweepAfter(keepMs);
+    expect(proxy.counts()).toEqual([]);
   });
 });

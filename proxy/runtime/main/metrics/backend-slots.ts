@@ -1,5 +1,5 @@
 // Gives slots to the series of backends when data threads ask for them (proxy/telemetry/metrics/backend-series.ts), and
-// frees the slots again. The series of one backend of a route end together, so that no sum over them ever decreases.
+// frees the slots again. No sum over the series of one backend of a route decreases until all of them have ended.
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
@@ -7,7 +7,8 @@ import { labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { CustomFamily, SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import type { Row } from '#proxy/common/process/metrics/series-text.ts';
 import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
-import { backendHistograms, labelsOfSeries, type SeriesLabels } from '#proxy/telemetry/metrics/backend-series.ts';
+import { nginxHostOf, routeOfRule } from '#proxy/telemetry/metrics/backend-labels.ts';
+import { backendHistograms, labelsOfSeries, type RouteLabels, type SeriesLabels } from '#proxy/telemetry/metrics/backend-series.ts';
 
 interface BackendSlotDeps {
   readonly table: SeriesTable;
@@ -19,18 +20,31 @@ interface BackendSlotDeps {
 
 type Threads = Pick<ThreadGroup, 'post'>;
 
+export interface Series {
+  readonly labels: SeriesLabels;
+  readonly row: Pick<Row, 'value'>;
+}
+
 /** One backend of one route. */
 export interface CountedBackend {
   /** As text. */
   readonly labels: string;
-  /** The series that have a slot. */
-  readonly series: readonly { readonly labels: SeriesLabels; readonly row: Row }[];
+  /** The series that have a slot, and the final counts of the hosts and paths that have ended. */
+  readonly series: readonly Series[];
 }
 
-interface Backend extends CountedBackend {
-  /** What the names of the route's rules begin with. */
-  readonly rulePrefix: string;
-  readonly series: CountedBackend['series'][number][];
+interface Backend {
+  readonly labels: string;
+  readonly groups: Map<string, SeriesGroup>;
+  /** The calls that ended groups had counted, by status. Keeping them means that no sum over the backend decreases. */
+  readonly ended: Map<string, Series>;
+}
+
+/** Series that end together: all of a backend, or with --nginx-metrics those of one host and path of an Ingress. */
+interface SeriesGroup {
+  /** The route, or the host of the Ingress, as keysOfRule() names it. */
+  readonly routeKey: string;
+  readonly series: Series[];
   /** All series that threads have asked for, including those that found no room. */
   readonly names: Set<string>;
   routeSeenAt: number;
@@ -41,7 +55,7 @@ interface Backend extends CountedBackend {
 
 const family: CustomFamily = { custom: 'route backend', isOnDemand: true };
 
-/** A route that stays can change its Services with every release. A backend that it no longer calls ends by this time. */
+/** A route that stays can change its Services and paths with every release. Their series end after this idle time. */
 const maxIdleMs = 24 * 3_600_000;
 
 export class BackendSlots {
@@ -52,71 +66,105 @@ export class BackendSlots {
     this.deps = deps;
   }
 
-  all(): Iterable<CountedBackend> {
-    return this.backends.values();
+  *all(): Iterable<CountedBackend> {
+    for (const { labels, groups, ended } of this.backends.values()) {
+      yield { labels, series: [...ended.values(), ...[...groups.values()].flatMap(({ series }) => series)] };
+    }
   }
 
   assign(name: string, threads: Threads): void {
-    const { table, now } = this.deps;
+    const { table } = this.deps;
     const labels = labelsOfSeries(name);
-    const { kind, namespace, name: routeName } = labels.route;
-    const text = labelText({
-      route_namespace: namespace,
-      route_kind: kind,
-      route_name: routeName,
-      backend: labels.backend.name,
-      backend_port: labels.backend.port,
-      canary: String(labels.backend.isCanary),
-    });
-    const backend = getOrInsert(this.backends, text, () => ({
-      labels: text,
-      rulePrefix: `rule/${kind}/${namespace}/${routeName}`,
-      series: [],
-      names: new Set<string>(),
-      routeSeenAt: now(),
-      count: 0,
-      countedAt: now(),
-    }));
-    backend.names.add(name);
+    const group = this.groupOf(labels);
+    group.names.add(name);
     const isNew = table.row(name) === undefined;
     const slot = table.assign(name, family, '');
     const row = table.row(name);
     if (slot === null || row === undefined) return;
-    if (isNew) backend.series.push({ labels, row });
+    if (isNew) group.series.push({ labels, row });
     threads.post({ type: 'assignSeries', name, slot, pages: table.pagesOfSlot(slot) });
   }
 
-  /** Ends the series of removed routes and of idle backends, and gives their slots to series that found no room. */
+  /** Ends idle series and those of removed routes and hosts, and gives their slots to series that found no room. */
   sweep(unitNames: Iterable<string>, threads: Threads): void {
     if (this.backends.size === 0) return;
-    const { table, keepMs } = this.deps;
-    const now = this.deps.now();
-    const routes = new Set<string>();
-    for (const name of unitNames) if (name.startsWith('rule/')) routes.add(name.split('/', 4).join('/'));
+    const { table } = this.deps;
+    const routeKeys = new Set([...unitNames].flatMap(keysOfRule));
     const ended: string[] = [];
     for (const backend of this.backends.values()) {
-      if (routes.has(backend.rulePrefix)) backend.routeSeenAt = now;
-      const count = backend.series.reduce((sum, { row }) => sum + countsOf(row), 0);
-      if (count > backend.count) Object.assign(backend, { count, countedAt: now });
-      if (now - backend.routeSeenAt < keepMs && now - backend.countedAt < maxIdleMs) continue;
-      this.backends.delete(backend.labels);
-      ended.push(...backend.names);
+      for (const [key, group] of backend.groups) {
+        if (this.isInUse(group, routeKeys)) continue;
+        backend.groups.delete(key);
+        keepCalls(backend, group);
+        ended.push(...group.names);
+      }
+      if (backend.groups.size === 0) this.backends.delete(backend.labels);
     }
     if (ended.length === 0) return;
     for (const name of ended) table.release(name);
     threads.post({ type: 'releaseSeries', names: ended });
-    for (const { names } of this.backends.values()) {
+    for (const { names } of [...this.backends.values()].flatMap(({ groups }) => [...groups.values()])) {
       for (const name of names) if (table.row(name) === undefined) this.assign(name, threads);
     }
   }
+
+  private groupOf({ route, backend, nginx }: SeriesLabels): SeriesGroup {
+    const labels = labelText({
+      route_namespace: route.namespace,
+      route_kind: route.kind,
+      route_name: route.name,
+      backend: backend.name,
+      backend_port: backend.port,
+      canary: String(backend.isCanary),
+    });
+    const { groups } = getOrInsert(this.backends, labels, (): Backend => ({ labels, groups: new Map(), ended: new Map() }));
+    const routeKey = keyOf(route, nginx?.host);
+    const now = this.deps.now();
+    return getOrInsert(groups, `${routeKey} ${nginx?.path ?? ''}`, () => ({
+      routeKey,
+      series: [],
+      names: new Set<string>(),
+      routeSeenAt: now,
+      count: 0,
+      countedAt: now,
+    }));
+  }
+
+  /** Also notes when the group's route was last seen, and when its counts last grew. */
+  private isInUse(group: SeriesGroup, routeKeys: ReadonlySet<string>): boolean {
+    const now = this.deps.now();
+    if (routeKeys.has(group.routeKey)) group.routeSeenAt = now;
+    const sum = summed(group.series);
+    const count = countOf(backendHistograms.callSeconds, sum) + countOf(backendHistograms.requestSeconds, sum);
+    if (count > group.count) Object.assign(group, { count, countedAt: now });
+    return now - group.routeSeenAt < this.deps.keepMs && now - group.countedAt < maxIdleMs;
+  }
 }
 
-function countsOf(row: Row): number {
-  const value = (cell: number): number => row.value(cell);
-  return countOf(backendHistograms.callSeconds, value) + countOf(backendHistograms.requestSeconds, value);
+/** The keys of the route and of the host that a unit belongs to. Only rules have any. */
+function keysOfRule(unitName: string): string[] {
+  const route = routeOfRule(unitName);
+  return route === null ? [] : [keyOf(route), keyOf(route, nginxHostOf(unitName))];
+}
+
+function keyOf({ kind, namespace, name }: RouteLabels, host = ''): string {
+  return `${kind}/${namespace}/${name}/${host}`;
+}
+
+/** Copies the calls of a group that ends, because its slots are given to other series. */
+function keepCalls({ ended }: Backend, group: SeriesGroup): void {
+  const { first, bounds } = backendHistograms.callSeconds;
+  // After the cells of the bounds come those of the last bucket and of the sum.
+  const length = first + bounds.length + 2;
+  for (const each of group.series) {
+    const { route, backend, status } = each.labels;
+    const earlier = ended.get(status)?.row;
+    const cells = Array.from({ length }, (_, cell) => each.row.value(cell) + (earlier?.value(cell) ?? 0));
+    ended.set(status, { labels: { route, backend, status }, row: { value: (cell) => cells[cell] ?? 0 } });
+  }
 }
 
 /** Reads one cell, summed over several series. */
-export function summed(series: readonly { readonly row: Row }[]): (cell: number) => number {
+export function summed(series: readonly Series[]): (cell: number) => number {
   return (cell) => series.reduce((sum, { row }) => sum + row.value(cell), 0);
 }

@@ -6,11 +6,10 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { countedText, countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { familyHead, type Format, labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
-import type { Row } from '#proxy/common/process/metrics/series-text.ts';
 import { backendHistograms } from '#proxy/telemetry/metrics/backend-series.ts';
 import type { Runtime } from '../runtime.ts';
 import type { Serving } from '../serving.ts';
-import { type BackendSlots, summed } from './backend-slots.ts';
+import { type BackendSlots, type Series, summed } from './backend-slots.ts';
 import { nextToExpire } from './runtime-metrics.ts';
 
 const prefix = 'nginx_ingress_controller';
@@ -63,7 +62,7 @@ export function registerNginxMetrics(
 
 function* requestsText(backends: BackendSlots, controller: string, format: Format): Generator<string> {
   // Series that differ only in the port of their backend have the same labels here.
-  const byLabels = new Map<string, { readonly row: Row }[]>();
+  const byLabels = new Map<string, Series[]>();
   for (const { series } of backends.all()) {
     for (const each of series) {
       const { route, backend, status, nginx } = each.labels;
