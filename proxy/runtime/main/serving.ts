@@ -27,7 +27,7 @@ import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
 import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
 import {
   type BodyBufferSettings,
-  createBodyBuffer,
+  createBodyBuffer, followFreeSpace,
   type SharedBodyBuffer,
 } from '#proxy/runtime/threads/body-buffer.ts';
 import { localPort, workerPort } from '#proxy/runtime/threads/thread-port.ts';
@@ -202,6 +202,7 @@ export async function startServing(
     () => backends.sweep(runtime.units.accepted.names(), runtime.threads),
     sweepSeriesMs,
   ).unref();
+  const freeSpace = followFreeSpace(bodyBuffer);
   return {
     runtime,
     series,
@@ -216,6 +217,7 @@ export async function startServing(
     [Symbol.asyncDispose]() {
       clearInterval(rotation);
       clearInterval(sweeps);
+      freeSpace[Symbol.dispose]();
       return runtime[Symbol.asyncDispose]();
     },
   };

@@ -1,11 +1,12 @@
 // Sets up the space for buffered request bodies: its size and shared counters in the main thread, and each data thread's
 // access to them.
 
-import { statfsSync } from 'node:fs';
+import { statfs, statfsSync, type StatsFs } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { AddressSlots, createAddressTable } from '#proxy/listeners/address-slots.ts';
 import {
+  type BlockCounts,
   bodyBufferLimits,
   BodySpace,
   type BodySpaceDeps,
@@ -22,7 +23,10 @@ export interface BodyBufferSettings {
 /** Copied to the data threads, which share its memory. */
 export interface SharedBodyBuffer {
   readonly folder: string;
-  readonly bytes: number;
+  /** False if the size is configured. */
+  readonly followsDisk: boolean;
+  /** The size of the space in bytes, as its only element. The main thread writes it. */
+  readonly capacity: Float64Array;
   /** Blocks in use, in a table of address-slots.ts. */
   readonly blocks: SharedArrayBuffer;
   /** One counter for each of `bufferOutcomes`. */
@@ -31,14 +35,49 @@ export interface SharedBodyBuffer {
 
 const { blockBytes, clientShare, namespaceShare, usualBytes } = bodyBufferLimits;
 
+const measureDiskMs = 10_000;
+
 export function createBodyBuffer(settings: BodyBufferSettings, threads: number): SharedBodyBuffer {
-  const folder = settings.bodyBufferDir || tmpdir();
-  return {
-    folder,
-    bytes: settings.bodyBufferSize || Math.min(usualBytes, Math.floor(freeBytes(folder) / 2)),
+  const shared = {
+    folder: settings.bodyBufferDir || tmpdir(),
+    followsDisk: !settings.bodyBufferSize,
+    capacity: new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT)),
     blocks: createAddressTable(threads),
     outcomes: new Uint32Array(new SharedArrayBuffer(bufferOutcomes.length * Uint32Array.BYTES_PER_ELEMENT)),
   };
+  shared.capacity[0] = settings.bodyBufferSize || usualBytes;
+  try {
+    if (shared.followsDisk) fitToDisk(shared, statfsSync(shared.folder));
+  } catch {
+    // The first large body finds out that the folder cannot be used, and logs the reason.
+  }
+  return shared;
+}
+
+/** Keeps measuring the disk. Otherwise a proxy that started on a full disk would refuse uploads until its restart. */
+export function followFreeSpace(shared: SharedBodyBuffer): Disposable {
+  // Calls to a disk that does not respond must not pile up in Node's thread pool.
+  let isMeasuring = false;
+  const timer = setInterval(() => {
+    if (!shared.followsDisk || isMeasuring) return;
+    isMeasuring = true;
+    statfs(shared.folder, (error, disk) => {
+      isMeasuring = false;
+      if (error === null) fitToDisk(shared, disk);
+    });
+  }, measureDiskMs).unref();
+  return { [Symbol.dispose]: () => clearInterval(timer) };
+}
+
+/** Bodies may use half of the space that would be free without them. */
+function fitToDisk(shared: SharedBodyBuffer, { blocks, bavail, bsize }: StatsFs): void {
+  // File systems such as /proc report no size. Writing to them fails, which is not the same as a full space.
+  if (blocks === 0) return;
+  shared.capacity[0] = Math.min(usualBytes, Math.floor((bavail * bsize + usedBytes(shared)) / 2));
+}
+
+function usedBytes({ blocks }: SharedBodyBuffer): number {
+  return new AddressSlots(0, blocks, 0, 'all').count('') * blockBytes;
 }
 
 export function openBodySpace(
@@ -46,8 +85,18 @@ export function openBodySpace(
   thread: number,
   deps: Pick<BodySpaceDeps, 'log' | 'now' | 'timer'>,
 ): BodySpace {
-  const countsOf = (scope: string, share: number): AddressSlots =>
-    new AddressSlots(Math.floor((shared.bytes * share) / blockBytes), shared.blocks, thread, scope);
+  const countsOf = (scope: string, share: number): BlockCounts => {
+    const slots = new AddressSlots(0, shared.blocks, thread, scope);
+    const resized = (): AddressSlots => {
+      slots.setMax(Math.floor(((shared.capacity[0] ?? 0) * share) / blockBytes));
+      return slots;
+    };
+    return {
+      hasRoom: (key, blocks) => resized().hasRoom(key, blocks),
+      take: (key, blocks) => resized().take(key, blocks),
+      leave: (key, blocks) => slots.leave(key, blocks),
+    };
+  };
   return new BodySpace({
     ...deps,
     folder: shared.folder,
@@ -60,15 +109,15 @@ export function openBodySpace(
   });
 }
 
-export function registerBodyBufferMetrics(metrics: Metrics, { bytes, blocks, outcomes }: SharedBodyBuffer): void {
-  const all = new AddressSlots(0, blocks, 0, 'all');
+export function registerBodyBufferMetrics(metrics: Metrics, shared: SharedBodyBuffer): void {
+  const { capacity, outcomes } = shared;
   metrics.gauge(
     { name: 'easegress_body_buffer_bytes', help: 'Disk space that buffered request bodies use.' },
-    () => all.count('') * blockBytes,
+    () => usedBytes(shared),
   );
   metrics.gauge(
     { name: 'easegress_body_buffer_capacity_bytes', help: 'Disk space that buffered request bodies may use.' },
-    () => bytes,
+    () => capacity[0] ?? 0,
   );
   metrics.counter(
     {
@@ -77,15 +126,4 @@ export function registerBodyBufferMetrics(metrics: Metrics, { bytes, blocks, out
     },
     () => bufferOutcomes.map((outcome, index) => [{ outcome }, Atomics.load(outcomes, index)]),
   );
-}
-
-function freeBytes(folder: string): number {
-  try {
-    const { bavail, bsize } = statfsSync(folder);
-    // File systems such as /proc report no space. Writing to them fails, which is not the same as a full space.
-    return bavail * bsize || Number.POSITIVE_INFINITY;
-  } catch {
-    // The first large body finds out that the folder cannot be used, and logs the reason.
-    return Number.POSITIVE_INFINITY;
-  }
 }

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, vi } from 'vitest';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
-import { createBodyBuffer, openBodySpace } from '#proxy/runtime/threads/body-buffer.ts';
+import { createBodyBuffer, followFreeSpace, openBodySpace } from '#proxy/runtime/threads/body-buffer.ts';
 import { Draw } from '#test/conformance/http/draw.ts';
 import { BodyProbe } from '#test/support/harness/body-probe.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
@@ -158,6 +158,20 @@ it('clients and namespaces have their shares over all threads', () => {
   expect([takes('a', '2001:db8::1'), takes('b', '2001:db8::2', other)]).toEqual([true, false]);
   expect([takes('a', '192.0.2.2', other), takes('a', '192.0.2.3')]).toEqual([true, false]);
   expect([takes('b', '192.0.2.3'), takes('c', '192.0.2.4'), takes('d', '192.0.2.5')]).toEqual([true, true, false]);
+});
+
+it('the default space grows when a disk that was full has room again', async () => {
+  const shared = createBodyBuffer({ bodyBufferDir: folder }, 1);
+  const space = openBodySpace(shared, 0, setUp().buffer.space.deps);
+  const hasRoom = (): boolean => new BodyReservation({ space, namespace: 'shop' }, '192.0.2.1').couldHold(mebibyte);
+  shared.capacity[0] = 0;
+  expect(hasRoom()).toBe(false);
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const following = followFreeSpace(shared);
+  vi.advanceTimersToNextTimer();
+  following[Symbol.dispose]();
+  vi.useRealTimers();
+  await expect.poll(hasRoom, { interval: 1 }).toBe(true);
 });
 
 it('a small body goes to a file while its client is short of memory', async () => {
