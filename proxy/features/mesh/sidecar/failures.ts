@@ -51,7 +51,8 @@ function outgoingText(own: MeshServiceName, failure: OwnFailure, uncertified: st
     return `The sidecar of ${own.namespace}/${own.name} cannot call ${called}: ${uncertified}.`;
   }
   if (isUnreachable) {
-    return `The sidecar of ${called} at ${endpoint} cannot be reached (${cause}). Check that it runs, and that no NetworkPolicy or firewall blocks its port.`;
+    // No sidecar is called if the Pod has none, or if a Pod calls its own Service.
+    return `Service ${called} at ${endpoint} cannot be reached (${cause}). Check that its application listens at this address, that any sidecar runs, and that no NetworkPolicy or firewall blocks its port.`;
   }
   if (code === 'TlsFailed') {
     return `Mutual TLS with the sidecar of ${called} at ${endpoint} has failed (${cause}). Check its /readyz and its log. A sidecar asks for a new certificate when it restarts.`;
