@@ -27,7 +27,8 @@ import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
 import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
 import {
   type BodyBufferSettings,
-  createBodyBuffer, followFreeSpace,
+  createBodyBuffer,
+  followFreeSpace,
   type SharedBodyBuffer,
 } from '#proxy/runtime/threads/body-buffer.ts';
 import { localPort, workerPort } from '#proxy/runtime/threads/thread-port.ts';

@@ -111,9 +111,8 @@ export function openBodySpace(
 
 export function registerBodyBufferMetrics(metrics: Metrics, shared: SharedBodyBuffer): void {
   const { capacity, outcomes } = shared;
-  metrics.gauge(
-    { name: 'easegress_body_buffer_bytes', help: 'Disk space that buffered request bodies use.' },
-    () => usedBytes(shared),
+  metrics.gauge({ name: 'easegress_body_buffer_bytes', help: 'Disk space that buffered request bodies use.' }, () =>
+    usedBytes(shared),
   );
   metrics.gauge(
     { name: 'easegress_body_buffer_capacity_bytes', help: 'Disk space that buffered request bodies may use.' },

@@ -25,9 +25,7 @@ function createProxy(cap = 1000, withNginx = false) {
   const slots = new BackendSlots({ table, keepMs, now });
   const wanted: string[] = [];
   const pages = [0, 1].map((thread) => new SeriesPages(table.pages(thread)[0] as SharedArrayBuffer));
-  const counters = pages.map(
-    (each) => new BackendCounter(each, { withNginx, wantSlot: (name) => wanted.push(name) }),
-  );
+  const counters = pages.map((each) => new BackendCounter(each, { withNginx, wantSlot: (name) => wanted.push(name) }));
   const post = (message: ToThread): void =>
     pages.forEach((each, thread) => {
       if (message.type === 'releaseSeries') for (const name of message.names) each.release(name);
@@ -37,7 +35,10 @@ function createProxy(cap = 1000, withNginx = false) {
     });
   const paths = new Map<string, RecordedPath | null>();
   return {
-    request(name: string, { thread = 0, prefix = '/', status = 200, sent = 200, error = null as ProxyErrorCode | null } = {}): void {
+    request(
+      name: string,
+      { thread = 0, prefix = '/', status = 200, sent = 200, error = null as ProxyErrorCode | null } = {},
+    ): void {
       const content = { hosts: [], ipFilter: null, paths: [openPath] };
       const path = getOrInsert(paths, `${name} ${prefix}`, () => {
         const [compiled] = compileRule<never>(name, content, () => expect.unreachable()).paths;

@@ -8,7 +8,12 @@ import type { CustomFamily, SeriesTable } from '#proxy/common/process/metrics/se
 import type { Row } from '#proxy/common/process/metrics/series-text.ts';
 import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
 import { nginxHostOf, routeOfRule } from '#proxy/telemetry/metrics/backend-labels.ts';
-import { backendHistograms, labelsOfSeries, type RouteLabels, type SeriesLabels } from '#proxy/telemetry/metrics/backend-series.ts';
+import {
+  backendHistograms,
+  labelsOfSeries,
+  type RouteLabels,
+  type SeriesLabels,
+} from '#proxy/telemetry/metrics/backend-series.ts';
 
 interface BackendSlotDeps {
   readonly table: SeriesTable;
@@ -117,7 +122,11 @@ export class BackendSlots {
       backend_port: backend.port,
       canary: String(backend.isCanary),
     });
-    const { groups } = getOrInsert(this.backends, labels, (): Backend => ({ labels, groups: new Map(), ended: new Map() }));
+    const { groups } = getOrInsert(this.backends, labels, (): Backend => ({
+      labels,
+      groups: new Map(),
+      ended: new Map(),
+    }));
     const routeKey = keyOf(route, nginx?.host);
     const now = this.deps.now();
     return getOrInsert(groups, `${routeKey} ${nginx?.path ?? ''}`, () => ({

@@ -25,9 +25,12 @@ export const backends: Feature = {
     'proxy-next-upstream': works('without it or `-tries`, only requests that no Pod has received are retried', {
       global: true,
     }),
-    'proxy-next-upstream-tries': works('the retry budget applies; bodies over 64 KiB are not sent again', {
-      global: true,
-    }),
+    'proxy-next-upstream-tries': works(
+      'the retry budget applies; a body over 64 KiB is only sent again if it is buffered',
+      {
+        global: true,
+      },
+    ),
     'proxy-next-upstream-timeout': differs('all attempts together may take this time plus `proxy-read-timeout`', {
       global: true,
     }),
