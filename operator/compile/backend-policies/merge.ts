@@ -99,7 +99,20 @@ const mergedCell: CellKind<MergedPolicies> = {
 
 /** Whether `policy` replaces or removes a field of a weaker policy. */
 export function overrides({ fields, unset }: AttachedPolicy, { path }: ConfiguredField): boolean {
-  return unset.some((name) => name === path[0]) || fields.some((field) => isSameField(field.path, path));
+  if (unset.some((name) => name === path[0])) return true;
+  return fields.some((field) => isSameField(field.path, path) || isOfOtherProtocol(field.path, path));
+}
+
+/** For each field that chooses the protocol of a health check, the fields that only fit the other protocol. */
+const fieldsOfOtherProtocol = new Map([
+  ['uri', ['grpc']],
+  ['grpc', ['uri', 'method', 'body', 'match']],
+]);
+
+/** A health check that mixes HTTP and gRPC could never pass, and would take all servers out of the pool. */
+function isOfOtherProtocol([setting, chosen = '']: readonly string[], [other, field = '']: readonly string[]): boolean {
+  if (setting !== 'healthCheck' || other !== setting) return false;
+  return fieldsOfOtherProtocol.get(chosen)?.includes(field) === true;
 }
 
 /** The names of headers are equal in any letter case. No two fields of the schema differ in letter case alone. */

@@ -114,6 +114,16 @@ describe('policies that are each valid', () => {
     expect(headersOf(merged({ headers: { Host: 'a' } }, { headers: { host: 'b' } }))).toEqual({ host: 'b' });
   });
 
+  it('check health with the protocol of the stronger policy, and inherit the fields that fit both protocols', () => {
+    const http = { uri: '/healthz', match: { body: { value: 'ok' } } };
+    const grpc = { grpc: { service: 'cart' } };
+    const overHttp = contentsOf(merged({ ...grpc, fails: 7 }, http))[0]?.health;
+    expect(overHttp).toMatchObject({ fails: 7, probes: [{ kind: 'http', target: '/healthz' }] });
+    const overGrpc = contentsOf(merged({ ...http, fails: 7 }, grpc))[0]?.health;
+    expect(overGrpc).toMatchObject({ fails: 7, probes: [{ kind: 'grpc', target: 'cart' }] });
+    expect(overGrpc?.probes[0]?.matchBody).toBeUndefined();
+  });
+
   it('give the route a warning if together they cannot work, and are not listed as effective', () => {
     const compiler = merged({ method: 'HEAD' }, { match: { body: { value: 'ok' } } });
     expect([...compiler.diagnostics()].flatMap(([, all]) => all)).toMatchObject([
