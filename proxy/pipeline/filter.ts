@@ -41,6 +41,8 @@ export interface PipelineResponse extends ResponseHead {
   body: Body | null;
   /** The upstream that sent it, directly or through the cache. Absent if the gateway or a filter generated it. */
   upstream?: Upstream | undefined;
+  /** The `Content-Security-Policy` fields that the upstream sent with an error, as opposed to those that filters add. */
+  readonly upstreamSecurityPolicies?: readonly string[] | undefined;
   /** Created only for a WebAssembly module to change. While it is an empty 200, the request still goes to its backend. */
   isPlaceholder?: true;
 }

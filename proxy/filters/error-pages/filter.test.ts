@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { fc } from '#test/support/property.ts';
 import { compilePageText } from './page-text.ts';
-import { rangeOf } from './schema.ts';
+import { maxPageBytes, rangeOf } from './schema.ts';
 
 function rendered(page: string, contentType: string, path: string): string {
   const request = { method: 'GET', authority: 'a.test', path, requestId: 'id', headers: new HeaderList() };
@@ -14,6 +14,10 @@ function rendered(page: string, contentType: string, path: string): string {
 it('fills in its placeholders once, and leaves all others', () => {
   const page = 'é ${status} ${status_text} ${request_method} ${host}${uri} ${request_id} ${other} $5';
   expect(rendered(page, 'text/plain', '/${status}')).toBe('é 404 Not Found GET a.test/${status} id ${other} $5');
+});
+
+it('limits what a long path adds to a page with many placeholders', () => {
+  expect(rendered('${uri}'.repeat(2000), 'application/json', '"'.repeat(8000)).length).toBeLessThan(maxPageBytes);
 });
 
 it('keeps any path as text in HTML and in JSON', () => {

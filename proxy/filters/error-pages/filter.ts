@@ -83,7 +83,18 @@ function setPage(response: PipelineResponse, { data, contentType }: RenderedPage
   // RFC 9110 15.5.17: it tells the client the length of the resource.
   if (response.status === 416 && range !== '') headers.set('Content-Range', range);
   for (const name of ['content-disposition', 'content-language', 'content-location']) headers.delete(name);
+  dropUpstreamSecurityPolicies(response);
   headers.set('Content-Type', contentType);
   // A browser must not take a plain page with text of the request for HTML.
   headers.set('X-Content-Type-Options', 'nosniff');
+}
+
+/**
+ * A backend writes its Content-Security-Policy for its own body. Express, for example, sends `default-src 'none'` with errors,
+ * which would block the styles and images of the page. Policies that filters have added still apply.
+ */
+function dropUpstreamSecurityPolicies({ headers, upstreamSecurityPolicies = [] }: PipelineResponse): void {
+  const kept = headers.getAll('content-security-policy').filter((policy) => !upstreamSecurityPolicies.includes(policy));
+  headers.delete('content-security-policy');
+  for (const policy of kept) headers.append('Content-Security-Policy', policy);
 }

@@ -47,13 +47,15 @@ export class PageService {
     call = this.upstream.send(this.requestFor(request, status), {
       inform() {},
       head({ status: received, headers }, body) {
-        // Servers of error pages respond either with 200 or with the status that they were asked about.
-        if (body === null || (received !== 200 && received !== status) || headers.has('content-encoding')) {
+        const refuse = (problem: string): void => {
           body?.cancel(null);
-          return finish(
-            new ProxyError('FilterFailed', `the Service responds with ${received} instead of a plain page`),
-          );
-        }
+          finish(new ProxyError('FilterFailed', `the Service responds with ${problem}`));
+        };
+        // Servers of error pages respond either with 200 or with the status that they were asked about.
+        if (received !== 200 && received !== status)
+          return refuse(`status ${received} instead of 200 or ${status}; check \`path\` of the page`);
+        if (body === null) return refuse('an empty page');
+        if (headers.has('content-encoding')) return refuse('a compressed page; turn its compression off');
         const contentType = headers.get('content-type') ?? 'text/html';
         readWhole(body, maxPageBytes, (error, data) => finish(error ?? { data, contentType }));
       },
@@ -69,6 +71,8 @@ export class PageService {
       'X-Original-URI': path,
       'X-Request-ID': requestId,
       Accept: accept,
+      // Without this header, a server may choose any encoding (RFC 9110 12.5.3).
+      'Accept-Encoding': 'identity',
       'Accept-Language': sent.get('accept-language') ?? '',
     };
     const headers = HeaderList.of(...Object.entries(fields).filter(([, value]) => value !== ''));

@@ -3,6 +3,7 @@
 
 import { STATUS_CODES } from 'node:http';
 import type { FailedRequest } from '#proxy/pipeline/filter.ts';
+import { maxPageBytes } from './schema.ts';
 
 export type PageText = (request: FailedRequest, status: number) => Buffer;
 
@@ -19,6 +20,8 @@ const placeholder = new RegExp(`\\$\\{(${[...placeholders.keys()].join('|')})\\}
 
 /** Longer values are cut, so that a client cannot multiply the size of its request. */
 const maxValueLength = 1024;
+/** The most bytes that escaping makes of a character of a request, as in `\u0022`. */
+const maxEscapedBytes = 6;
 
 /** `bytes` may be in any encoding that keeps ASCII as it is. */
 export function compilePageText(bytes: Buffer, contentType: string): PageText {
@@ -26,6 +29,9 @@ export function compilePageText(bytes: Buffer, contentType: string): PageText {
   const parts = bytes.toString('latin1').split(placeholder);
   if (parts.length === 1) return () => bytes;
   const escape = escapeFor(contentType);
+  // A page with hundreds of placeholders gets shorter values, so that together they stay within the size of a page.
+  const count = (parts.length - 1) / 2;
+  const valueLength = Math.min(maxValueLength, Math.floor(maxPageBytes / maxEscapedBytes / count));
   const pieces = parts.map((part, index): PageText => {
     const valueOf = index % 2 === 1 ? placeholders.get(part) : undefined;
     if (valueOf === undefined) {
@@ -34,8 +40,8 @@ export function compilePageText(bytes: Buffer, contentType: string): PageText {
     }
     const isOurs = part.startsWith('status');
     return (request, status) => {
-      const value = valueOf(request, status).slice(0, maxValueLength);
-      return Buffer.from(isOurs ? value : escape(value));
+      const value = valueOf(request, status);
+      return Buffer.from(isOurs ? value : escape(value.slice(0, valueLength)));
     };
   });
   return (request, status) => Buffer.concat(pieces.map((piece) => piece(request, status)));

@@ -14,7 +14,7 @@ export const maxPageBytes = 1_048_576;
 export const pageTimeoutMs = 5000;
 export const maxPageRequests = 256;
 
-const poolDefaults = poolSchema.parse({ maxConcurrentRequests: maxPageRequests, serverMaxBodySize: maxPageBytes });
+const poolDefaults = poolSchema.parse({ maxConcurrentRequests: maxPageRequests });
 
 const codeSchema = z
   .union([z.int(), z.string().max(7)])

@@ -13,6 +13,7 @@ export class UpstreamResponse implements PipelineResponse {
   body: Body | null;
   hasIdleTimeout: boolean;
   upstream: PipelineResponse['upstream'];
+  readonly upstreamSecurityPolicies: PipelineResponse['upstreamSecurityPolicies'];
   /** Headers of a response that another filter had created, or null. */
   readonly base: HeaderList | null;
 
@@ -22,6 +23,7 @@ export class UpstreamResponse implements PipelineResponse {
     this.headers = base === null ? head.headers : merge(base, head.headers);
     this.body = body;
     this.hasIdleTimeout = head.hasIdleTimeout === true;
+    this.upstreamSecurityPolicies = head.status < 400 ? undefined : head.headers.getAll('content-security-policy');
     this.base = base;
   }
 }

@@ -27,6 +27,7 @@ const nginxClass = { kind: 'IngressClass', name: 'nginx' };
 /** Responds with the status in the last segment of the path, and with the type in the header X-Type. */
 const failing = createServer(({ url = '', headers }, response) => {
   const fields = { 'Content-Type': headers['x-type'] ?? 'text/plain', 'Retry-After': '7', ETag: '"a"' };
+  response.setHeader('Content-Security-Policy', "default-src 'none'");
   if (!url.endsWith('/hang')) response.writeHead(Number(url.split('/').at(-1)) || 404, fields).end('original');
 });
 
@@ -56,7 +57,12 @@ beforeAll(async () => {
     ...['ours', 'rendered', 'broken', 'typed'].map((name) => to(name, 'failing', attaching(`Filter/${name}`))),
     nginxIngress('nginx', { 'proxy-body-size': '1', 'rewrite-target': '/502' }, { paths: { '/status': 'failing' } }),
   ]);
-  const rule = { matches: [{ path: { value: '/status' } }], backendRefs: [{ name: 'failing', port: 80 }] };
+  const add = [{ name: 'Content-Security-Policy', value: "frame-ancestors 'none'" }];
+  const rule = {
+    matches: [{ path: { value: '/status' } }],
+    filters: [{ type: 'ResponseHeaderModifier', responseHeaderModifier: { add } }],
+    backendRefs: [{ name: 'failing', port: 80 }],
+  };
   const own = { rules: [{ host: 'server', paths: [route('/status', 'last')] }] };
   const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ service: { name: 'failing', port: 80 } }] };
   const more = [
@@ -109,6 +115,14 @@ it('keeps the headers of the status, and drops those of the old body', async () 
   ]);
 });
 
+it.each([
+  ['plain', '/status/404', undefined],
+  ['one', '/status/404', ["frame-ancestors 'none'"]],
+  ['broken', '/status/403', ["default-src 'none'"]],
+])("drops the backend's Content-Security-Policy together with its body: %s", async (host, path, expected) => {
+  expect((await gateway.ask(host, path)).headers.get('content-security-policy')).toEqual(expected);
+});
+
 it('covers a body that is too large, and sends no body for HEAD', async () => {
   const ask = (text: string) => gateway.world.ask(gateway.http, text);
   expect((await ask('POST /status HTTP/1.1\r\nHost: nginx\r\nContent-Length: 2\r\n\r\nab')).body).toBe('class 413');
@@ -137,6 +151,7 @@ it("asks a Service for the page, without the client's credentials", async () => 
     undefined,
   ]);
   expect(headers).toMatchObject({ 'x-code': '503', 'x-format': 'text/html', 'x-original-uri': '/status/503' });
+  expect(headers['accept-encoding']).toBe('identity');
 });
 
 it("gives a tenant's Gateway no pages for the hosts of others", () => {
