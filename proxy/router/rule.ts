@@ -6,7 +6,7 @@ import { anchoredLiteral, type Regexp, compile } from '#proxy/common/primitives/
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
 import type { ShareSessions } from '#proxy/common/contract/units/session-persistence.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { sessionTokenOf } from '#proxy/protocols/exchange/session-token.ts';
+import { sessionTokensOf } from '#proxy/protocols/exchange/session-token.ts';
 import { RouterBuildError, buildAt } from './build-error.ts';
 import { type Conditions, compileConditions } from './conditions.ts';
 import { type HeaderSetter, compileHeaderSetters } from './header-template.ts';
@@ -253,9 +253,10 @@ function compilePatterns<T>(unit: string, paths: readonly CompiledPath<T>[], ope
 /** Whether a path of a weighted split takes a request that matches it. */
 export function takesShare<T>({ chance, sessions }: CompiledPath<T>, headers: HeaderList): boolean {
   if (sessions !== null) {
-    const backend = sessionTokenOf(headers, sessions)?.backend ?? '';
-    if (backend === sessions.own) return true;
-    if (sessions.later.includes(backend)) return false;
+    for (const { backend } of sessionTokensOf(headers, sessions)) {
+      if (backend === sessions.own) return true;
+      if (sessions.later.includes(backend)) return false;
+    }
   }
   return Math.random() < chance;
 }

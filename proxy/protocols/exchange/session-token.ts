@@ -1,5 +1,8 @@
 // The token of a persistent session: `backend-server-end`. It holds all the state, so every proxy finds the same endpoint. It
 // is not a credential: a client can change it, but only to reach another endpoint of the same rule.
+//
+// A cookie or header holds one token per backend, joined by dots, newest first. Rules of one host that have the same session
+// name share the cookie, and would otherwise end each other's sessions.
 
 import { cookieOf } from './cookies.ts';
 import type { HeaderList } from './headers.ts';
@@ -12,20 +15,34 @@ export interface SessionToken {
   readonly endsAt: number;
 }
 
-export const sessionTokenForm = /^([0-9a-f]{8})-([0-9a-f]{16})-(\d{1,11})$/;
+/** This many backends can share a session name. Older sessions are dropped. */
+const maxTokens = 8;
+const tokenForm = /^([0-9a-f]{8})-([0-9a-f]{16})-(\d{1,11})$/;
 
-/** Reads the token of a persistent session. Null if the request has no token, or if its session has ended. */
-export function sessionTokenOf(
+/** The tokens in a request whose sessions have not ended, newest first. */
+export function sessionTokensOf(
   headers: HeaderList,
   place: { readonly in: 'cookie' | 'header'; readonly name: string },
-): SessionToken | null {
+): SessionToken[] {
   const text = place.in === 'cookie' ? cookieOf(headers, place.name) : (headers.get(place.name) ?? '');
-  const [, backend, server, end] = sessionTokenForm.exec(text) ?? [];
-  if (backend === undefined || server === undefined) return null;
-  const endsAt = Number(end);
-  return endsAt === 0 || endsAt * 1000 > Date.now() ? { backend, server, endsAt } : null;
+  const tokens: SessionToken[] = [];
+  for (const part of text.split('.', maxTokens)) {
+    const [, backend, server, end] = tokenForm.exec(part) ?? [];
+    if (backend === undefined || server === undefined) continue;
+    const endsAt = Number(end);
+    if (endsAt === 0 || endsAt * 1000 > Date.now()) tokens.push({ backend, server, endsAt });
+  }
+  return tokens;
 }
 
-export function formatSessionToken({ backend, server, endsAt }: SessionToken): string {
-  return `${backend}-${server}-${endsAt}`;
+export function formatSessionTokens(tokens: readonly SessionToken[]): string {
+  return tokens
+    .slice(0, maxTokens)
+    .map(({ backend, server, endsAt }) => `${backend}-${server}-${endsAt}`)
+    .join('.');
+}
+
+/** Whether `text` has the form that formatSessionTokens() returns. */
+export function isSessionTokenList(text: string): boolean {
+  return text.split('.').every((part) => tokenForm.test(part));
 }

@@ -2,7 +2,7 @@
 
 import type { PersistenceContent } from '#proxy/common/contract/units/session-persistence.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { formatSessionToken, sessionTokenForm, sessionTokenOf } from '#proxy/protocols/exchange/session-token.ts';
+import { formatSessionTokens, isSessionTokenList, sessionTokensOf } from '#proxy/protocols/exchange/session-token.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 import type { NamedTarget } from './hashing.ts';
 import { serverDigest } from './sticky.ts';
@@ -18,8 +18,8 @@ export class PersistentSessions<T extends NamedTarget> {
 
   /** Null if the policy of the pool should decide. */
   find(request: UpstreamRequest, passed?: ReadonlySet<T>): T | null {
-    const token = sessionTokenOf(request.headers, this.spec);
-    const target = token?.backend === this.spec.backend ? this.byDigest.get(token.server) : undefined;
+    const token = sessionTokensOf(request.headers, this.spec).find(({ backend }) => backend === this.spec.backend);
+    const target = token && this.byDigest.get(token.server);
     return target === undefined || passed?.has(target) === true ? null : target;
   }
 
@@ -28,16 +28,17 @@ export class PersistentSessions<T extends NamedTarget> {
     if (this.find(request)?.id === target.id) return;
     const { name, backend, timeout, attributes } = this.spec;
     const endsAt = timeout === 0 ? 0 : Math.ceil((Date.now() + timeout) / 1000);
-    const token = formatSessionToken({ backend, server: serverDigest(target.id), endsAt });
-    if (this.spec.in === 'header') return response.set(name, token);
+    const others = sessionTokensOf(request.headers, this.spec).filter((token) => token.backend !== backend);
+    const value = formatSessionTokens([{ backend, server: serverDigest(target.id), endsAt }, ...others]);
+    if (this.spec.in === 'header') return response.set(name, value);
     // Browsers drop cookies with these prefixes unless they are secure.
     const isSecure = request.scheme === 'https' || /^__(?:host|secure)-/i.test(name);
-    response.append('Set-Cookie', `${name}=${token}${attributes}${isSecure ? '; Secure' : ''}`);
+    response.append('Set-Cookie', `${name}=${value}${attributes}${isSecure ? '; Secure' : ''}`);
   }
 }
 
 /** Whether `pair` starts with the `name=value` of such a session's cookie. */
 export function isSessionCookie(spec: PersistenceContent | undefined, pair: string): boolean {
   if (spec?.in !== 'cookie' || !pair.startsWith(`${spec.name}=`)) return false;
-  return sessionTokenForm.test(pair.slice(spec.name.length + 1).split(';', 1)[0] ?? '');
+  return isSessionTokenList(pair.slice(spec.name.length + 1).split(';', 1)[0] ?? '');
 }

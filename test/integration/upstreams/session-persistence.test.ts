@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => rest.disposeAsync());
 afterEach(() => void vi.useRealTimers());
 
-function serve(sessionPersistence: object, { weights = [1, 1], gone = '' } = {}): Promise<void> {
+function serve(sessionPersistence: object, { weights = [1, 1], gone = '', more = new Array<object>() } = {}): Promise<void> {
   const slices = [...ports]
     .filter(([pod]) => pod !== gone)
     .map(([name, port]) => {
@@ -33,6 +33,7 @@ function serve(sessionPersistence: object, { weights = [1, 1], gone = '' } = {})
     edgeGateway(gateway.http),
     edgeRoute('shop', { backendRefs, sessionPersistence }),
     object('BackendPolicy', 'sticky', { targetRefs: [{ kind: 'Gateway', name: 'edge' }], loadBalance }),
+    ...more,
   ];
   return gateway.world.write('routes.yaml', manifest(...objects));
 }
@@ -90,6 +91,20 @@ it('keeps sessions when weights change, and moves them when their Pod or its wei
   const moved = await begin(field);
   expect(moved.pod).toMatch(/^b/);
   expect(await podsOf(moved.field)).toEqual([moved.pod]);
+});
+
+it('keeps the sessions of two rules that have the same session name', async () => {
+  const sessionPersistence = { sessionName: 's' };
+  const rule = { matches: [{ path: { value: '/b' } }], backendRefs: [{ name: 'b', port: 80 }], sessionPersistence };
+  await serve(sessionPersistence, { weights: [1, 0], more: [edgeRoute('other', rule)] });
+  const pods = new Set<string>();
+  let cookie = 'other=1';
+  for (const path of ['/', '/b', '/', '/b', '/', '/b']) {
+    const response = await gateway.ask('one', path, `Cookie: ${cookie}`);
+    cookie = response.headers.get('set-cookie')?.[0]?.split(';')[0] ?? cookie;
+    pods.add(seenBy(response).server);
+  }
+  expect([...pods].map((pod) => pod.charAt(0))).toEqual(['a', 'b']);
 });
 
 it('ends a session after absoluteTimeout, although the browser keeps the cookie', async () => {
