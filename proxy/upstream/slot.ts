@@ -52,6 +52,11 @@ export class UpstreamSlot implements Upstream {
     return isOwnCookie(content?.sticky, pair) || isSessionCookie(content?.persistence, pair);
   }
 
+  ownsHeader(name: string): boolean {
+    const { persistence, sessionHeader } = this.current?.content ?? {};
+    return name === sessionHeader || (persistence?.in === 'header' && name === persistence.name);
+  }
+
   get timeLimit(): number {
     return this.current?.content.timeLimit ?? 0;
   }

@@ -89,6 +89,8 @@ export interface Upstream {
   readonly endpointsUnit?: string | null;
   /** Whether `name=value` is a cookie that the gateway has set for sticky sessions of this pool. */
   ownsCookie?(pair: string): boolean;
+  /** Whether the header with this lower-case name carries the session tokens of this pool. */
+  ownsHeader?(name: string): boolean;
   /** Servers that have an address and are not terminating. The same array until they change. */
   readonly readyServers?: readonly string[];
   /** Like `readyServers`, but if there are none, the terminating servers. */

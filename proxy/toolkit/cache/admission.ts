@@ -81,7 +81,7 @@ export function admit(head: ResponseHead, length: number, circumstances: Circums
   if (freshness === null) return 'no-lifetime';
   const usableUntil = freshness.expiresAt + Math.max(freshness.staleIfError, freshness.staleWhileRevalidate);
   if (usableUntil <= timing.receivedAt && etagOf(headers) === null && !headers.has('last-modified')) return 'expired';
-  const kept = filtered(headers, (name) => !droppedFields.has(name));
+  const kept = filtered(headers, (name) => !droppedFields.has(name) && !policy.isSessionHeader(name));
   if (!kept.has('date')) kept.appendValid('Date', new Date(timing.wallClock).toUTCString());
   const tags = ['cache-tag', 'cache-tags', 'surrogate-key', 'xkey'].flatMap((name) => membersOf(headers, name));
   return {

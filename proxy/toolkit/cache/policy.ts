@@ -20,6 +20,8 @@ export interface CachePolicy {
   readonly ignoresParameter: ((name: string) => boolean) | null;
   /** Takes `name=value`, with or without attributes. */
   readonly ignoresCookie: (cookie: string) => boolean;
+  /** Takes a lower-case name. Such a header is not stored, because its token belongs to one client. */
+  readonly isSessionHeader: (name: string) => boolean;
   readonly ignoreClientCacheControl: boolean;
   readonly ignoreServerCacheControl: boolean;
   readonly shareAuthenticated: boolean;
@@ -46,6 +48,7 @@ export function policyOf(spec: MemoryCacheSpec, maxRecordBytes: number, upstream
     keyHeaders: (spec.keyHeaders ?? []).map((name) => name.toLowerCase()),
     ignoresParameter: spec.ignoreQuery === undefined ? null : matcherOf(spec.ignoreQuery),
     ignoresCookie: (cookie) => isListed(nameOf(cookie)) || upstream?.ownsCookie?.(cookie) === true,
+    isSessionHeader: (name) => upstream?.ownsHeader?.(name) === true,
     ignoreClientCacheControl: spec.ignoreClientCacheControl ?? false,
     ignoreServerCacheControl: spec.ignoreServerCacheControl ?? false,
     shareAuthenticated: spec.shareAuthenticated ?? false,

@@ -18,7 +18,10 @@ beforeAll(async () => {
 afterAll(() => rest.disposeAsync());
 afterEach(() => void vi.useRealTimers());
 
-function serve(sessionPersistence: object, { weights = [1, 1], gone = '', more = new Array<object>() } = {}): Promise<void> {
+function serve(
+  sessionPersistence: object,
+  { weights = [1, 1], gone = '', more = new Array<Record<string, unknown>>() } = {},
+): Promise<void> {
   const slices = [...ports]
     .filter(([pod]) => pod !== gone)
     .map(([name, port]) => {
@@ -105,6 +108,24 @@ it('keeps the sessions of two rules that have the same session name', async () =
     pods.add(seenBy(response).server);
   }
   expect([...pods].map((pod) => pod.charAt(0))).toEqual(['a', 'b']);
+});
+
+it("does not give one client's token to others through the cache", async () => {
+  const sessionPersistence = { type: 'Header', sessionName: 'X-Session' };
+  const rule = {
+    matches: [{ path: { value: '/cached' } }],
+    filters: [
+      { type: 'ExtensionRef', extensionRef: { group: 'easegress.megaease.com', kind: 'Filter', name: 'cache' } },
+    ],
+    backendRefs: [{ name: 'a', port: 80 }],
+    sessionPersistence,
+  };
+  const cache = object('Filter', 'cache', { kind: 'Cache', memoryCache: { expiration: '1m' } });
+  await serve({}, { more: [cache, edgeRoute('cached', rule)] });
+  expect((await gateway.ask('one', '/cached')).headers.has('x-session')).toBe(true);
+  const { headers } = await gateway.ask('one', '/cached');
+  expect(headers.get('cache-status')?.[0]).toContain('hit');
+  expect(headers.has('x-session')).toBe(false);
 });
 
 it('ends a session after absoluteTimeout, although the browser keeps the cookie', async () => {
