@@ -83,7 +83,6 @@ beforeAll(async () => {
   );
   writeChart('shop');
   await command('helm', ['install', 'shop', path.join(folder.path, 'chart'), '-n', team.name]);
-  await serves();
 });
 
 afterAll(async () => {
@@ -96,6 +95,7 @@ it('rolls back a Helm release with a wrong backend, and shows the team only its 
   const script = (blocks.find((text) => text.includes('helm upgrade')) ?? '')
     .replaceAll('-n shop', `-n ${team.name}`)
     .replace('--wait', `--wait ${release()}`);
+  await serves();
   await under({ address, host: team.name }, async () => {
     await other.ingress('secret-project', other.name, 'none');
     await sleep(changeLimits.groupMs + 1_000);
