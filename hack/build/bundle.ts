@@ -42,7 +42,7 @@ const modules = ['proxy/features/http3/quic/quic.wasm', 'proxy/filters/waf/coraz
 
 /** The code that runs for every request. Other code gains nothing from constants, and would only load more slowly. */
 const requestPath =
-  /^proxy\/(protocols|router|pipeline|upstream|telemetry|runtime\/request|common\/(process\/metrics|primitives\/(net|paths|text\/printable)))/;
+  /^proxy\/(protocols|router|pipeline|upstream|telemetry|runtime\/request|common\/(process\/metrics|primitives\/(net|paths|text\/(char-code|printable-bytes))))/;
 
 const entry = `#!/usr/bin/env node
 var version = process.versions.node.split('.').map(Number);

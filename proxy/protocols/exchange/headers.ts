@@ -5,9 +5,17 @@
 /** Called after the field `name` was set or appended. */
 export type HeaderWatcher = (headers: HeaderList, name: string) => void;
 
+/** A spelling of a field name, with what the parser and the renderers of HTTP/1.1 derive from it. */
+export interface FieldName {
+  readonly text: string;
+  readonly lower: string;
+  /** What precedes the value in a head: the line break before the field, the name, a colon and a space. */
+  readonly lineStart: string;
+}
+
 /** A field as it stood in an HTTP/1.1 head, in a list that is linked in the order of the head. */
 export interface ReceivedField {
-  readonly name: string;
+  readonly name: FieldName;
   readonly value: string;
   readonly head: string;
   /** This range of `head` is exactly a line break, the name, a colon, a space and the value. */

@@ -1,5 +1,7 @@
 // Byte classes of RFC 9110 and 9112 in a table of 256 entries, so that a scanner needs one lookup per byte.
 
+import { charCode } from '#proxy/common/primitives/text/char-code.ts';
+
 export const isToken = 1;
 /** Inside a field value: HTAB, SP, VCHAR, obs-text (RFC 9110 5.5). */
 export const isValue = 2;
@@ -48,8 +50,8 @@ for (let i = 0; i < 6; i++) {
 
 /** True for a non-empty token (RFC 9110 5.6.2). */
 export function validToken(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
+  for (let i = 0, { length } = text; i < length; i++) {
+    const code = charCode(text, i);
     if (code > 255 || ((classes[code] as number) & isToken) === 0) return false;
   }
   return text.length > 0;
@@ -57,8 +59,8 @@ export function validToken(text: string): boolean {
 
 /** True for text that is valid in a field value: no control characters, one byte per character. */
 export function validValue(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
+  for (let i = 0, { length } = text; i < length; i++) {
+    const code = charCode(text, i);
     if (code > 255 || ((classes[code] as number) & isValue) === 0) return false;
   }
   return true;

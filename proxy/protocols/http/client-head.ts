@@ -47,7 +47,7 @@ export function requestHead(request: RequestHead, line: RequestLine): string | n
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
     const value = values[i] as string;
-    const field = fieldName(name);
+    const field = lines.nameOf(name);
     const use = fieldUse(field.lower);
     if (use === 'drop' || (use === 'credentials' && request.sendsProxyCredentials !== true)) continue;
     if (use === 'upgrade') {

@@ -4,8 +4,8 @@
 // The header list alone decides what is sent. A received line is only used for a field that the caller adds, and only if
 // the line has exactly that name and value. So no code that changes a header list needs to know about the received head.
 
-import type { HeaderList, ReceivedField } from '#proxy/protocols/exchange/headers.ts';
-import type { FieldName } from './field-names.ts';
+import type { FieldName, HeaderList, ReceivedField } from '#proxy/protocols/exchange/headers.ts';
+import { fieldName } from './field-names.ts';
 
 export class FieldLines {
   private text: string;
@@ -22,11 +22,17 @@ export class FieldLines {
     this.next = headers.received;
   }
 
+  /** Like fieldName(), but needs no lookup for the next received field. */
+  nameOf(text: string): FieldName {
+    const { next } = this;
+    return next !== null && next.name.text === text ? next.name : fieldName(text);
+  }
+
   /** The caller must have validated the field. */
   add(name: FieldName, value: string): void {
     // A header list keeps its order, so received fields that are passed over were removed.
     let field = this.next;
-    while (field !== null && field.name !== name.text) field = field.next;
+    while (field !== null && field.name !== name) field = field.next;
     this.next = field === null ? null : field.next;
     if (field === null || field.value !== value) {
       this.text = this.finish() + name.lineStart + value;
@@ -34,9 +40,9 @@ export class FieldLines {
     }
     if (field.start !== this.end) {
       this.text = this.finish();
+      this.head = field.head;
       this.start = field.start;
     }
-    this.head = field.head;
     this.end = field.end;
   }
 

@@ -8,7 +8,7 @@ it('never mistakes a name for one that differs in a single byte, or in its lengt
       const usual = 'n'.repeat(length);
       for (const name of [usual, `${usual.slice(0, at)}N${usual.slice(at + 1)}`]) {
         const line = `${name}:\r\n`;
-        const found = readFieldName(new DataView(Uint8Array.from(Buffer.from(line)).buffer), line, 0, length);
+        const found = readFieldName(new DataView(Uint8Array.from(Buffer.from(line)).buffer), 0, length);
         if (found.text !== name || found.lower !== usual) wrong.push(name);
       }
     }

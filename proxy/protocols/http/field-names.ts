@@ -4,13 +4,7 @@
 // is only slower.
 
 import { interned, TextCache } from '#proxy/common/primitives/text/text-cache.ts';
-
-export interface FieldName {
-  readonly text: string;
-  readonly lower: string;
-  /** What precedes the value in a head: the line break before the field, the name, a colon and a space. */
-  readonly lineStart: string;
-}
+import type { FieldName } from '#proxy/protocols/exchange/headers.ts';
 
 interface KnownName extends FieldName {
   readonly length: number;
@@ -32,16 +26,16 @@ export function fieldName(text: string): FieldName {
 }
 
 /**
- * The name from `start` to `end` in a complete head, which is given both as bytes and as text. The bytes are only read
- * during the call. At least three of them follow any name: the colon and a line break.
+ * The name from `start` to `end` in a complete head. The bytes are only read during the call. At least three of them
+ * follow any name: the colon and a line break.
  */
-export function readFieldName(bytes: DataView, text: string, start: number, end: number): FieldName {
+export function readFieldName(bytes: DataView, start: number, end: number): FieldName {
   const length = end - start;
   const mixed = bytes.getInt32(start, true) + Math.imul(bytes.getInt32(Math.max(start, end - 3), true), 31) + length;
   const slot = Math.imul(mixed, 0x9e3779b1) >>> (32 - slotBits);
   const candidate = slots[slot];
   if (candidate !== undefined && candidate.length === length && hasBytes(candidate, bytes, start)) return candidate;
-  const spelling = text.slice(start, end);
+  const spelling = Buffer.from(bytes.buffer, bytes.byteOffset + start, length).toString('latin1');
   const name = knownName(spelling);
   if (name === undefined) return describe(spelling);
   slots[slot] = name;

@@ -5,10 +5,10 @@
 //   start ─▶ method ─▶ target ─▶ version ─▶ line start ─▶ name ─▶ white space ─▶ value ─┐
 //   status line ───────────────────────────────▲  ▲────────────────────────────────────┘  └─▶ end
 
-import { skipPrintable } from '#proxy/common/primitives/text/printable-bytes.ts';
-import type { ReceivedField } from '#proxy/protocols/exchange/headers.ts';
+import { skipLetters, skipPrintable, wholeView } from '#proxy/common/primitives/text/printable-bytes.ts';
+import type { FieldName, ReceivedField } from '#proxy/protocols/exchange/headers.ts';
 import { classes, COLON, CR, HTAB, isTarget, isToken, isValue, LF, SP } from './chars.ts';
-import { type FieldName, readFieldName } from './field-names.ts';
+import { readFieldName } from './field-names.ts';
 import { type ParserLimits, targetTooLongMessage, tooManyBytesMessage, tooManyFieldsMessage } from './limits.ts';
 
 const state = {
@@ -130,7 +130,7 @@ export class HeadScanner {
     const at = firstSpan + 4 * index;
     if (spans[at + 2] !== (spans[at + 1] as number) + 2 || this.hasTabs) return null;
     const start = (spans[at] as number) - 2;
-    return { name: this.nameOf(index).text, value, head: text, start, end: spans[at + 3] as number, next: null };
+    return { name: this.nameOf(index), value, head: text, start, end: spans[at + 3] as number, next: null };
   }
 
   /** Whether there is a tab between the value of field `index` and the end of its line. */
@@ -201,14 +201,30 @@ export class HeadScanner {
   /** Continues at `pos` in the section that starts at `base` and has `size` bytes so far. */
   private run(buf: Buffer, base: number, size: number): Scan {
     if (this.pending === null) this.spans = sharedSpans;
-    const end = base + size;
-    const view = new DataView(buf.buffer, buf.byteOffset + base, size);
+    while (this.pos < size && this.state < state.lineStart) {
+      const next = this.first(buf, base, base + this.pos, base + size);
+      if (next < 0) return scan.failed;
+      this.pos = next - base;
+    }
+    if (this.pos === size) return scan.more;
+    const view = wholeView(buf);
+    const start = buf.byteOffset + base;
+    const result = this.scanFields(view, start, start + size);
+    if (result !== scan.done) return result;
+    // Text and names are taken at once, because the next read may overwrite the bytes.
+    this.text = buf.toString('latin1', base, base + this.pos);
+    const { spans } = this;
+    const names: FieldName[] = [];
+    for (let at = firstSpan, last = firstSpan + 4 * this.fields; at < last; at += 4)
+      names.push(readFieldName(view, start + (spans[at] as number), start + (spans[at + 1] as number)));
+    sharedNames = names;
+    return result;
+  }
+
+  /** The states of the field lines. The section's bytes so far are those of `view` from `base` to `end`. */
+  private scanFields(view: DataView, base: number, end: number): Scan {
     let spans = this.spans;
     let i = base + this.pos;
-    while (i < end && this.state < state.lineStart) {
-      i = this.first(buf, base, i, end);
-      if (i < 0) return scan.failed;
-    }
     let current = this.state;
     let span = firstSpan + 4 * this.fields;
     const lastSpan = firstSpan + 4 * this.limits.maxFields;
@@ -216,7 +232,7 @@ export class HeadScanner {
     // Each turn reads one field line. The first turn starts in the state in which the last chunk ended.
     while (i < end && current !== state.endLf) {
       if (current === state.lineStart) {
-        const byte = buf[i] as number;
+        const byte = view.getUint8(i);
         if (byte === CR) {
           i++;
           current = state.endLf;
@@ -233,38 +249,40 @@ export class HeadScanner {
         current = state.name;
       }
       if (current === state.name) {
-        while (i < end && ((classes[buf[i] as number] as number) & isToken) !== 0) i++;
+        i = skipLetters(view, i, end);
+        while (i < end && ((classes[view.getUint8(i)] as number) & isToken) !== 0) i++;
         if (i === end) break;
-        if (buf[i] !== COLON) return this.fail(400, 'invalid field name');
+        if (view.getUint8(i) !== COLON) return this.fail(400, 'invalid field name');
         spans[span + 1] = i - base;
         i++;
         current = state.space;
       }
       if (current === state.space) {
         for (; i < end; i++) {
-          if (buf[i] === HTAB) this.hasTabs = true;
-          else if (buf[i] !== SP) break;
+          const byte = view.getUint8(i);
+          if (byte === HTAB) this.hasTabs = true;
+          else if (byte !== SP) break;
         }
         if (i === end) break;
         spans[span + 2] = i - base;
         current = state.value;
       }
       if (current === state.value) {
-        i = base + skipPrintable(view, i - base, size);
-        while (i < end && ((classes[buf[i] as number] as number) & isValue) !== 0) i++;
+        i = skipPrintable(view, i, end);
+        while (i < end && ((classes[view.getUint8(i)] as number) & isValue) !== 0) i++;
         if (i === end) break;
-        if (buf[i] !== CR) return this.fail(400, 'control character in a field value');
+        if (view.getUint8(i) !== CR) return this.fail(400, 'control character in a field value');
         let last = i;
         const first = base + (spans[span + 2] as number);
         // The only bytes of a value that are not above SP are SP and HTAB.
-        while (last > first && (buf[last - 1] as number) <= SP) last--;
+        while (last > first && view.getUint8(last - 1) <= SP) last--;
         spans[span + 3] = last - base;
         span += 4;
         i++;
         current = state.valueLf;
         if (i === end) break;
       }
-      if (buf[i] !== LF) return this.fail(400, 'bare CR');
+      if (view.getUint8(i) !== LF) return this.fail(400, 'bare CR');
       i++;
       current = state.lineStart;
     }
@@ -272,20 +290,9 @@ export class HeadScanner {
     this.state = current;
     this.pos = i - base;
     if (i === end) return scan.more;
-    if (buf[i] !== LF) return this.fail(400, 'bare CR');
+    if (view.getUint8(i) !== LF) return this.fail(400, 'bare CR');
     this.pos++;
-    this.text = buf.toString('latin1', base, i + 1);
-    this.readNames(view);
     return scan.done;
-  }
-
-  /** The names are looked up at once, because the next read may overwrite the bytes. */
-  private readNames(view: DataView): void {
-    const { spans, text, fields } = this;
-    const names: FieldName[] = [];
-    for (let at = firstSpan; at < firstSpan + 4 * fields; at += 4)
-      names.push(readFieldName(view, text, spans[at] as number, spans[at + 1] as number));
-    sharedNames = names;
   }
 
   /** Doubles the capacity for fields. */

@@ -7,7 +7,6 @@ import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { clock } from './clock.ts';
 import { validToken, validValue } from './chars.ts';
 import { FieldLines } from './field-lines.ts';
-import { fieldName } from './field-names.ts';
 import { saysUpgrade } from './fields.ts';
 
 /** Without their line breaks. */
@@ -44,7 +43,7 @@ export function renderHead(head: ResponseHead, mode: FramingMode, length: number
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
     const value = values[i] as string;
-    const field = fieldName(name);
+    const field = lines.nameOf(name);
     const { lower } = field;
     if (lower === 'date') {
       dated = true;

@@ -2,6 +2,7 @@
 // backslashes and non-ASCII characters are escaped, so that such text cannot split the line, control a terminal or end
 // a quoted field.
 
+import { charCode } from '#proxy/common/primitives/text/char-code.ts';
 import { jsonEscape } from '#proxy/common/primitives/text/control-characters.ts';
 import { needsNoEscapes } from '#proxy/common/primitives/text/printable-bytes.ts';
 import { TextCache } from '#proxy/common/primitives/text/text-cache.ts';
@@ -41,7 +42,7 @@ export class LogLine extends TextBytes {
     const at = this.reserve(length);
     const { bytes } = this;
     for (let i = 0; i < length; i++) {
-      const code = text.charCodeAt(i);
+      const code = charCode(text, i);
       if (code < 0x20 || code > 0x7e || code === 0x22 || code === 0x5c) return this.utf8(escaped(text, this.escapes));
       bytes[at + i] = code;
     }

@@ -90,6 +90,7 @@ async function gatewayCommand(dir: string, ports: Ports, originPort: number): Pr
   const flags = [
     '--threads=0',
     '--grace=0s',
+    '--access-log-format=json',
     '--nginx-class=nginx',
     `--access-log=${path.join(dir, 'access.log')}`,
     `--admin=127.0.0.1:${await reservePort()}`,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { needsNoEscapes, skipPrintable } from './printable-bytes.ts';
+import { needsNoEscapes, skipLetters, skipPrintable } from './printable-bytes.ts';
 
 const size = 19;
 
@@ -12,6 +12,18 @@ it.each([0x20, 0x21, 0x23, 0x5d, 0x7e])('judges every byte at every position amo
       if (skipPrintable(view, 0, size) !== Math.min(isPrintable ? size : at, 16)) wrong.push(`skips ${byte} at ${at}`);
       if (needsNoEscapes(view, 0, size) !== (isPrintable && byte !== 0x22 && byte !== 0x5c))
         wrong.push(`escapes ${byte} at ${at}`);
+    }
+  }
+  expect(wrong).toEqual([]);
+});
+
+it.each(['a', 'Z', '-'])('skips letters and hyphens, and no other byte at any position among %s', (filler) => {
+  const wrong: string[] = [];
+  for (let byte = 0; byte < 256; byte++) {
+    const isSkipped = /[a-zA-Z-]/.test(String.fromCharCode(byte));
+    for (let at = 0; at < size; at++) {
+      const view = new DataView(new Uint8Array(size).fill(filler.charCodeAt(0)).with(at, byte).buffer);
+      if (skipLetters(view, 0, size) !== Math.min(isSkipped ? size : at, 16)) wrong.push(`${byte} at ${at}`);
     }
   }
   expect(wrong).toEqual([]);

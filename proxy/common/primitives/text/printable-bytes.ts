@@ -7,9 +7,19 @@
 const ones = 0x01010101;
 const spaces = 0x20202020;
 const quotes = 0x22222222;
+const hyphens = 0x2d2d2d2d;
 const backslashes = 0x5c5c5c5c;
 const highBits = 0x80808080 | 0;
 const stepBytes = 8;
+
+const views = new WeakMap<ArrayBufferLike, DataView>();
+
+/** A view of all the memory that `bytes` is a part of. Read buffers are reused, and a new view costs 1,000 instructions. */
+export function wholeView({ buffer }: Uint8Array): DataView {
+  let view = views.get(buffer);
+  if (view === undefined) views.set(buffer, (view = new DataView(buffer)));
+  return view;
+}
 
 /**
  * The position of the first byte that is not printable ASCII. Stops early if fewer than eight bytes are left before
@@ -21,6 +31,16 @@ export function skipPrintable(view: DataView, from: number, end: number): number
     const low = markUnprintable(view.getInt32(at, true));
     const high = markUnprintable(view.getInt32(at + 4, true));
     if ((low | high) !== 0) return at + (low === 0 ? 4 + firstMarked(high) : firstMarked(low));
+  }
+  return at;
+}
+
+/** Like skipPrintable(), for the letters and hyphens of a field name, and in steps of four bytes. */
+export function skipLetters(view: DataView, from: number, end: number): number {
+  let at = from;
+  for (const last = end - 4; at <= last; at += 4) {
+    const marks = markNonLetters(view.getInt32(at, true));
+    if (marks !== 0) return at + firstMarked(marks);
   }
   return at;
 }
@@ -41,6 +61,14 @@ function markUnprintable(word: number): number {
 /** The exclusive or turns a quote or a backslash into zero, which wraps around in the subtraction. */
 function markEscaped(word: number): number {
   return markUnprintable(word) | ((((word ^ quotes) - ones) | ((word ^ backslashes) - ones)) & highBits);
+}
+
+/** Hyphens are not marked. Each addition reaches 0x80 if the byte is at least `a`, above `z`, or no hyphen. */
+function markNonLetters(word: number): number {
+  const ascii = word & ~highBits;
+  const lower = ascii | spaces;
+  const outside = ~(lower + 0x1f1f1f1f) | (lower + 0x05050505);
+  return (word | (outside & ((ascii ^ hyphens) + 0x7f7f7f7f))) & highBits;
 }
 
 function firstMarked(marks: number): number {

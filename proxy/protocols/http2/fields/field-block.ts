@@ -106,8 +106,8 @@ export class FieldBlock implements FieldSink {
       if (this.excess === '') this.excess = tooManyFieldsMessage(this.limits);
       return;
     }
-    this.headers.names.push(name);
-    this.headers.values.push(value);
+    // kindOf() has checked every byte, so a sender need not do that again.
+    this.headers.appendValid(name, value);
   }
 
   private pseudo(value: string, kind: number): void {

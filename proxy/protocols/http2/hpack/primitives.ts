@@ -1,5 +1,6 @@
 // Integers and string literals of field blocks (RFC 7541 5). QPACK uses the same ones, with other prefixes (RFC 9204 4.1).
 
+import { charCode } from '#proxy/common/primitives/text/char-code.ts';
 import { classes, isValue } from '#proxy/protocols/http/chars.ts';
 import { decodedBound, decodeHuffman } from './huffman.ts';
 
@@ -103,7 +104,7 @@ export class PrimitiveWriter {
     this.number(0, 7, length);
     let { at } = this;
     for (let i = 0; i < length; i++) {
-      const code = text.charCodeAt(i);
+      const code = charCode(text, i);
       if (code > 255 || ((classes[code] as number) & isValue) === 0) {
         this.at = start;
         return false;
