@@ -63,15 +63,9 @@ export function holdYoungGeneration(): Disposable {
   return { [Symbol.dispose]: () => setFlagsFromString('--semi-space-growth-factor=2') };
 }
 
-/**
- * Proxies collect earlier than the operator, because there are many of them. Small heaps are not affected, since V8 lets
- * every heap grow by some megabytes.
- */
-const proxyGrowthPercent = 20;
-
 export function keepHeapsSmall(): void {
   scavengeAlone();
-  setFlagsFromString(`--heap-growing-percent=${proxyGrowthPercent}`);
+  setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
   if (Number.parseInt(process.versions.v8, 10) >= knowsCalm) {
     setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${calmMs}`);
     setFlagsFromString(`--memory-reducer-delay-ms=${calmMs}`);
