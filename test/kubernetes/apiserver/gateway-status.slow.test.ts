@@ -4,6 +4,7 @@
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { type Mapping, mappingOf, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { convertCommand } from '#operator/commands/convert/convert.ts';
+import { statusCommand } from '#operator/commands/status/status.ts';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { collectionPath } from '#operator/kubernetes/client/collection.ts';
 import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
@@ -26,10 +27,11 @@ async function installCrd(name: string): Promise<void> {
   const { group, plural, version } = kind;
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
   const versions = [{ name: version, served: true, storage: true, subresources: { status: {} }, schema }];
+  const annotations = { 'api-approved.kubernetes.io': 'unapproved, for tests', [`${group}/bundle-version`]: 'v1.7.1' };
   await namespace.apply({
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
-    metadata: { name: `${plural}.${group}`, annotations: { 'api-approved.kubernetes.io': 'unapproved, for tests' } },
+    metadata: { name: `${plural}.${group}`, annotations },
     spec: { group, scope: 'Namespaced', names: { plural, kind: name }, versions },
   });
   await until('the CRD is served', async () => {
@@ -97,6 +99,21 @@ describe('the parents of a route', () => {
     const since = (await operatorWrites(namespace)).slice(before);
     expect(since.filter(({ objectRef }) => objectRef.resource === 'httproutes')).toHaveLength(1);
   }, 90_000);
+});
+
+describe('the version of the CRDs', () => {
+  it('decides for the operator and for commands whether ExternalAuth may list a control header', async () => {
+    const http = { allowedResponseHeaders: ['Upgrade'] };
+    const externalAuth = { protocol: 'HTTP', backendRef: { name: 'auth', port: 80 }, http };
+    const spec = { parentRefs: [{ name: 'edge' }], rules: [{ filters: [{ type: 'ExternalAuth', externalAuth }] }] };
+    await namespace.apply({ apiVersion, kind: 'HTTPRoute', metadata: { name: 'login' }, spec });
+    const reason = 'Upgrade controls the connection';
+    await until('the rule is refused', async () => JSON.stringify(await namespace.get('HTTPRoute', 'login')).includes(reason));
+    const flags = ['--kubeconfig', inject('apiServer').kubeconfig, '-n', namespace.name, '--gateway-api=true', '-o', 'json'];
+    const { out } = await runCommand(statusCommand, flags);
+    expect(out).toContain(`"InvalidField"`);
+    await namespace.remove('HTTPRoute', 'login');
+  });
 });
 
 describe('convert ingress', () => {
