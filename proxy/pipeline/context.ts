@@ -380,12 +380,12 @@ function allOf<T>(first: T | null, named: ReadonlyMap<string, T> | null): Readon
 }
 
 /**
- * The router is done with the first three, and only ForwardAuth's own request has the last. A new field is a type error
+ * The router is done with the first four, and only ForwardAuth's own request has the last. A new field is a type error
  * until it is copied or listed here.
  */
 type CopiedField = Exclude<
   keyof PipelineRequest,
-  'caller' | 'destination' | 'isForApplication' | 'sendsProxyCredentials'
+  'caller' | 'destination' | 'listenerFilters' | 'isForApplication' | 'sendsProxyCredentials'
 >;
 
 /** Only the original request can be upgraded. */

@@ -36,6 +36,7 @@ const page: TopPage = {
   proxies: 1,
   hasListeners: true,
   gone: [],
+  badChanges: [],
   missing: [{ who: 'proxy b', reason: 'it did not answer' }],
   isPartial: false,
   total: rowOf(0),

@@ -1,7 +1,7 @@
 // Reads and writes single fields of a protobuf message, for callers that need too few of them to justify a library.
 // Each function that reads throws if the message is malformed.
 
-export const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
+const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
 /** Each gRPC message is prefixed with a compression flag and a length. */
 export const grpcPrefixBytes = 5;

@@ -108,8 +108,18 @@ describe('the version of the CRDs', () => {
     const spec = { parentRefs: [{ name: 'edge' }], rules: [{ filters: [{ type: 'ExternalAuth', externalAuth }] }] };
     await namespace.apply({ apiVersion, kind: 'HTTPRoute', metadata: { name: 'login' }, spec });
     const reason = 'Upgrade controls the connection';
-    await until('the rule is refused', async () => JSON.stringify(await namespace.get('HTTPRoute', 'login')).includes(reason));
-    const flags = ['--kubeconfig', inject('apiServer').kubeconfig, '-n', namespace.name, '--gateway-api=true', '-o', 'json'];
+    await until('the rule is refused', async () =>
+      JSON.stringify(await namespace.get('HTTPRoute', 'login')).includes(reason),
+    );
+    const flags = [
+      '--kubeconfig',
+      inject('apiServer').kubeconfig,
+      '-n',
+      namespace.name,
+      '--gateway-api=true',
+      '-o',
+      'json',
+    ];
     const { out } = await runCommand(statusCommand, flags);
     expect(out).toContain(`"InvalidField"`);
     await namespace.remove('HTTPRoute', 'login');
