@@ -31,11 +31,17 @@ type Ports = Readonly<Record<Scenario, number>>;
 const http1Target = 100_000;
 const warmUpRequests = 20_000;
 const countedRequests = 1600;
-const rounds = 2;
+const rounds = 3;
 const listedFunctions = 25;
 
-/** Valgrind runs the warm-up many times slower, so V8 is told to optimise sooner than usual. */
-const nodeFlags = ['--no-concurrent-recompilation', '--invocation-count-for-turbofan=1000', '--perf-basic-prof'];
+const nodeFlags = [
+  '--perf-basic-prof',
+  '--no-concurrent-recompilation',
+  // Valgrind runs the warm-up many times slower, so V8 is told to optimise sooner than usual.
+  '--invocation-count-for-turbofan=1000',
+  // A full collection in the pause between two rounds would discard compiled code.
+  '--no-memory-reducer',
+];
 
 export async function measureInstructions(
   { dir }: Pick<Settings, 'dir'>,
