@@ -20,7 +20,7 @@ jobs:
           - fuzz
           - registries
           - observability
-          - integration with Kafka
+          - integration, long tests
           - logins
           - tools
           - slow attacks
