@@ -1,7 +1,7 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: '2026-12-29T17:18:55Z'
+date: '2026-12-30T10:19:34Z'
 gatewayAPIChannel: experimental
-gatewayAPIVersion: v1.6.3
+gatewayAPIVersion: v1.7.1
 implementation:
   contact:
     - https://github.com/easegress-io/easegress/issues
@@ -16,128 +16,27 @@ profiles:
       result: success
       statistics:
         Failed: 0
-        Passed: 14
+        Passed: 40
         Skipped: 0
     extended:
       result: success
       statistics:
         Failed: 0
-        Passed: 11
-        Skipped: 0
-      supportedFeatures:
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayInfrastructure
-        - GatewayPort8080
-        - GatewayStaticAddresses
-        - ListenerSet
-    name: GATEWAY-GRPC
-    summary: Core tests succeeded. Extended tests succeeded.
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 18
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 11
-        Skipped: 0
-      supportedFeatures:
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayInfrastructure
-        - GatewayPort8080
-        - GatewayStaticAddresses
-        - ListenerSet
-        - TCPRoute
-    name: GATEWAY-TCP
-    summary: Core tests succeeded. Extended tests succeeded.
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 19
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 16
-        Skipped: 0
-      supportedFeatures:
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayInfrastructure
-        - GatewayPort8080
-        - GatewayStaticAddresses
-        - ListenerSet
-        - TLSRouteModeMixed
-        - TLSRouteModeTerminate
-    name: GATEWAY-TLS
-    summary: Core tests succeeded. Extended tests succeeded.
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 19
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 11
-        Skipped: 0
-      supportedFeatures:
-        - GatewayAddressEmpty
-        - GatewayBackendClientCertificate
-        - GatewayFrontendClientCertificateValidation
-        - GatewayFrontendClientCertificateValidationInsecureFallback
-        - GatewayHTTPListenerIsolation
-        - GatewayHTTPSListenerDetectMisdirectedRequests
-        - GatewayInfrastructure
-        - GatewayPort8080
-        - GatewayStaticAddresses
-        - ListenerSet
-        - UDPRoute
-    name: GATEWAY-UDP
-    summary: Core tests succeeded. Extended tests succeeded.
-  - core:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 36
-        Skipped: 0
-    extended:
-      result: success
-      statistics:
-        Failed: 0
-        Passed: 58
+        Passed: 63
         Skipped: 0
       supportedFeatures:
         - BackendTLSPolicy
         - BackendTLSPolicySANValidation
         - GatewayAddressEmpty
+        - GatewayAddressRoutability
+        - GatewayAddressRoutabilityCluster
         - GatewayBackendClientCertificate
         - GatewayFrontendClientCertificateValidation
         - GatewayFrontendClientCertificateValidationInsecureFallback
         - GatewayHTTPListenerIsolation
         - GatewayHTTPSListenerDetectMisdirectedRequests
         - GatewayInfrastructure
+        - GatewayListenerFilters
         - GatewayPort8080
         - GatewayStaticAddresses
         - HTTPRoute303RedirectStatusCode
@@ -147,8 +46,12 @@ profiles:
         - HTTPRouteBackendProtocolWebSocket
         - HTTPRouteBackendRequestHeaderModification
         - HTTPRouteBackendTimeout
+        - HTTPRouteBackendURLRewrite
         - HTTPRouteCORS
         - HTTPRouteDestinationPortMatching
+        - HTTPRouteExternalAuth
+        - HTTPRouteExternalAuthForwardBody
+        - HTTPRouteExternalAuthHTTP
         - HTTPRouteHostRewrite
         - HTTPRouteMethodMatching
         - HTTPRouteNamedRouteRule
@@ -162,10 +65,151 @@ profiles:
         - HTTPRouteRequestPercentageMirror
         - HTTPRouteRequestTimeout
         - HTTPRouteResponseHeaderModification
-        - HTTPRouteRetry
-        - HTTPRouteRetryBackendTimeout
+        - HTTPRouteRetryCodes
         - HTTPRouteRetryConnectionError
         - HTTPRouteSchemeRedirect
         - ListenerSet
+      unsupportedFeatures:
+        - ClusterTrustBundle
+        - GatewayRouteHostnameIntersectionPrecedence
     name: GATEWAY-HTTP
     summary: Core tests succeeded. Extended tests succeeded.
+  - core:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 17
+        Skipped: 0
+    extended:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 12
+        Skipped: 0
+      supportedFeatures:
+        - BackendTLSPolicy
+        - BackendTLSPolicySANValidation
+        - GatewayAddressEmpty
+        - GatewayAddressRoutability
+        - GatewayAddressRoutabilityCluster
+        - GatewayBackendClientCertificate
+        - GatewayFrontendClientCertificateValidation
+        - GatewayFrontendClientCertificateValidationInsecureFallback
+        - GatewayHTTPListenerIsolation
+        - GatewayHTTPSListenerDetectMisdirectedRequests
+        - GatewayInfrastructure
+        - GatewayListenerFilters
+        - GatewayPort8080
+        - GatewayStaticAddresses
+        - ListenerSet
+      unsupportedFeatures:
+        - ClusterTrustBundle
+        - GatewayRouteHostnameIntersectionPrecedence
+    name: GATEWAY-GRPC
+    summary: Core tests succeeded. Extended tests succeeded.
+  - core:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 21
+        Skipped: 0
+    extended:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 17
+        Skipped: 0
+      supportedFeatures:
+        - BackendTLSPolicy
+        - BackendTLSPolicySANValidation
+        - GatewayAddressEmpty
+        - GatewayAddressRoutability
+        - GatewayAddressRoutabilityCluster
+        - GatewayBackendClientCertificate
+        - GatewayFrontendClientCertificateValidation
+        - GatewayFrontendClientCertificateValidationInsecureFallback
+        - GatewayHTTPListenerIsolation
+        - GatewayHTTPSListenerDetectMisdirectedRequests
+        - GatewayInfrastructure
+        - GatewayListenerFilters
+        - GatewayPort8080
+        - GatewayStaticAddresses
+        - ListenerSet
+        - TLSRouteModeMixed
+        - TLSRouteModeTerminate
+      unsupportedFeatures:
+        - ClusterTrustBundle
+        - GatewayRouteHostnameIntersectionPrecedence
+    name: GATEWAY-TLS
+    summary: Core tests succeeded. Extended tests succeeded.
+  - core:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 20
+        Skipped: 0
+    extended:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 11
+        Skipped: 0
+      supportedFeatures:
+        - GatewayAddressEmpty
+        - GatewayAddressRoutability
+        - GatewayAddressRoutabilityCluster
+        - GatewayBackendClientCertificate
+        - GatewayFrontendClientCertificateValidation
+        - GatewayFrontendClientCertificateValidationInsecureFallback
+        - GatewayHTTPListenerIsolation
+        - GatewayHTTPSListenerDetectMisdirectedRequests
+        - GatewayInfrastructure
+        - GatewayListenerFilters
+        - GatewayPort8080
+        - GatewayStaticAddresses
+        - ListenerSet
+        - TCPRoute
+      unsupportedFeatures:
+        - ClusterTrustBundle
+        - GatewayRouteHostnameIntersectionPrecedence
+    name: GATEWAY-TCP
+    summary: Core tests succeeded. Extended tests succeeded.
+  - core:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 21
+        Skipped: 0
+    extended:
+      result: success
+      statistics:
+        Failed: 0
+        Passed: 11
+        Skipped: 0
+      supportedFeatures:
+        - GatewayAddressEmpty
+        - GatewayAddressRoutability
+        - GatewayAddressRoutabilityCluster
+        - GatewayBackendClientCertificate
+        - GatewayFrontendClientCertificateValidation
+        - GatewayFrontendClientCertificateValidationInsecureFallback
+        - GatewayHTTPListenerIsolation
+        - GatewayHTTPSListenerDetectMisdirectedRequests
+        - GatewayInfrastructure
+        - GatewayListenerFilters
+        - GatewayPort8080
+        - GatewayStaticAddresses
+        - ListenerSet
+        - UDPRoute
+      unsupportedFeatures:
+        - ClusterTrustBundle
+        - GatewayRouteHostnameIntersectionPrecedence
+    name: GATEWAY-UDP
+    summary: Core tests succeeded. Extended tests succeeded.
+succeededProvisionalTests:
+  - BackendTLSPolicyPreserveForeignStatus
+  - GatewayPreserveForeignConditions
+  - HTTPRouteBackendURLRewrite
+  - HTTPRoutePreserveForeignStatus
+  - HTTPRouteRetryWithBackendTimeout
+  - HTTPRouteRetryWithRequestTimeout
