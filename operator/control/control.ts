@@ -21,6 +21,7 @@ import type { StatusWriting } from '#operator/control/status/writing/open-writin
 import type { StatusWriter } from '#operator/control/status/writing/status-writer.ts';
 import { createStore, type Store } from './store.ts';
 import { ChangeHistory } from './changes/history.ts';
+import { eventText, verdictText } from './changes/verdict-text.ts';
 import { RecentChanges } from './recent-changes.ts';
 import type { UsageRow } from './usage/usage-rows.ts';
 
@@ -115,16 +116,17 @@ export async function startControl(options: ControlOptions): Promise<Control> {
   run.use(extended);
   const questions = new FleetQuestions(sessions, systemClock);
   const recent = new RecentChanges(() => systemClock.now());
+  const { historyClock = systemClock } = options;
   const history = run.use(
     new ChangeHistory({
       compiler,
       kinds,
       askFleet: questions.askFleet,
-      clock: options.historyClock ?? systemClock,
+      clock: historyClock,
       log,
-      onBad(text, objects, { id }) {
-        print(text);
-        writer?.badChange(objects, text, id);
+      onBad(change, objects) {
+        print(verdictText(change, historyClock.now()));
+        writer?.badChange(objects, eventText(change, historyClock.now()), change.id);
       },
     }),
   );

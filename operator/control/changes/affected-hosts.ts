@@ -27,7 +27,7 @@ export interface Route {
   readonly path: PathContent;
   /** The pipelines that its requests pass through, in order. */
   readonly pipelines: readonly string[];
-  /** Those pipelines, its listener and its certificates, with all units that they refer to. */
+  /** Those pipelines, its listener with its filters, and its certificates, with all units that they refer to. */
   readonly units: readonly string[];
 }
 
@@ -45,7 +45,7 @@ type HostRule = Pick<HostRoutes, 'name' | 'match'> & Pick<Route, 'owner' | 'rule
 const maxComparedHosts = 500;
 
 export class AffectedHosts {
-  /** Unit → the units that refer to it. An owner counts as referring to its listener. */
+  /** Unit → the units that refer to it. An owner also refers to its listener, and a rule to its listener's filters. */
   private readonly referrers = new ManyMap();
 
   /** Must be called with the result of every compile. */
@@ -85,6 +85,7 @@ export class AffectedHosts {
 
 function targetsOf(unit: AnyUnit | undefined): string[] {
   if (unit === undefined || unit.kind === 'mesh' || unit.kind === 'broker') return [];
+  if (unit.kind === 'rule') return unitReferences(unit).concat(unit.content.listenerFilters ?? []);
   if (unit.kind !== 'owner') return unitReferences(unit);
   return servesHttp(unit) ? [unit.content.listener, ...unitReferences(unit)] : [];
 }
@@ -126,11 +127,20 @@ function routeReader(lookup: UnitLookup): (owner: Unit<'owner'>, rule: Unit<'rul
     });
   return (owner, rule) => {
     const { listener, before, after, certificates = [] } = owner.content;
+    const first = [...(listenerPipelinesOf(rule, lookup) ?? []), before];
+    const ofListener = [listener, ...certificates].concat(rule.content.listenerFilters ?? []);
     return rule.content.paths.map((path) => {
-      const pipelines = [before, ...pipelinesOfPath(path), after].filter((name) => name !== null);
-      return { owner, rule, path, pipelines, units: [...pipelines, listener, ...certificates].flatMap(withReferences) };
+      const pipelines = [...first, ...pipelinesOfPath(path), after].filter((name) => name !== null);
+      return { owner, rule, path, pipelines, units: [...pipelines, ...ofListener].flatMap(withReferences) };
     });
   };
+}
+
+/** The filters of a Gateway's listener that run before the rule. Null if they cannot run, which closes the rule. */
+export function listenerPipelinesOf({ content }: Unit<'rule'>, lookup: UnitLookup): readonly string[] | null {
+  if (content.listenerFilters === undefined) return [];
+  const owner = lookup(content.listenerFilters)?.unit;
+  return owner?.kind === 'owner' ? (owner.content.listenerFilters?.pipelines ?? null) : null;
 }
 
 function differs({ before, after }: HostRoutes, changed: ReadonlySet<string>): boolean {

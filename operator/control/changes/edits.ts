@@ -33,7 +33,7 @@ export function editOf({ kind, namespace, name, before, after }: Versions, kinds
   const compare = (path: string, old: unknown, now: unknown, shown: unknown): void => {
     if (fields.length >= maxFields || sameValue(old, now)) return;
     // Below a redacted field, even the keys may be credentials.
-    if (isMapping(old) && isMapping(now) && isMapping(shown) && !hasOnlySecrets(shown)) {
+    if (isMapping(old) && isMapping(now) && isMapping(shown) && !mayHoldSecrets(shown)) {
       for (const key of Object.keys({ ...old, ...now }))
         compare(path + stepOf(key), memberOf(old, key), memberOf(now, key), memberOf(shown, key));
     } else if (Array.isArray(old) && Array.isArray(now) && Array.isArray(shown) && old.length === now.length) {
@@ -47,7 +47,8 @@ export function editOf({ kind, namespace, name, before, after }: Versions, kinds
       after.spec,
       memberOf(redactedObject({ ...after, spec: changedRules(before, after) }, kinds), 'spec'),
     );
-  for (const part of ['annotations', 'labels'] as const) compare(`metadata.${part}`, before[part], after[part], {});
+  for (const part of ['annotations', 'labels'] as const)
+    compare(`metadata.${part}`, before[part], after[part], { ...before[part], ...after[part] });
   return { ...edit, action: 'changed', fields };
 }
 
@@ -70,9 +71,9 @@ function changedRules({ spec: { rules: old } }: RawObject, { spec }: RawObject):
   };
 }
 
-function hasOnlySecrets(shown: Mapping): boolean {
-  const values = Object.values(shown);
-  return values.length > 0 && values.every((value) => value === redactedText);
+/** True for an empty mapping too, because it does not show whether its former members were secrets. */
+function mayHoldSecrets(shown: Mapping): boolean {
+  return Object.values(shown).every((value) => value === redactedText);
 }
 
 function stepOf(key: string): string {

@@ -23,7 +23,6 @@ import { Change, changeLimits } from './change.ts';
 import type { Versions } from './edits.ts';
 import { type Effect, effectsOf } from './effects.ts';
 import type { HostWatch } from './host-watch.ts';
-import { verdictText } from './verdict-text.ts';
 
 export interface HistoryDeps {
   readonly compiler: Compiler;
@@ -32,7 +31,7 @@ export interface HistoryDeps {
   readonly clock: Clock;
   readonly log: Log;
   /** Called once for each bad verdict, with the edited objects that concern the failing host. */
-  readonly onBad: (text: string, objects: readonly ObjectKey[], change: Change) => void;
+  readonly onBad: (change: Change, objects: readonly ObjectKey[]) => void;
 }
 
 export const historyLimits = {
@@ -61,7 +60,7 @@ export class ChangeHistory implements Disposable {
   private startedAt: number | null = null;
   private edited: readonly Omit<Versions, 'after'>[] = [];
   private questions = 0;
-  /** Set from the scheduling of a round of questions until its answers have been taken. */
+  /** Set from the scheduling of a round of questions until its responses have been taken. */
   private cancelRound: (() => void) | null = null;
   private isDisposed = false;
 
@@ -212,6 +211,6 @@ export class ChangeHistory implements Disposable {
     if (change.blame === null) return;
     const { edit, watch } = change.blame;
     const objects = new Map([edit, ...watch.effect.editedBy.values()].map((object) => [keyOf(object), object]));
-    this.deps.onBad(verdictText(change, now), [...objects.values()], change);
+    this.deps.onBad(change, [...objects.values()]);
   }
 }

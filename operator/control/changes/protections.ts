@@ -8,7 +8,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { filterSchemas, upstreamAccess } from '#proxy/filters/schemas.ts';
 import type { z } from 'zod';
 import { fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
-import { type HostRoutes, type Route, servesHttp, type UnitLookup, type UnitVersions } from './affected-hosts.ts';
+import { type HostRoutes, listenerPipelinesOf, type Route, servesHttp, type UnitLookup, type UnitVersions } from './affected-hosts.ts';
 
 type Filter = PipelineContent['filters'][number];
 
@@ -36,12 +36,14 @@ export function isProtective(
 export function mayProtect(unit: AnyUnit | undefined): boolean {
   if (unit?.kind === 'pipeline') return unit.content.filters.some(isGuard);
   if (unit?.kind === 'rule') return unit.content.paths.some(({ callers }) => callers !== undefined);
-  if (unit?.kind === 'owner') return !servesHttp(unit);
+  if (unit?.kind === 'owner') return !servesHttp(unit) || unit.content.listenerFilters !== undefined;
   return ['broker', 'mesh', 'consumers', 'certificate'].includes(unit?.kind ?? '');
 }
 
-function matchOf({ owner, path: { path, pathPrefix, pathRegexp, methods, headers, queries } }: Route): string {
-  return JSON.stringify([owner.content.listener, path, pathPrefix, pathRegexp, methods, headers, queries]);
+function matchOf({ owner, path: content }: Route): string {
+  const { path, pathPrefix, pathRegexp, methods, headers, matchAllHeader, queries, matchAllQuery } = content;
+  const conditions = [methods, headers, matchAllHeader, queries, matchAllQuery];
+  return JSON.stringify([owner.content.listener, path, pathPrefix, pathRegexp, conditions]);
 }
 
 function isClosed({ path }: Route): boolean {
@@ -79,7 +81,10 @@ function restrictionsOf({ owner, rule, path, pipelines }: Route, lookup: UnitLoo
     return pipeline?.filters.some(isGuard) === true ? [pipeline.flow] : [];
   });
   const addresses = [owner.content.ipFilter, rule.content.ipFilter, path.ipFilter, trustedPeers];
-  return [addresses, tls, owner.content.tls, owner.content.certificates, path.callers, path.redirect, flows];
+  const encryption = [tls, owner.content.tls, owner.content.certificates, path.redirect];
+  const bodyLimit = path.clientMaxBodySize || owner.content.clientMaxBodySize;
+  const order = [listenerPipelinesOf(rule, lookup), flows, owner.content.fallthrough];
+  return [addresses, encryption, path.callers, bodyLimit, order];
 }
 
 function filterDiffers(kind: string, old: Filter | undefined, now: Filter | undefined, units: UnitVersions): boolean {

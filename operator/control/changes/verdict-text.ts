@@ -22,6 +22,11 @@ export function verdictText(change: Change, now: number, mayRead: (object: Objec
     : 'The change cannot be judged, because not all proxies reported their requests.';
 }
 
+/** An Event is read with the rights to its namespace, so it names no host that only other namespaces route. */
+export function eventText(change: Change, now: number): string {
+  return verdictText(change, now, ({ namespace }) => namespace === change.namespace);
+}
+
 interface Reading {
   readonly now: number;
   readonly mayRead: (object: ObjectKey) => boolean;

@@ -13,6 +13,7 @@ import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { HostTrafficTable } from '#proxy/telemetry/traffic/host-traffic.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
 import { attaching, edge, edgeGateway, edgeRoute, globalFilter, keyCheck } from '#test/support/fixtures/attached.ts';
+import { hostRoute } from '#test/support/fixtures/envoy-manifests.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
@@ -21,13 +22,14 @@ import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { fc } from '#test/support/property.ts';
 import type { Change } from '#operator/control/changes/change.ts';
 import { ChangeHistory, historyLimits } from '#operator/control/changes/history.ts';
-import { verdictText } from '#operator/control/changes/verdict-text.ts';
+import { eventText, verdictText } from '#operator/control/changes/verdict-text.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 const services = ['app', 'next'].flatMap((name, index) => service(name, 3000 + index));
 const site = (paths: Record<string, string> = { '/': 'app' }, meta = {}, host = 'shop.example') =>
   ingress('web', { rules: [hostRule(host, paths)] }, meta);
+const openListener = { name: 'one', port: 8080, protocol: 'HTTP', allowedRoutes: { namespaces: { from: 'All' } } };
 const swapped = site({ '/': 'next' });
 
 function gateway(...initial: Fields[]) {
@@ -182,6 +184,21 @@ describe('the decision', () => {
     expect(latest().summary).toMatchObject({ outcome: 'tooFew', watch: { after: { requests: 0 } } });
   });
 
+  it("names no other namespace's host in the text of an Event", async () => {
+    const routed = (to: string) => [
+      { ...edgeGateway(8080), spec: { gatewayClassName: 'easegress', listeners: [openListener] } },
+      globalFilter('key', [edge], { ...keyCheck, headers: { 'X-Key': { values: [to] } } }),
+      hostRoute('shop.example', { parentRefs: [{ name: 'edge', namespace: 'default' }] }, { namespace: 'team' }),
+      ...service('app', 3000, { namespace: 'team' }),
+    ];
+    const { apply, run, latest, text } = gateway(...routed('a'));
+    await run(10);
+    apply(...routed('b'));
+    await run(2, all);
+    expect(text()).toContain('100 % of shop.example');
+    expect(eventText(latest(), 0)).toMatch(/GlobalFilter default\/key.*100 % of the requests to a host/);
+  });
+
   it('ends a problem after 15 minutes', async () => {
     const { apply, run, latest } = gateway(site());
     await run(10);
@@ -206,6 +223,16 @@ describe('a change', () => {
       spec: { parentRefs: [{ name: 'edge', sectionName: 'one' }], rules: [{ backendRefs: [{ name, port: 80 }] }] },
     },
   ];
+  const filtered = (to: string, ...names: string[]) => {
+    const requests = names.map((name) => ({
+      type: 'ExtensionRef',
+      extensionRef: { group: 'easegress.megaease.com', kind: 'Pipeline', name },
+    }));
+    const listeners = [{ ...openListener, filters: { requests } }];
+    return [{ ...edgeGateway(8080), spec: { gatewayClassName: 'easegress', listeners } }, ...routed(to).slice(1)];
+  };
+  const key = login(['a']);
+  const headers = ['A', 'B'].map((name) => ({ key: name, values: ['1'] }));
   const nginx = (keys: Record<string, string>, to = 'app') => nginxIngress('web', keys, { paths: { '/': to } });
   const removing = (del: string[]) => pipeline('login', [{ name: 'strip', kind: 'RequestAdaptor', header: { del } }]);
 
@@ -235,6 +262,13 @@ describe('a change', () => {
       routed('app'),
       [...routed('app'), globalFilter('key', [{ ...edge, sectionName: 'one' }])],
     ],
+    ['a new filter of a listener', true, [...filtered('app'), key], [...filtered('app', 'login'), key]],
+    ['a removed filter of a listener', true, [...filtered('app', 'login'), key], [...filtered('app'), key]],
+    ['a missing filter of a listener', true, filtered('app'), filtered('app', 'login')],
+    ["a new key in a listener's filter", true, [...filtered('app', 'login'), key], [...filtered('app', 'login'), login(['b'])]],
+    ["another backend behind a listener's filter", false, [...filtered('app', 'login'), key], [...filtered('next', 'login'), key]],
+    ['a limit of the body', true, [web(), app], [web({ clientMaxBodySize: 10 }), app]],
+    ['a match that needs all headers', true, [web({ headers }), app], [web({ headers, matchAllHeader: true }), app]],
     ['another backend of the class nginx', false, [nginx({})], [nginx({}, 'next')]],
     ['a rewrite of the class nginx', false, [nginx({})], [nginx({ 'rewrite-target': '/v2' })]],
     ['a limit of the class nginx', true, [nginx({})], [nginx({ 'limit-rps': '5' })]],
@@ -289,6 +323,13 @@ describe('a change', () => {
     apply(site({ '/': 'shop' }), selecting('b'), slice);
     expect([...latest().edits.values()]).toMatchObject([{ kind: 'Service', fields: ['spec.selector.app'] }]);
     expect(latest()).toMatchObject({ hostCount: 1, isProtective: false });
+  });
+
+  it('does not keep the keys of a mapping of credentials that was emptied', () => {
+    const signed = (accessKeys: Fields) => pipeline('login', [{ name: 'it', kind: 'Validator', signature: { accessKeys } }]);
+    const { apply, latest } = gateway(guarded('app'), signed({ canary: 'secret' }));
+    apply(guarded('app'), signed({}));
+    expect([...latest().edits.values()]).toMatchObject([{ fields: ['spec.filters[0].signature.accessKeys'] }]);
   });
 
   it('keeps only the names of Secrets and of fields with credentials', () => {
