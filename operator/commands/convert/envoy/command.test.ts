@@ -263,6 +263,28 @@ describe('easegress convert envoy-gateway', () => {
     expect((await convert(policies, { routing: first.written.map((one) => ({ ...one })) })).out).toBe(first.out);
   });
 
+  const verifying = (name: string): Fields => ({ tls: { clientValidation: { caCertificateRefs: [{ name }] } } });
+  const https = (name: string, port: number): Fields => ({ name, protocol: 'HTTPS', port });
+
+  it('leaves a listener out if an earlier conversion does not verify its clients', async () => {
+    const onListener = (name: string) => envoyPolicy('ClientTrafficPolicy', `Gateway/edge/${name}`, verifying(name));
+    const first = await convert([onListener('a')], { routing: [edge(https('a', 443), https('b', 8443))] });
+    const routing = first.written.map((one) => ({ ...one }));
+    const { err, specOf } = await convert([onListener('a'), onListener('b')], { routing });
+    expect(err).toContain('listener b is left out');
+    expect(specOf('Gateway')).toMatchObject({ listeners: [{ name: 'http' }, { name: 'a' }] });
+  });
+
+  it.each([
+    [443, true],
+    [8443, false],
+  ])('closes ListenerSets on port %i if they would lose the client validation: %s', async (port, isClosed) => {
+    const set = gatewayApiObject('ListenerSet', 'more', { parentRef: { name: 'edge' }, listeners: [https('b', port)] });
+    const exempt = envoyPolicy('ClientTrafficPolicy', 'Gateway/edge/a', { http3: {} });
+    const { err } = await convert([client(verifying('ca')), exempt], { routing: [edge(https('a', 443)), set] });
+    expect(err.includes('`allowedListeners` is left out')).toBe(isClosed);
+  });
+
   it('keeps the other sections of a closed policy', async () => {
     const { err, specOf } = await convert([security({ basicAuth, csrf: {} })]);
     expect(specOf('Pipeline')?.filters).toMatchObject([{ name: 'closed' }, { name: 'basic-auth' }]);

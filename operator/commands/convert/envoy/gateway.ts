@@ -2,11 +2,10 @@
 // run for HTTP, so a listener whose protection needs more than filters and cannot be converted is left out.
 
 import { isDeepStrictEqual } from 'node:util';
-import { ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { apiKindOf, type Plan } from './plan.ts';
-import type { Converted } from './sections.ts';
+import { type Converted, plain } from './sections.ts';
 import { ofSection } from './targets.ts';
 
 export function hasOurClass({ spec }: RawObject, className: string): boolean {
@@ -40,31 +39,22 @@ function listenerChanges(gateway: RawObject, { attachments, objects, report }: P
         );
   const isUnfiltered = (listener: Mapping): boolean =>
     /^(?:TCP|TLS)$/.test(textOf(listener['protocol'])) && policiesOf(listener).some(restrictsConnections);
-  // A Gateway that ignores a ClientTrafficPolicy got its validation from an earlier conversion.
-  const isConverted = gateway.annotations[`${ingressPrefix}ignore`]?.includes('ClientTrafficPolicy/') === true;
-  const hasOwnValidation = memberOf(gateway.spec['tls'], 'frontend') !== undefined && !isConverted;
+  // The Gateway keeps its own `frontend`, which may come from an earlier conversion.
+  const ownFrontend = memberOf(gateway.spec['tls'], 'frontend');
   const all = mappingsIn(gateway.spec['listeners']);
   const listeners = all.filter((listener) => {
     // Client certificates are verified for a whole port.
     const [validation] = validationsOf(listener);
     const agrees = (other: Mapping): boolean =>
       other['port'] !== listener['port'] || isDeepStrictEqual(validationsOf(other), [validation]);
-    const conflicts = validation !== undefined && (hasOwnValidation || !all.every(agrees));
+    const conflicts =
+      validation !== undefined &&
+      (!all.every(agrees) || (ownFrontend !== undefined && !enforces(ownFrontend, listener, validation)));
     if (!conflicts && !isUnfiltered(listener)) return true;
     const reason = conflicts ? 'its port would need different client validations' : 'no filter can protect TCP';
     report('error', gateway, `listener ${textOf(listener['name'])} is left out, because ${reason}`);
     return false;
   });
-  const ofSets = objects
-    .filter(({ kind, spec }) => kind === 'ListenerSet' && memberOf(spec['parentRef'], 'name') === gateway.name)
-    .flatMap(({ spec }) => mappingsIn(spec['listeners']).map(({ protocol }) => ({ protocol })));
-  const closesSets = ofSets.some(isUnfiltered);
-  if (closesSets)
-    report(
-      'error',
-      gateway,
-      '`allowedListeners` is left out, because no filter can protect the TCP listeners of its ListenerSets',
-    );
   // The default also covers ListenerSets, and listeners that are added later.
   const [usual] = validationsOf({});
   const others = listeners.filter(
@@ -74,11 +64,31 @@ function listenerChanges(gateway: RawObject, { attachments, objects, report }: P
     others.map((one) => [one['port'], { port: one['port'], tls: { validation: validationsOf(one)[0] } }]),
   );
   const frontend = { default: { validation: usual }, perPort: perPort.size === 0 ? undefined : [...perPort.values()] };
+  const ofSets = objects
+    .filter(({ kind, spec }) => kind === 'ListenerSet' && memberOf(spec['parentRef'], 'name') === gateway.name)
+    .flatMap(({ spec }) => mappingsIn(spec['listeners']).map(({ protocol, port }) => ({ protocol, port })));
+  const losesValidation = (listener: Mapping): boolean =>
+    validationsOf(listener).some((validation) => !enforces(ownFrontend ?? plain(frontend), listener, validation));
+  const closesSets = ofSets.some((listener) => isUnfiltered(listener) || losesValidation(listener));
+  if (closesSets) {
+    const reason = ofSets.some(isUnfiltered)
+      ? 'no filter can protect the TCP listeners of its ListenerSets'
+      : 'a port of its ListenerSets would need different client validations';
+    report('error', gateway, `\`allowedListeners\` is left out, because ${reason}`);
+  }
   return {
     listeners,
     ...(closesSets && { allowedListeners: undefined }),
     ...((usual !== undefined || perPort.size > 0) && { tls: { frontend, ...mappingOf(gateway.spec['tls']) } }),
   };
+}
+
+/** Whether a Gateway's `tls.frontend` requires, on the listener's port, a certificate from the CAs of `validation`. */
+function enforces(frontend: unknown, { port }: Mapping, validation: Mapping): boolean {
+  const ofPort = mappingsIn(memberOf(frontend, 'perPort')).find((one) => one['port'] === port);
+  const tls = ofPort === undefined ? memberOf(frontend, 'default') : ofPort['tls'];
+  const { mode = 'AllowValidOnly', ...authorities } = mappingOf(memberOf(tls, 'validation'));
+  return mode === 'AllowValidOnly' && isDeepStrictEqual(authorities, plain(validation));
 }
 
 function restrictsConnections({ object, spec, isClosed }: Converted): boolean {
