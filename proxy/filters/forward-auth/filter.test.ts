@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { answerLimits, tooManyFieldsMessage } from '#proxy/protocols/http/limits.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
@@ -20,8 +21,8 @@ type Texts = Record<string, string>;
 
 const listOf = (headers: Texts): HeaderList => HeaderList.of(...Object.entries(headers));
 
-/** The server responds with `status`, or never if that is 0. */
-function setUp(fields: object, status = 200, headers: Texts = {}) {
+/** The server responds with `status`, or never if that is 0. An error makes the call fail. */
+function setUp(fields: object, status: number | ProxyError = 200, headers: Texts = {}) {
   const deps = new TestDeps(forwardAuth);
   const asked: UpstreamRequest[] = [];
   const cancelled: ProxyError[] = [];
@@ -30,7 +31,8 @@ function setUp(fields: object, status = 200, headers: Texts = {}) {
     title: 'server',
     send(request, callbacks) {
       asked.push(request);
-      if (status !== 0)
+      if (status instanceof ProxyError) callbacks.error(status);
+      else if (status !== 0)
         callbacks.head({ status, reason: '', headers: listOf(headers) }, new BufferBody(Buffer.from('page')));
       return { endpoint: '', cancel: (cause) => void cancelled.push(cause) };
     },
@@ -66,6 +68,12 @@ describe('ForwardAuth', () => {
     'http://a$uri_x',
     'http://u:p@a/',
   ])('refuses the URL %s', (url) => expect(forwardAuth.schema.spec.safeParse({ url }).success).toBe(false));
+
+  it.each(['http', 'grpc'])('does not advise a field of the Proxy filter for too many headers by %s', (protocol) => {
+    const error = new ProxyError('UpstreamProtocol', tooManyFieldsMessage(answerLimits));
+    const ctx = setUp({ url: 'http://auth.test', protocol }, error).send();
+    expect(ctx.failure?.message).toMatch(/failed: more than 1000 header fields$/);
+  });
 
   it('replaces forged headers that describe the request, and omits conditional headers', () => {
     const { send, asked } = setUp({});

@@ -170,8 +170,7 @@ class ForwardAuth implements FilterInstance<Result> {
         }
         turn.complete(result);
       },
-      error: ({ message }) =>
-        turn.complete(this.fail(ctx, `the request to the authentication server failed: ${message}`)),
+      error: (error) => turn.complete(this.failCall(ctx, error)),
     });
     return turn;
   }
@@ -190,8 +189,7 @@ class ForwardAuth implements FilterInstance<Result> {
         turn.fail(error);
       }
     };
-    const fail = ({ message }: ProxyError): void =>
-      end(() => this.fail(ctx, `the request to the authentication server failed: ${message}`));
+    const fail = (error: ProxyError): void => end(() => this.failCall(ctx, error));
     const turn = ctx.defer<Result>({
       aborted(cause) {
         hasEnded = true;
@@ -242,6 +240,11 @@ class ForwardAuth implements FilterInstance<Result> {
     return 'denied';
   }
 
+  /** Drops the advice to raise a limit, which names a field that only the Proxy filter has. */
+  private failCall(ctx: RequestContext, { message }: ProxyError): Result {
+    return this.fail(ctx, `the request to the authentication server failed: ${message.replace(/; raise .*/, '')}`);
+  }
+
   private fail(ctx: RequestContext, reason: string): Result {
     const error = rejection(this.scope, this.failureStatus, reason);
     this.scope.count('failed');
@@ -251,9 +254,6 @@ class ForwardAuth implements FilterInstance<Result> {
   }
 }
 
-// The variables of a request, with the URL that the client requested. Authentication servers build their redirects from
-// it.
-
 /** Patterns that make a path ambiguous. */
 const ambiguities = [/\/(?:\.|%2e){1,2}(?:\/|$)/i, /\/\//, /\\/, /;/, /%2f|%5c/i];
 
@@ -261,6 +261,7 @@ const ambiguities = [/\/(?:\.|%2e){1,2}(?:\/|$)/i, /\/\//, /\\/, /;/, /%2f|%5c/i
 const shifts = /(?:\/|%2f)(?:\.|%2e){1,2}(?=$|[/\\;]|%2f|%5c)|\\|%5c/gi;
 
 /**
+ * The variables of a request, with the URL that the client requested. Authentication servers build their redirects from it.
  * Undoes rewrites, but not normalisation: a server must not admit `/open/../admin` when the backend gets `/admin`. Throws
  * PathError if no URL describes what the backend gets.
  */

@@ -98,8 +98,8 @@ export class Outcomes {
       for (const name of headers.names.filter((one) => copied.has(normalName(one)))) headers.delete(name.toLowerCase());
       identity?.names.forEach((name, index) => {
         const value = identity.values[index] ?? '';
-        const copiedValue = (this.spec.removeOnly === true ? this.copied : copied).get(normalName(name));
-        if (value !== '' && copiedValue !== undefined) addValue(headers, copiedValue, value);
+        const copiedName = (this.spec.removeOnly === true ? this.copied : copied).get(normalName(name));
+        if (value !== '' && copiedName !== undefined) addValue(headers, copiedName, value);
       });
     }
     // The flow has jumped here as an alternative to a filter that refused the request.
