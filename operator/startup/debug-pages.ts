@@ -20,7 +20,11 @@ export function registerPages(admin: Admin, control: Control, fleet: FleetSharin
   admin.debug('runners', () => sessions.rows('runners'));
   admin.debug('sidecars', () => sessions.rows('sidecars'));
   admin.debug('figures', () => sessions.askAll('figures', null, statsTimeoutMs));
-  admin.debug('states', readStates);
+  admin.debug('states', async ({ names }) => {
+    if (names !== 'labels') return readStates();
+    const { withPoolLabels } = await import('#operator/admin/traffic/label-page.ts');
+    return withPoolLabels(await readStates(), control.compiler.units());
+  });
   admin.debug('top', async (query) =>
     (await import('#operator/admin/traffic/read-top.ts')).readTop({ ...control, readStates }, query),
   );

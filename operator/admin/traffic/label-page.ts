@@ -1,11 +1,24 @@
-// Gives pipelines and pools the console's names in the text that `easegress top` prints.
+// Gives pipelines and pools the console's names in the text that `easegress top` and `easegress status` print.
 
+import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { indexPools, pipelineLabel, poolLabel, withLabels } from './labels.ts';
 import { pipelinesOfRoute, unitOf, type Units } from './names.ts';
 import type { Problem, TopPage, TopRow } from './page.ts';
 
+function indexOf(units: Units): ReturnType<typeof indexPools> {
+  return indexPools(Array.from(units.values(), ({ unit }) => unit));
+}
+
+export function withPoolLabels(page: StatesPage, units: Units, index = indexOf(units)): StatesPage {
+  const states = page.states.map((state) => {
+    const pool = index.unit(state.unit, 'upstream');
+    return pool === undefined || state.pool === '' ? state : { ...state, pool: poolLabel(index, pool) };
+  });
+  return { ...page, states };
+}
+
 export function withConsoleLabels(page: TopPage, units: Units): TopPage {
-  const index = indexPools(Array.from(units.values(), ({ unit }) => unit));
+  const index = indexOf(units);
   const labelOf = (name: string): string | undefined => {
     const unit = units.get(name)?.unit;
     if (unit?.kind === 'pipeline') return pipelineLabel(unit);
@@ -25,14 +38,10 @@ export function withConsoleLabels(page: TopPage, units: Units): TopPage {
       lastFailure: withLabels(index, pipelines, lastFailure),
     };
   };
-  const states = page.live.states.map((state) => ({
-    ...state,
-    pool: state.pool && (labelOf(state.unit) ?? state.pool),
-  }));
   return {
     ...page,
     problems: page.problems.map(labelled),
-    live: { ...page.live, states },
+    live: withPoolLabels(page.live, units, index),
     rows: page.rows.map((row) => ({ ...row, name: nameOf(row) })),
   };
 }

@@ -108,8 +108,9 @@ export async function readOperator(address: string): Promise<OperatorPages> {
 }
 
 /** The live states from the operator that knows the most proxies. Null if all operators are too old to provide them. */
-export async function readStates(addresses: readonly string[]): Promise<StatesPage | null> {
-  const pages = await Promise.all(addresses.map((address) => readPage(debugUrl(address), 'states', { absent: null })));
+export async function readStates(addresses: readonly string[], names: 'titles' | 'labels' = 'titles'): Promise<StatesPage | null> {
+  const page = names === 'labels' ? 'states?names=labels' : 'states';
+  const pages = await Promise.all(addresses.map((address) => readPage(debugUrl(address), page, { absent: null })));
   const known = pages.flatMap((one) => statesPage.safeParse(one).data ?? []);
   return known.toSorted((a, b) => b.proxies - a.proxies)[0] ?? null;
 }

@@ -64,7 +64,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   const proxies = proxyRows(operators, checked);
   const unknown = unknownNote(operators);
   if (unknown !== '') terminal.err(lines([unknown]));
-  const live = await readStates(debug);
+  const live = await readStates(debug, output === 'text' ? 'labels' : 'titles');
   terminal.err(lines(asNotes(uncheckedNotes(asked.files.length > 0, operators.length > 0 ? proxies : null, live))));
   const states = live === null ? [] : stateLines(live, terminal.now());
   const mesh = checked === null || asked.files.length > 0 ? [] : meshRows(checked.units);
