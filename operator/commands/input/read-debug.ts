@@ -108,7 +108,10 @@ export async function readOperator(address: string): Promise<OperatorPages> {
 }
 
 /** The live states from the operator that knows the most proxies. Null if all operators are too old to provide them. */
-export async function readStates(addresses: readonly string[], names: 'titles' | 'labels' = 'titles'): Promise<StatesPage | null> {
+export async function readStates(
+  addresses: readonly string[],
+  names: 'titles' | 'labels' = 'titles',
+): Promise<StatesPage | null> {
   const page = names === 'labels' ? 'states?names=labels' : 'states';
   const pages = await Promise.all(addresses.map((address) => readPage(debugUrl(address), page, { absent: null })));
   const known = pages.flatMap((one) => statesPage.safeParse(one).data ?? []);

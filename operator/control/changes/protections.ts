@@ -8,7 +8,14 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { filterSchemas, upstreamAccess } from '#proxy/filters/schemas.ts';
 import type { z } from 'zod';
 import { fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
-import { type HostRoutes, listenerPipelinesOf, type Route, servesHttp, type UnitLookup, type UnitVersions } from './affected-hosts.ts';
+import {
+  type HostRoutes,
+  listenerPipelinesOf,
+  type Route,
+  servesHttp,
+  type UnitLookup,
+  type UnitVersions,
+} from './affected-hosts.ts';
 
 type Filter = PipelineContent['filters'][number];
 

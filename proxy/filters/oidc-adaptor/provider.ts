@@ -62,8 +62,8 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     configuration[client.customFetch] = (url, request) => requests.fetch(value, url, request);
     configuration.timeout = timeoutMs / 1000;
     // The configured URL decides whether a provider without TLS is acceptable.
-    const stated = spec.discovery ?? value.token_endpoint ?? '';
-    if (stated.startsWith('http:')) client.allowInsecureRequests(configuration);
+    const configuredUrl = spec.discovery ?? value.token_endpoint ?? '';
+    if (configuredUrl.startsWith('http:')) client.allowInsecureRequests(configuration);
     // The library only verifies public-key signatures. Tokens straight from the token endpoint need no such check
     // (OpenID Connect Core 3.1.3.7).
     const onlyHmac = /^(?:HS\d+,?)+$/.test(String(value.id_token_signing_alg_values_supported));

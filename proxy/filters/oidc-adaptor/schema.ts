@@ -77,10 +77,10 @@ export const oidcAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long'],
-  check: (stated) => {
-    if (stated.discovery !== undefined) return [];
+  check: (configured) => {
+    if (configured.discovery !== undefined) return [];
     return (['authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint'] as const)
-      .filter((field) => stated[field] === undefined)
+      .filter((field) => configured[field] === undefined)
       .map((field) => [field, `\`${field}\` is missing; set it, or set \`discovery\` for an OpenID Connect provider`]);
   },
 });

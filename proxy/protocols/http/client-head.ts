@@ -89,7 +89,7 @@ function lastLines(request: RequestHead, length: number): string {
 
 /**
  * Whether a request without a body is sent with the length 0. Methods that normally have a body always are (RFC 9110 8.6).
- * Others keep a length that the client has stated, because it may be part of a signature.
+ * Others keep a length that the client has declared, because it may be part of a signature.
  */
 export function statesEmptyBody({ method, headers }: RequestHead): boolean {
   if (method === 'GET' || method === 'HEAD') return false;

@@ -265,8 +265,18 @@ describe('a change', () => {
     ['a new filter of a listener', true, [...filtered('app'), key], [...filtered('app', 'login'), key]],
     ['a removed filter of a listener', true, [...filtered('app', 'login'), key], [...filtered('app'), key]],
     ['a missing filter of a listener', true, filtered('app'), filtered('app', 'login')],
-    ["a new key in a listener's filter", true, [...filtered('app', 'login'), key], [...filtered('app', 'login'), login(['b'])]],
-    ["another backend behind a listener's filter", false, [...filtered('app', 'login'), key], [...filtered('next', 'login'), key]],
+    [
+      "a new key in a listener's filter",
+      true,
+      [...filtered('app', 'login'), key],
+      [...filtered('app', 'login'), login(['b'])],
+    ],
+    [
+      "another backend behind a listener's filter",
+      false,
+      [...filtered('app', 'login'), key],
+      [...filtered('next', 'login'), key],
+    ],
     ['a limit of the body', true, [web(), app], [web({ clientMaxBodySize: 10 }), app]],
     ['a match that needs all headers', true, [web({ headers }), app], [web({ headers, matchAllHeader: true }), app]],
     ['another backend of the class nginx', false, [nginx({})], [nginx({}, 'next')]],
@@ -326,7 +336,8 @@ describe('a change', () => {
   });
 
   it('does not keep the keys of a mapping of credentials that was emptied', () => {
-    const signed = (accessKeys: Fields) => pipeline('login', [{ name: 'it', kind: 'Validator', signature: { accessKeys } }]);
+    const signed = (accessKeys: Fields) =>
+      pipeline('login', [{ name: 'it', kind: 'Validator', signature: { accessKeys } }]);
     const { apply, latest } = gateway(guarded('app'), signed({ canary: 'secret' }));
     apply(guarded('app'), signed({}));
     expect([...latest().edits.values()]).toMatchObject([{ fields: ['spec.filters[0].signature.accessKeys'] }]);

@@ -129,15 +129,15 @@ const protectingWords = /auth(?!ority)|jwt|oidc|rbac|security|access.?control|ra
 
 export const readUnlisted: DocumentReader = ({ apiVersion, kind, metadata, spec }, location, kinds) => {
   const [group = '', version] = textOf(apiVersion).split('/');
-  const [stated, body, meta] = [textOf(kind), mappingOf(spec), mappingOf(metadata)];
+  const [kindName, body, meta] = [textOf(kind), mappingOf(spec), mappingOf(metadata)];
   // Meshes enforce the policies of Services themselves.
   const targetsRoutes = targetsOf(body, '').some((target) => /^Gateway$|Route$/.test(target.kind));
-  if (!targetsRoutes || version === undefined || group === ownGroup || !/^\w+$/.test(stated)) return null;
-  if (kinds.get(stated) ?? kinds.get(`${stated}.${group}`)) return null;
+  if (!targetsRoutes || version === undefined || group === ownGroup || !/^\w+$/.test(kindName)) return null;
+  if (kinds.get(kindName) ?? kinds.get(`${kindName}.${group}`)) return null;
   const fields = [body, ...Object.values(body)].flatMap((part) => Object.keys(mappingOf(part)));
   const named = readName(unlistedKind, meta, 'metadata.name');
-  if ('code' in named || !protectingWords.test([stated, ...fields].join())) return null;
-  const name = `${stated}.${named.name}`;
+  if ('code' in named || !protectingWords.test([kindName, ...fields].join())) return null;
+  const name = `${kindName}.${named.name}`;
   return {
     objects: [makeObject(unlistedKind, { ...named, name }, meta, { body, location, imported: false })],
     findings: [],
@@ -167,8 +167,8 @@ export function targetsOf(
   { targetRef, targetRefs, targetSelectors, selector }: Mapping,
   policyKind: string,
 ): PolicyTarget[] {
-  const stated = mappingsIn([targetRef ?? [], targetRefs ?? [], targetSelectors ?? []].flat());
-  const targets = stated.map(({ kind, name, sectionName, matchLabels, matchExpressions }) => ({
+  const configured = mappingsIn([targetRef ?? [], targetRefs ?? [], targetSelectors ?? []].flat());
+  const targets = configured.map(({ kind, name, sectionName, matchLabels, matchExpressions }) => ({
     kind: textOf(kind),
     name: textOf(name),
     section: textOf(sectionName),
