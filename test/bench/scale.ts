@@ -16,7 +16,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { type EchoUpstream, startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 import { atMost, type Figure, median, noted, ratioOf, type Settings, shown } from './figures.ts';
 import { cpuNanos, peakMb, residentMb } from './processes.ts';
-import { lastRelease } from './release.ts';
+import { scaleBaseline } from './release.ts';
 
 const perFile = 500;
 
@@ -28,17 +28,17 @@ export async function measureScale({ dir, short }: Settings): Promise<Figure[]> 
     new World({ parent: dir, size: ingresses, origins: [red, blue], command });
   // Operators without the Ingresses, whose memory is subtracted. They come to rest while the others are measured.
   await using ownEmpty = world(0);
-  await using releaseEmpty = world(0, lastRelease.command);
+  await using releaseEmpty = world(0, scaleBaseline.command);
   const [ownBase, releaseBase] = await Promise.all([start(ownEmpty), start(releaseEmpty)]);
   const own = await measureRoutes(world(size));
-  const release = await measureRoutes(world(size, lastRelease.command));
+  const release = await measureRoutes(world(size, scaleBaseline.command));
   const starts = { own: [own.seconds], release: [release.seconds] };
   while (starts.own.length < (short ? 1 : 3)) {
     starts.own.push(await measureStart(world(size)));
-    starts.release.push(await measureStart(world(size, lastRelease.command)));
+    starts.release.push(await measureStart(world(size, scaleBaseline.command)));
   }
   const compared = (what: string, target: number, [ours, theirs]: [number[], number[]], unit: string): Figure => {
-    const title = `${shown(size)} Ingresses: ${what} ÷ ${lastRelease.name}`;
+    const title = `${shown(size)} Ingresses: ${what} ÷ ${scaleBaseline.name}`;
     const ratio = median(ours) / median(theirs);
     // With few Ingresses, fixed costs decide.
     const figure = short
@@ -63,7 +63,7 @@ export async function measureScale({ dir, short }: Settings): Promise<Figure[]> 
         2,
         large.changeMs / own.changeMs,
       ),
-      detail: `${shown(large.changeMs, ' ms')} ÷ ${shown(own.changeMs, ' ms')}; ${lastRelease.name}: ${shown(release.changeMs, ' ms')}`,
+      detail: `${shown(large.changeMs, ' ms')} ÷ ${shown(own.changeMs, ' ms')}; ${scaleBaseline.name}: ${shown(release.changeMs, ' ms')}`,
     },
     sizing(size, { ...own, seconds: median(starts.own) }),
     sizing(3 * size, large),

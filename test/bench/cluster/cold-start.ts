@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { accepts } from '#test/bench/processes.ts';
 import { until } from '#test/support/gateway/fleet.ts';
-import { lastRelease } from '../release.ts';
+import { scaleBaseline } from '../release.ts';
 import { Gateway, memoryOf, type Bench } from './gateway.ts';
 import { atMost, shown, type Figure } from '../figures.ts';
 import type { App } from './world.ts';
@@ -14,15 +14,15 @@ import type { App } from './world.ts';
 export async function coldStart(bench: Bench, size: number): Promise<Figure[]> {
   await bench.world.grow(size);
   const title = `cold start, ${shown(size)} Ingresses`;
-  const released = { ...bench, command: lastRelease.command };
+  const released = { ...bench, command: scaleBaseline.command };
   const [now, before] = [await start(bench), await start(released)];
   const memory = (what: string, target: number, part: 'operator' | 'proxy', when: 'now' | 'peak'): Figure => ({
     ...atMost(`${title}: ${what}`, target, now[part][when], ' MiB'),
-    detail: `${lastRelease.name} ${shown(before[part][when], ' MiB')}`,
+    detail: `${scaleBaseline.name} ${shown(before[part][when], ' MiB')}`,
   });
   return [
     {
-      ...atMost(`${title}: time ÷ ${lastRelease.name}`, 0.6, now.seconds / before.seconds),
+      ...atMost(`${title}: time ÷ ${scaleBaseline.name}`, 0.6, now.seconds / before.seconds),
       detail: `${shown(now.seconds, ' s')} ÷ ${shown(before.seconds, ' s')}; ready after ${shown(now.ready, ' s')} and ${shown(before.ready, ' s')}`,
     },
     memory('operator at rest', 400, 'operator', 'now'),
