@@ -62,7 +62,7 @@ describe('the image', () => {
     const expected = [
       /^\/usr\/bin\/(node|easegress)$/,
       /^\/lib(64)?\/.*\.so\.\d+$/,
-      /^\/usr\/lib\/easegress\/(easegress|cli|filter|function|chunks\/[\w-]+)\.js$/,
+      /^\/usr\/lib\/easegress\/(easegress|cli|filter|function|chunks\/[\w-]+)\.js(\.map)?$/,
       /^\/usr\/lib\/easegress\/chunks\/(quic|esbuild-wasm\/esbuild)\.wasm$/,
       /^\/usr\/lib\/easegress\/chunks\/esbuild-wasm\/(bin\/esbuild|lib\/main\.js|package\.json|wasm_exec\w*\.js)$/,
       /^\/usr\/lib\/easegress\/(package\.json|docs\/.*\.md)$/,
