@@ -84,7 +84,7 @@ function assemblePlane(
   const figures = openStats({
     series,
     memoryBudget: start.memoryBudget,
-    now: () => performance.now(),
+    now: monotonicNow,
     timer: runInBackground,
   });
   const requests = new RequestKeeper(processNow);
@@ -274,6 +274,11 @@ function collectingAfterLoad(plane: DataPlane): DataPlane {
       isLoaded ||= version !== '';
     },
   };
+}
+
+/** The stats' timer outlives a stopped proxy by 15 minutes. A closure in assemblePlane() would keep the whole proxy in memory. */
+function monotonicNow(): number {
+  return performance.now();
 }
 
 /** Does not keep the process alive. */
