@@ -44,7 +44,7 @@ export function statsLimitRows(size: (bytes: number) => string): (readonly [stri
       'hosts that an operator watches after changes',
       `${historyLimits.watches.toLocaleString('en')}, and ${historyLimits.watchesPerNamespace} per namespace`,
       'none',
-      'the verdict says how many hosts were not judged',
+      'the verdict cannot be `good`, and says how many hosts were not watched',
     ],
     [
       'changes that `easegress changes` lists',

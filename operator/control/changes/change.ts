@@ -55,6 +55,8 @@ export class Change {
   readonly active = new Set<HostWatch>();
   /** Includes hosts that are not watched for lack of room, and those that are no longer listed. */
   hostCount = 0;
+  /** Hosts that were not watched for lack of room. They may be failing, so they prevent a good verdict. */
+  unwatchedHosts = 0;
   isProtective = false;
   verdict: Verdict = 'watching';
   blame: Blame | null = null;
@@ -117,7 +119,9 @@ export class Change {
     if (watch === undefined && (this.active.size > 0 ? age < changeLimits.watchMs : this.accepts(now))) return false;
     if (watch === undefined) {
       this.summary = summaryOf([...this.watches.values()]);
-      this.verdict = this.summary?.outcome === 'good' && !this.lacksProxies ? 'good' : 'unknown';
+      this.unwatchedHosts = this.hostCount - this.watches.size;
+      const isComplete = !this.lacksProxies && this.unwatchedHosts === 0;
+      this.verdict = this.summary?.outcome === 'good' && isComplete ? 'good' : 'unknown';
     } else {
       this.blame = {
         watch,

@@ -16,6 +16,8 @@ export function verdictText(change: Change, now: number, mayRead: (object: Objec
   if (change.hostCount === 0) return 'The change concerns no HTTP host, so there is no traffic to judge it by.';
   if (change.verdict === 'watching') return `The traffic of ${counted(change.hostCount, 'host')} is being watched.`;
   if (change.summary === null) return 'Too many hosts were being watched already, so the change was not judged.';
+  if (!change.lacksProxies && change.summary.outcome === 'good' && change.unwatchedHosts > 0)
+    return `The change cannot be judged, because there was no room to watch ${change.unwatchedHosts} of its ${counted(change.hostCount, 'host')}. Errors did not rise on the others.`;
   if (!change.lacksProxies) return summaryText(change, change.summary, hostOf(change.summary.watch));
   return change.questions.hasOlderProxy
     ? 'The change cannot be judged, because a proxy is too old to count requests by host. Upgrade all proxies.'

@@ -114,6 +114,18 @@ describe('the decision', () => {
     expect(history.list()).toHaveLength(historyLimits.changesPerNamespace);
   });
 
+  it('gives no good verdict if some hosts of the change could not be watched', async () => {
+    const { apply, run, latest, text } = gateway(site());
+    await run(30);
+    const rules = Array.from({ length: historyLimits.watchesPerNamespace + 10 }, (_, index) =>
+      hostRule(`www${index}.example`, { '/': 'app' }),
+    );
+    apply(swapped, ingress('zoo', { rules }));
+    await run(62);
+    expect(latest().verdict).toBe('unknown');
+    expect(text()).toContain('there was no room to watch 11 of its 511 hosts. Errors did not rise on the others.');
+  });
+
   it.each([
     ['all of 50 requests a second', all, 50, 2],
     ['all of one request a second', all, 1, 6],
