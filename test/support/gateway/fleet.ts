@@ -1,7 +1,7 @@
 // An operator and its proxies as real processes over a folder of manifests, for the runs that kill and restart them.
 
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdirSync, openSync } from 'node:fs';
+import { existsSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accepts } from '#test/bench/processes.ts';
@@ -105,8 +105,16 @@ export class Fleet {
         return response?.status === 200;
       },
       this.options.readySeconds,
-    );
+    ).catch((cause: unknown) => {
+      throw new Error(`proxy ${n} did not become ready\n${this.logEnds('operator', `proxy-${n}`)}`, { cause });
+    });
     return member;
+  }
+
+  /** The scratch folder is removed after a failure, so an error has to carry the logs that explain it. */
+  private logEnds(...names: string[]): string {
+    const files = names.map((name) => path.join(this.options.dir, `${name}.log`)).filter((file) => existsSync(file));
+    return files.map((file) => `${path.basename(file)}:\n${readFileSync(file, 'utf8').slice(-2000)}`).join('\n');
   }
 
   /** Starts any of our commands, with its own ports for its pages. */
