@@ -163,6 +163,14 @@ describe('a listener', () => {
     expect([rules.includes('b.test'), rules.includes('admin.test')]).toEqual([true, false]);
   });
 
+  it('with an unknown field that may restrict access is refused alone', () => {
+    const made = world([
+      gateway([http, { ...http, name: 'admin', hostname: 'admin.test', authentication: { mode: 'Strict' } }]),
+    ]);
+    expect(made.listeners()).toEqual(['served', 'UnsupportedValue']);
+    expect(made.findings()).toContain('UnknownProtectingField spec.listeners[1].authentication');
+  });
+
   it('needs a grant for an authorization server in another namespace, and serves nothing until then', () => {
     const server = rawObject('Service', 'auth', { ports: [{ port: 80 }] }, { namespace: 'other' });
     const made = world([server, gateway([filtered(externalAuth({ namespace: 'other' }))])]);
