@@ -29,7 +29,6 @@ const before = {
   peerAddress: fixed('","network.peer.address":"'),
   peerPort: fixed('","network.peer.port":'),
   version: fixed(',"network.protocol.name":"http","network.protocol.version":"'),
-  versionHttp1: fixed(',"network.protocol.name":"http","network.protocol.version":"1.1'),
   status: fixed('","http.response.status_code":'),
   duration: fixed(',"http.server.request.duration":'),
   bytesIn: fixed(',"http.request.size":'),
@@ -90,15 +89,11 @@ function writeRequest(line: LogLine, record: RequestRecord): void {
   line.fixed(before.serverPort);
   line.number(peer.localPort);
   line.fixed(before.clientAddress);
-  const clientStart = line.length;
   line.value(record.realIp);
-  const clientEnd = line.length;
   line.fixed(before.peerAddress);
-  if (peer.address === record.realIp) line.repeat(clientStart, clientEnd);
-  else line.value(peer.address);
+  line.value(peer.address);
   line.fixed(before.peerPort);
   line.number(peer.port);
-  if (record.version === '1.1') return line.fixed(before.versionHttp1);
   line.fixed(before.version);
   line.value(record.version);
 }

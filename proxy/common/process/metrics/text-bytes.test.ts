@@ -13,11 +13,3 @@ it.each([0, 9, 10, 999_999_999, 1e9, 2 ** 31 - 1, 2 ** 31, 1e21, -1, 0.25, Numbe
   bytes.number(value);
   expect(bytes.toString()).toBe(String(value));
 });
-
-it.each(['', 'a', '10.0.0.1', '2001:db8::1'])('repeats "%s" while it grows', (text) => {
-  const bytes = new TextBytes(0);
-  bytes.utf8(`<${text}`);
-  bytes.repeat(1, bytes.length);
-  bytes.utf8('>');
-  expect(bytes.toString()).toBe(`<${text}${text}>`);
-});

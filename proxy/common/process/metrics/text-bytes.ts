@@ -44,15 +44,6 @@ export class TextBytes {
     this.length = at + length;
   }
 
-  /** Appends a copy of earlier text, which is cheaper than encoding the same string again. */
-  repeat(start: number, end: number): void {
-    const length = end - start;
-    const at = this.reserve(length + wordBytes);
-    const { view } = this;
-    for (let i = 0; i < length; i += 4) view.setInt32(at + i, view.getInt32(start + i, true), true);
-    this.length = at + length;
-  }
-
   /** Appends any text, unescaped. */
   utf8(text: string): void {
     const at = this.reserve(text.length * maxBytesPerUnit);
