@@ -28,7 +28,7 @@ const defaultSinceMs = 30_000;
 const pollMs = 1_000;
 /** The operator gets this long to see the edits. Changes that begin later are somebody else's. */
 const arrivalMs = 10_000;
-/** Even a bad verdict waits this long, in case the last edits of the same apply are still on their way. */
+/** The command waits this long before it reports a bad verdict, because further edits of the same apply may arrive. */
 const settleMs = 2_000;
 /** A later edit gets this long to end the errors of an earlier one. */
 const repairMs = 10_000;

@@ -79,7 +79,7 @@ export class HostWatch {
     this.roseAtOnce = null;
   }
 
-  /** Takes the answers to the question that was sent at `askedAt`. `isProtective` is that of the whole change. */
+  /** Adds the traffic that the proxies reported when asked at `askedAt`. `isProtective`: the change touches a protection. */
   take(traffic: HostTraffic, askedAt: number, isProtective: boolean): void {
     const isApplied = this.askedAt >= this.editedAt + rule.applyMs;
     this.askedAt = Math.max(this.askedAt, askedAt);

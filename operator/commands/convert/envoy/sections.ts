@@ -19,7 +19,7 @@ export interface Part {
   readonly steps?: readonly Step[];
   /** Fields of a BackendPolicy. */
   readonly settings?: Mapping;
-  /** Values of the chart below `proxy`. */
+  /** Settings for the section `proxy` of the Helm chart's values. */
   readonly proxy?: Mapping;
   /** Settings of the chart's ports. */
   readonly port?: Mapping;
@@ -125,7 +125,7 @@ export function refusal(name: string, alternatives: readonly (readonly Mapping[]
   );
 }
 
-/** A copy without undefined members. */
+/** Copies a mapping, and leaves out the fields whose value is undefined. */
 export function plain(value: Mapping): Mapping {
   return JSON.parse(JSON.stringify(value)) as Mapping;
 }

@@ -9,7 +9,7 @@ export const upstreamTls = z.strictObject({
   ca: z.string().meta({ secret: true }),
   certificate: z.string().meta({ secret: true }),
   key: z.string().meta({ secret: true }),
-  /** Sent as SNI and expected in every server's certificate; absent = the server's own name or address. */
+  /** The name that is sent as SNI and expected in each server's certificate. The default is the server's name or address. */
   serverName: z.string().optional(),
   /**
    * The certificate must have one of these names, and `serverName` is only sent. A name with a colon is a URI, such as a

@@ -90,7 +90,7 @@ export function* admittedListeners(
   }
 }
 
-/** The order of the first listener that exceeds the Gateway's limit, or null if all fit. */
+/** The sort key of the first listener beyond the Gateway's limit on listeners, or null if all listeners fit. */
 export function firstOverLimit(read: Reader, gateway: Gateway): string | null {
   const all = read.get(setListeners, `${gateway.namespace}/${gateway.name}`);
   if (all === null || all.size <= maxSetListeners) return null;
