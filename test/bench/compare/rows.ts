@@ -73,7 +73,8 @@ export const browserRow: Row = {
 };
 
 export const steadyRow: Row = {
-  ...browserRow,
+  ...headline,
+  path: browserPath,
   name: 'steady',
   title: "a browser's request, 2,000 a second",
   traffic: 'steady',
