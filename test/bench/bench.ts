@@ -115,7 +115,10 @@ if (flags.write) {
   writePage(run, results);
 }
 
-/** These rows pin their own process or need their own network. `command` is a file, or a file with its argument. */
+/**
+ * Runs a row as a separate program, for rows that pin their process to a core or need a network namespace. `command` is
+ * the program's file, or the file and its argument.
+ */
 async function program(
   command: string | [string, string],
   wrapper = 'env',

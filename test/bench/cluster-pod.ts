@@ -1,6 +1,6 @@
 // A Pod of the cluster bench: a separate server at a Pod address, `node cluster-pod.ts ADDRESS PORT STATUS`. Every response
-// states which address was called and how many bytes arrived. SIGTERM ends it at once, like a program without a
-// handler, which is the case that a preStop is for.
+// states which address was called and how many bytes arrived. SIGTERM ends the server at once, like any program without
+// a signal handler. Such programs need a preStop hook.
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 

@@ -22,7 +22,6 @@ const roundTripMs = 200;
 const bodyBytes = 12 * 2 ** 20;
 /** The uploads mostly wait, so they overlap. They start this far apart, so that the fast ones do not compete for CPU. */
 const staggerMs = 3000;
-/** The slowest first. */
 const peers = [released, caddy, traefik, nginx, envoy, easegress];
 
 export async function measureDistance({ dir }: Settings): Promise<Figure[]> {

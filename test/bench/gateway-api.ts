@@ -1,6 +1,6 @@
-// The situations of howardjohn/gateway-api-bench, a public comparison of Gateway API implementations, and two of ours
-// with a BackendPolicy. `node gateway-api.ts ROW` measures one of them on a new API server. It needs Pod addresses, so it
-// runs in its own network (hack/cluster/pod-network.sh).
+// The benchmarks of the Gateway API. Three rows repeat scenarios of howardjohn/gateway-api-bench, a public comparison of
+// implementations, and two rows measure BackendPolicies. `node gateway-api.ts ROW` measures one row on a new API server.
+// The rows need Pod addresses, so this program runs in a network namespace (hack/cluster/pod-network.sh).
 
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ const site = run.use(await Site.create(await startBench(run, values.short)));
 try {
   report(...(await measure(site)));
 } catch (error) {
-  // The logs are deleted with the site.
+  // Disposing the site deletes the logs of operator and proxy, so print their last lines now.
   for (const log of globSync(join(site.gateway.cluster.dir, '*.log')))
     console.error(log, readFileSync(log, 'utf8').slice(-3000));
   throw error;

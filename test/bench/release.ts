@@ -1,4 +1,4 @@
-// Earlier releases, which rows measure in turn with this tree.
+// The earlier releases that the benchmark compares the current code with. hack/install/bench-peers.sh builds them.
 
 import { installed } from './peers/peer.ts';
 

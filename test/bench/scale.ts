@@ -1,4 +1,4 @@
-// How operator and proxy grow: with 10,000 Ingresses beside the last release, with 30,000, and with 1,000 proxies. The
+// How operator and proxy grow: with 10,000 Ingresses beside an earlier release, with 30,000, and with 1,000 proxies. The
 // objects come from a folder, each Ingress with a Service and an EndpointSlice. The simulated proxies hold real sessions and
 // acknowledge changes, but serve nothing.
 

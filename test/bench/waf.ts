@@ -52,7 +52,7 @@ export async function measureWaf({ rounds }: Pick<Settings, 'rounds'>): Promise<
   return [...figures, await costOfValue(module)];
 }
 
-/** Each value and its name pass through all rules, so their number matters more than the size of the body. */
+/** All rules inspect each JSON value and its name, so the number of values matters more than the size of the body. */
 async function costOfValue(module: Coraza): Promise<Figure> {
   const [rows, fields] = [300, 3];
   const request = () =>

@@ -19,7 +19,7 @@ export interface Bench {
   readonly short: boolean;
 }
 
-/** Starts an API server with our CRDs, and one server that responds for all Pod addresses. Both end with `run`. */
+/** Starts an API server with our CRDs, and one server that responds for all Pod addresses. Disposing `run` stops both. */
 export async function startBench(run: AsyncDisposableStack, short: boolean): Promise<Bench> {
   // As in the image.
   process.env['MALLOC_ARENA_MAX'] = '2';

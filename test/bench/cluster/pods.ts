@@ -15,7 +15,7 @@ export class Pod implements AsyncDisposable {
     this.child = child;
   }
 
-  /** Resolves when it listens. `0.0.0.0` stands for any address. All responses have `status`. */
+  /** Resolves when the Pod listens. `0.0.0.0` stands for any address. The Pod responds to every request with `status`. */
   static async start(address: string, port = 8080, status = 200): Promise<Pod> {
     if ((process.env['EASEGRESS_POD_ADDRESSES'] ?? '') === '') {
       throw new Error('Pods have no addresses here; run `npm run bench:cluster`');

@@ -18,7 +18,7 @@ const files = {
   '/bench.Echo/Unary.call': grpcMessage('answer '.repeat(14)),
 };
 
-/** Responds with 2 KB like an API, without the header fields of a file. */
+/** At this path the origin responds like an API: with 2 KB, and without headers such as `ETag` that files get. */
 export const apiPath = '/api/things';
 
 /** The bench compares responses with these. */

@@ -1,5 +1,5 @@
-// 1,000 routes are attached to one Gateway and then removed, one after the other. Each changes `attachedRoutes` in the
-// Gateway's status. The API server's audit log shows how often the operator writes that status.
+// 1,000 routes are attached to one Gateway and then removed, one after the other. Each step changes `attachedRoutes` in
+// the Gateway's status. The API server's audit log shows how often the operator writes that status.
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';

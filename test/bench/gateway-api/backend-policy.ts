@@ -1,5 +1,5 @@
-// A BackendPolicy on a Gateway: how many requests still fail when one of four Pods responds with 500, and how long an edit
-// of the policy takes with 1,000 routes below it.
+// Two benchmarks of BackendPolicies: how many requests still fail when one of four Pods responds with 500, and how long
+// the edit of a Gateway's policy takes to reach the Gateway's 1,000 routes.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';

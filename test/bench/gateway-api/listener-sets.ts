@@ -1,5 +1,5 @@
-// 2,500 ListenerSets on one Gateway. Each has an HTTPS listener with a wildcard hostname, its own certificate, and a
-// route. Measures whether all are served, and what one more set costs when there are few and when there are many.
+// 2,500 ListenerSets on one Gateway. Each set has an HTTPS listener with a wildcard hostname, a certificate and a
+// route. The row checks that all sets are served, and compares the CPU for adding a set to 50 sets and to 2,500.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { get } from '#test/support/clients/answers.ts';
@@ -65,7 +65,7 @@ async function addSet(site: Site, n: number): Promise<void> {
   await site.addRoute(name, hostOf(n), 'other', { kind: 'ListenerSet', name });
 }
 
-/** Whether the set's host responds with 200, behind the set's own certificate. */
+/** Whether the proxy presents the certificate of set `n` for the set's host, and responds with 200. */
 async function isServed({ gateway }: Site, n: number): Promise<boolean> {
   const host = hostOf(n);
   const { names, text } = await askTls({
@@ -80,12 +80,13 @@ function untilServed(site: Site, n: number): Promise<void> {
   return until(`${hostOf(n)} is served`, () => isServed(site, n), 300);
 }
 
-/** Milliseconds of CPU in the processes, from adding a set until it is served. */
+/** Returns the milliseconds of CPU that `members` use from the creation of set `n` until the set is served. */
 async function cpuOfSet(site: Site, n: number, members: readonly Member[]): Promise<number> {
   const usedMs = (): number => members.reduce((sum, { pid }) => sum + cpuNanos(pid) / 1e6, 0);
   const before = usedMs();
   await addSet(site, n);
-  // Polling at once would add failed handshakes to the proxy's time, and statuses are still to be written.
+  // Without this pause, polling would add failed handshakes to the proxy's CPU, and the operator's CPU would lack the
+  // status writes.
   await sleep(300);
   await untilServed(site, n);
   return usedMs() - before;

@@ -1,6 +1,6 @@
 // 5,000 routes, each with a host, a Service and a Pod address of its own, are added to a running proxy and then changed
-// constantly. Each route gets a request when it is added. Clients call the routes that change, which are every eighth,
-// the whole time. At the end they call all routes in turn, which makes the proxy keep statistics for all of them.
+// constantly. Each route gets a request when it is added. The changes affect every eighth route, and clients call these
+// routes the whole time. At the end the clients call all routes in turn, so that the proxy keeps statistics for each one.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KeptConnection } from '#test/support/clients/answers.ts';
@@ -14,7 +14,7 @@ import { type Site, Traffic } from './site.ts';
 const batch = 200;
 const roundMs = 200;
 const mbPerMib = 2 ** 20 / 1e6;
-/** Every eighth route is changed and called. */
+/** The distance between the routes that are changed and called. */
 const stride = 8;
 
 export async function routeChanges(site: Site): Promise<Figure[]> {

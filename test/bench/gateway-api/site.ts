@@ -1,4 +1,5 @@
-// One Gateway of the shared class on the bench's API server, with its routes and ListenerSets in the same namespace.
+// The fixture of the Gateway API benchmarks: one Gateway on the benchmark's API server, served by the shared proxies, with
+// its routes and ListenerSets in the same namespace. Also has the clients that send traffic to these routes.
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -60,7 +61,7 @@ export class Site implements AsyncDisposable {
     return members;
   }
 
-  /** The path of one object, or without a name that of all objects of the kind. */
+  /** Returns the API path of the named object, or of the kind's collection if `name` is omitted. */
   path(kind: Kind, name?: string): string {
     const plural = kind === 'BackendPolicy' ? 'backendpolicies' : `${kind.toLowerCase()}s`;
     return `/apis/${apiOf(kind)}/namespaces/${this.namespace}/${plural}${name === undefined ? '' : `/${name}`}`;
@@ -85,7 +86,7 @@ export class Site implements AsyncDisposable {
     return status;
   }
 
-  /** Adds a route for all paths of `host` to the Service. */
+  /** Adds an HTTPRoute that sends all requests for `host` to `service`. */
   addRoute(name: string, host: string, service: string, parent: Mapping = { name: 'main' }): Promise<void> {
     const rules = [{ backendRefs: [{ name: service, port: 80 }] }];
     return this.add('HTTPRoute', name, { parentRefs: [parent], hostnames: [host], rules });

@@ -62,7 +62,7 @@ async function microsOf({ routes, stats, log }: Setup, file: string): Promise<nu
     { accessLog: log === undefined ? 'off' : file, accessLogFormat: log ?? 'text' },
     { cells: series.thread, arena: new SharedArena(createArena(), () => undefined), log: logTo(() => undefined) },
   );
-  // Series that get no slot count in cells of their own, at the same cost.
+  // No main thread assigns shared slots here. A series without a slot counts in local memory, which costs the same CPU.
   const backends = new BackendCounter(series, { withNginx: false, wantSlot: () => undefined });
   const observer = createObserver(series, accessLog.lines, stats ? [counter, backends] : [backends]);
   const { cells, base } = series.thread;

@@ -1,10 +1,13 @@
-// Reads a profile of valgrind's callgrind, and names the compiled JavaScript in it by the map that V8 writes for perf.
+// Reads a profile of valgrind's callgrind, and finds the names of compiled JavaScript functions in V8's perf map.
 
-/** V8's compilers and garbage collector follow the clock, which valgrind distorts, so their counts mean little. */
+/**
+ * Matches the functions of V8's compilers and garbage collector. Their work depends on elapsed time, which valgrind
+ * distorts, so their instructions are not counted.
+ */
 const clockDriven =
   /compiler::|maglev::|baseline::|interpreter::|Zone|Assembler|Deopt|Translat|Mark|Sweep|Scaveng|Evacuat|[Hh]eap::|Visit|Iterate|SizeFromMap|Reloc|IsOptimizationRequested/;
 
-/** Makes callgrind write the form that `instructionsByFunction` reads. */
+/** These flags make callgrind write the format that `instructionsByFunction` reads. */
 export const profileFlags = ['--compress-strings=no', '--compress-pos=no'];
 
 /** The instructions that each function ran itself, without V8's compilers and garbage collector. */
@@ -15,7 +18,7 @@ export function instructionsByFunction(profile: string, perfMap: string): Map<st
   let isCall = false;
   for (const line of profile.split('\n')) {
     if (line.startsWith('fn=')) name = functionName(line.slice('fn='.length).replace(/'\d+$/, ''), compiled);
-    // The line after `calls=` has the instructions of the function that was called.
+    // The line after `calls=` is skipped, because it has the instructions of the function that was called.
     if (name !== null && !isCall && /^\d/.test(line))
       counts.set(name, (counts.get(name) ?? 0) + Number(line.split(' ')[1] ?? 0));
     isCall = line.startsWith('calls=');

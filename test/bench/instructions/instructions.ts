@@ -1,5 +1,6 @@
 // Counts the instructions that the gateway runs in user space for a browser's request. A busy machine hardly changes
-// the count, so it shows gains of 1 % that CPU time cannot. The most expensive functions are listed on standard error.
+// the count, so the count shows gains of 1 %, which CPU time hides in noise. The most expensive functions are listed on
+// standard error.
 
 import { execFile } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,7 +20,7 @@ import { instructionsByFunction, profileFlags } from './callgrind.ts';
 
 const run = promisify(execFile);
 
-/** One process serves these in turn. `load` has the flags of h2load. */
+/** One gateway process serves all scenarios, one after the other. `load` has the flags for h2load. */
 const scenarios = {
   http1: { title: 'HTTP/1.1', scheme: 'http', load: ['--h1', '-c32'] },
   ingress: { title: 'an Ingress of the class nginx', scheme: 'http', load: ['--h1', '-c32', '-H', ':authority: shop'] },
@@ -55,7 +56,7 @@ export async function measureInstructions(
   const cores = `0-${availableParallelism() - 1}`;
   await using gateway = await startPinned(command, cores, ports.http1, path.join(dir, 'stderr'));
   const control = (...words: string[]) => run('callgrind_control', [...words, String(gateway.pid)]);
-  // V8 chooses this path.
+  // With --perf-basic-prof, V8 always writes its map to this path.
   const perfMap = `/tmp/perf-${gateway.pid}.map`;
   using _map = { [Symbol.dispose]: () => rmSync(perfMap, { force: true }) };
   const figures: Figure[] = [];

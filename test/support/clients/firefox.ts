@@ -1,5 +1,5 @@
-// A real Firefox that makes requests for a test. Playwright only drives its own build of Firefox, so a page asks a local server for
-// its orders instead.
+// A real Firefox that makes requests for a test. Playwright only drives its own build of Firefox, so a page in the browser polls a
+// local server for the requests to make.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
@@ -11,17 +11,17 @@ import path from 'node:path';
 import { json } from 'node:stream/consumers';
 
 export interface Fetched {
-  /** The body, or the error. */
+  /** The body of the response, or the error if the request failed. */
   readonly text: string;
   readonly ms: number;
 }
 
 export interface Firefox extends AsyncDisposable {
-  /** The server must allow other origins. */
+  /** The page has another origin than `url`, so the server must allow cross-origin requests. */
   fetch(url: string, init?: { readonly method: string; readonly body?: string }): Promise<Fetched>;
 }
 
-/** Each request of the page carries a result, and its response the next order. */
+/** The page posts the result of each fetch. The response to that POST has the arguments of the next fetch. */
 const page = `<script type="module">
   for (let result = null; ; ) {
     const [url, init] = await (await fetch('/', { method: 'POST', body: JSON.stringify(result) })).json();
@@ -32,7 +32,7 @@ const page = `<script type="module">
 </script>`;
 
 const preferences = {
-  // Firefox's own services would otherwise be contacted.
+  // All names resolve to loopback, so that Firefox cannot contact Mozilla's services.
   'network.dns.forceResolve': '127.0.0.1',
   'network.http.http3.disable_when_third_party_roots_found': false,
 };
@@ -67,8 +67,8 @@ export async function startFirefox(ca: string): Promise<Firefox> {
 
   const kept = parts.move();
   return {
-    async fetch(...order) {
-      waiting?.end(JSON.stringify(order));
+    async fetch(...args) {
+      waiting?.end(JSON.stringify(args));
       const [result] = await once(results, 'result');
       return result as Fetched;
     },

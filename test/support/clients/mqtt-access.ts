@@ -1,10 +1,13 @@
-// Finds out what a broker lets its clients do, in the same way for the gateway and for mosquitto.
+// MQTT clients for tests of access control. Tests use the same clients with our broker and with mosquitto.
 
 import { connect, type ErrorWithReasonCode, type IClientOptions, type MqttClient } from 'mqtt';
 
 export interface Subscriber extends AsyncDisposable {
   readonly client: MqttClient;
-  /** Returns the messages since the last call, as `TOPIC PAYLOAD`. A round trip first lets those that are on their way arrive. */
+  /**
+   * Returns the messages since the last call, as `TOPIC PAYLOAD`. It first waits for a round trip to the broker, so that
+   * messages in transit are included.
+   */
   take(): Promise<string[]>;
 }
 

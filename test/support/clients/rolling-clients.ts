@@ -136,8 +136,8 @@ export async function calls(load: RollingLoad, counts: Tally): Promise<void> {
   const sessions = new Sessions(load, counts);
   while (!load.over) {
     const session = sessions.current();
-    let reported = false;
-    session.once('goaway', () => (reported = true));
+    let gotGoaway = false;
+    session.once('goaway', () => (gotGoaway = true));
     const call = session.request({ ':method': 'POST', ':path': '/mirror', 'content-type': 'application/x-test' });
     let got = '';
     let ended = false;
@@ -150,7 +150,7 @@ export async function calls(load: RollingLoad, counts: Tally): Promise<void> {
     call.on('end', () => (ended = true));
     call.on('close', () => wake());
     call.on('error', (error) => counts.failures.push(`call: ${String(error)}`));
-    for (let n = 0; !reported && !load.over && !call.closed; n++) {
+    for (let n = 0; !gotGoaway && !load.over && !call.closed; n++) {
       call.write(`message ${n};`);
       while (!got.endsWith(`message ${n};`) && !call.closed) await new Promise<void>((resolve) => (wake = resolve));
       await pause();
@@ -160,7 +160,7 @@ export async function calls(load: RollingLoad, counts: Tally): Promise<void> {
       call.end();
       await closed;
     }
-    if (ended && (reported || load.over)) counts.done++;
+    if (ended && (gotGoaway || load.over)) counts.done++;
     else counts.failures.push(`call: ended after ${JSON.stringify(got.slice(-20))}, code ${call.rstCode}`);
   }
   await sessions.close();

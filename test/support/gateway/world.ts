@@ -51,7 +51,7 @@ export interface WorldOptions {
   readonly retryMs?: number;
   /** Milliseconds for which a removed port keeps serving. */
   readonly graceMs?: number;
-  /** The clock by which changes are grouped and watched. */
+  /** The clock of the operator's change history, which groups edits and then watches their effect on traffic. */
   readonly historyClock?: Clock;
   /** Returns the port of a relay that proxies use instead of the operator's own port. */
   readonly relay?: (operatorPort: number) => Promise<number>;

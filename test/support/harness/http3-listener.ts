@@ -17,9 +17,9 @@ export interface Http3Listener extends TlsListener {
   readonly address: string;
   readonly logs: string[];
   readonly thread: DataThread;
-  /** Sends its last report to its fleet again, and returns it. */
+  /** Sends the listener's last report again to all listeners of `fleet`, and returns the report. */
   report(): FleetValues;
-  /** Stops as the proxy does at SIGTERM. */
+  /** Stops the listener in the same steps as a proxy does at SIGTERM. */
   shutDown(deadlineMs?: number): Promise<void>;
   stat(name: string): Promise<number>;
 }

@@ -61,7 +61,7 @@ export class NetworkPod implements AsyncDisposable {
     return this;
   }
 
-  /** With `down`, the Pod's packets are lost, as when its node fails. */
+  /** Sets the Pod's network link `up` or `down`. While the link is down, packets are lost, as when the Pod's node fails. */
   async setLink(state: string): Promise<void> {
     await execute('ip', ['link', 'set', this.netns, state]);
   }

@@ -7,8 +7,9 @@ import { startPinned, type Running } from '#test/bench/processes.ts';
 import { reservePort } from '../ports.ts';
 
 interface MosquittoOptions {
-  /** The texts of its `acl_file` and its `password_file`. */
+  /** The content of mosquitto's `acl_file`. */
   readonly acl?: string | undefined;
+  /** The content of mosquitto's `password_file`. */
   readonly passwords?: string;
   readonly persists?: boolean;
 }

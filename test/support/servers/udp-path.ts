@@ -13,7 +13,10 @@ export interface PathOptions {
 export interface UdpPath extends Disposable {
   /** The client sends to this address. */
   readonly address: string;
-  /** Leads the flow to another server, as kube-proxy does. Datagrams of the former server no longer arrive. With null, none do. */
+  /**
+   * Redirects the client's datagrams to another server, as kube-proxy does, and drops those of the former server. With
+   * null, all datagrams are dropped.
+   */
   moveTo(serverPort: number | null): void;
   /** Delivers a datagram as if the server had sent it. */
   toClient(datagram: Buffer): void;
