@@ -193,6 +193,7 @@ async function runTests(argv: readonly string[]): Promise<number> {
 }
 
 async function runSidecarCommand(argv: readonly string[]): Promise<number> {
+  // The init container only redirects connections, so it need not load the whole sidecar.
   if (argv.includes('--intercept=setup')) {
     const { trySetup } = await import('#proxy/features/mesh/interception/setup.ts');
     if (trySetup(argv, process.env)) return 0;

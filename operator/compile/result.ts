@@ -14,7 +14,7 @@ export interface CompiledUnit {
   readonly bytes: number;
   /** Content of the same kind that proxies before protocol 1.12 get instead (dialects/ingress/nginx/compile/substitutes.ts). */
   readonly substitute?: AnyUnit['content'];
-  /** For an upstream to which BackendPolicies apply. Proxies do not get it. */
+  /** Only set for an upstream to which BackendPolicies apply. This field is not sent to proxies. */
   readonly settings?: {
     readonly policies: readonly Origin[];
     /** The effective settings, from the policies and from the pool itself. */
@@ -22,7 +22,7 @@ export interface CompiledUnit {
   };
 }
 
-/** One field that an object states. An empty mapping, as in `compression: {}`, is a value too. */
+/** One field that an object configures. An empty mapping, as in `compression: {}`, is a value too. */
 export interface ConfiguredField {
   readonly path: readonly string[];
   readonly value: unknown;

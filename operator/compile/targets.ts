@@ -1,5 +1,5 @@
-// The objects that GlobalFilters and BackendPolicies attach themselves to by `targetRefs`. Dialects say which targets
-// exist. This file decides who may target what, and builds the entries of `status.ancestors`.
+// Handles the `targetRefs` by which GlobalFilters and BackendPolicies attach themselves to other objects. The dialects
+// look the targets up. This file decides which namespace may target what, and builds the entries of `status.ancestors`.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -8,7 +8,7 @@ import type { Hook, Reader } from './engine/graph.ts';
 import { fleetInput } from './listeners/fleet.ts';
 import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 
-/** `missing` says why the target was not found. */
+/** The result of looking up a target. If the target was not found, `missing` has the message for the user. */
 export interface TargetState {
   readonly controllerName: string;
   readonly missing?: string;
@@ -17,7 +17,7 @@ export interface TargetState {
 export interface TargetListener {
   /** Name of the listener unit. */
   readonly unit: string;
-  /** `a.io`, `*.a.io`, or `` for any. */
+  /** A name such as `a.io` or `*.a.io`, or `` for any host. */
   readonly hostname: string;
 }
 
@@ -26,7 +26,7 @@ interface TargetLookup {
   readonly kind: TargetKind;
   /** Returns null for a target of another controller. */
   find(read: Reader, target: PolicyTarget, namespace: string): TargetState | null;
-  /** Where the target gets requests, including those that match none of its routes. */
+  /** Returns the listeners on which the target receives requests, including requests that match none of its routes. */
   listeners?(read: Reader, target: PolicyTarget, namespace: string): readonly TargetListener[];
 }
 
@@ -58,7 +58,10 @@ export interface Ancestor extends TargetVerdict {
   readonly controllerName: string;
 }
 
-/** `judge` gives the verdict on each target that exists and is allowed. Targets of other controllers get none. */
+/**
+ * Resolves `targetRefs`, and calls `judge` for each target that exists and is allowed. Targets of other controllers are
+ * skipped.
+ */
 export function judgeTargets(
   read: Reader,
   origin: Origin,

@@ -18,7 +18,7 @@ export interface AccessRule {
   readonly verbs: readonly string[];
   /** Names of the objects, without the prefix of the release. Absent means all objects. */
   readonly names?: readonly string[];
-  /** Instead of `names`: the whole names of objects that belong to another product. */
+  /** The full names of objects that belong to another product. A rule has either this field or `names`. */
   readonly foreignNames?: readonly string[];
   /** Only granted if this feature of the chart is enabled. */
   readonly feature?: string;

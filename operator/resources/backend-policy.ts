@@ -1,5 +1,6 @@
-// BackendPolicy: the settings of a pool, for backends that have no pool of their own to edit. Its fields are those of pools
-// and resilience policies. It has nothing that protects or selects, so an invalid policy is left out and closes nothing.
+// BackendPolicy: pool settings for the backends of Ingresses, routes and Services, which have no pool that users could
+// edit. Its fields are those of pools and resilience policies. None of them restricts access or selects a backend, so
+// an invalid policy is ignored and closes no route.
 
 import { z } from 'zod';
 import { isMapping, listOf, type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
@@ -60,8 +61,8 @@ export const backendSettingsSchema = z.strictObject({
 });
 
 /**
- * The result of merging valid policies. It must accept every such combination, so it has no limit that only a sum can exceed.
- * Headers are the only map, and a list always comes from a single policy.
+ * The schema for the result of merging valid policies. It must accept every combination, so it has no limit on the
+ * number of health check headers. No other field can grow in a merge, because each list comes from a single policy.
  */
 export const mergedSettingsSchema = backendSettingsSchema.extend({
   healthCheck: healthCheckSchema.extend({ headers: z.record(z.string(), z.string()).default({}) }).optional(),
@@ -90,7 +91,10 @@ const backendPolicySchema = z.strictObject({
 
 export interface BackendPolicySpec {
   readonly targets: readonly PolicyTarget[];
-  /** As written, without defaults, because a default must not override another policy. Null if the policy is invalid. */
+  /**
+   * The settings as written, without defaults, because a default must not override another policy. Null if the policy
+   * is invalid.
+   */
   readonly settings: Mapping | null;
   readonly unset: readonly SettingName[];
 }
@@ -122,7 +126,7 @@ function readBackendPolicy(spec: Mapping): Reading<BackendPolicySpec> {
   return { value: { targets, settings: isValid ? withUri(settings) : null, unset: value?.unset ?? [] }, findings };
 }
 
-/** The valid targets of a spec that need not be valid. */
+/** Returns the valid entries of `targetRefs`, even if the rest of the spec is invalid. */
 export function policyTargetsOf({ targetRefs }: Mapping): PolicyTarget[] {
   return listOf(targetRefs)
     .slice(0, maxTargets)
@@ -134,12 +138,14 @@ export function policyTargetsOf({ targetRefs }: Mapping): PolicyTarget[] {
     });
 }
 
-/** A pool of some Service with these settings, for the checks of pools. */
+/**
+ * Builds a pool with these settings and a placeholder Service, so that the checks for pools can be applied to a policy.
+ */
 export function poolWith({ loadBalance = {}, outlierDetection, healthCheck }: BackendSettings): Pool {
   return { ...poolSchema.parse({ service: { name: 'any', port: 1 } }), loadBalance, outlierDetection, healthCheck };
 }
 
-/** `path` is another name of `uri`, so one policy's `path` must override another's `uri`. */
+/** Renames `healthCheck.path` to its synonym `uri`, so that one policy's `path` overrides another policy's `uri`. */
 function withUri(settings: Mapping): Mapping {
   const { healthCheck } = settings;
   if (!isMapping(healthCheck) || healthCheck['path'] === undefined) return settings;

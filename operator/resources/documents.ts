@@ -104,7 +104,8 @@ function foreignKind(kind: string, apiVersion: string): DocumentReading {
 function unknownKind(kind: string, apiVersion: unknown, kinds: Kinds): DocumentReading {
   const called = kind.slice(0, 80);
   const near = nearest(kind, writableKinds(kinds));
-  // The groups of Kubernetes also have kinds that the gateway does not read, and one of those resembles a kind that it reads.
+  // The API groups of Kubernetes also have kinds that the gateway does not read. BackendLBPolicy is one of them,
+  // although it looks like a misspelling of a kind that is read.
   const isUnread = (near === null || kind === 'BackendLBPolicy') && !String(apiVersion).startsWith(`${ownGroup}/`);
   if (typeof apiVersion === 'string' && (isUnread || isOtherGroup(apiVersion, kinds)))
     return foreignKind(kind, apiVersion);

@@ -43,7 +43,9 @@ export interface ResourceKind {
   readonly live?: true;
   /** There may be many thousands, so objects share their equal parts. No cache may take such a part to mean one object. */
   readonly numerous?: true;
-  /** Its objects grant access, so one that is removed from a file ends even while that file has mistakes. */
+  /**
+   * Objects of this kind grant access. Removing one from a file therefore takes effect even while that file has errors.
+   */
   readonly revocable?: true;
   /** What the operator writes: conditions, conditions per class, or what the kind's own writer decides. Absent = nothing. */
   readonly status?: 'conditions' | 'classes' | 'custom';

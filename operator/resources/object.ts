@@ -34,7 +34,7 @@ export interface RawObject extends ObjectKey {
   readonly writtenAs?: 'GRPCServer';
   /** The files that its kind's `readsFiles` names, by their path as written. Only compile adds them. */
   readonly files?: Readonly<Record<string, FileValue | undefined>>;
-  /** The field manager that last wrote it, other than its status. Only set in a cluster. */
+  /** The field manager that last wrote the object, ignoring writes of its status. Only set in a cluster. */
   readonly manager?: string;
   /** It has `ownerReferences`. Only set for kinds that are selected by a label. */
   readonly owned?: true;

@@ -1,5 +1,6 @@
-// Puts the settings of BackendPolicies into a pool, before upstreams.ts compiles the pool as usual. A setting of the pool
-// itself wins over all policies. The upstream unit keeps a note of where each setting came from, for `explain` and status.
+// Puts the settings of BackendPolicies into a pool, before upstreams.ts compiles the pool as usual. A setting of the
+// pool itself wins over all policies. The upstream unit records which object configured each setting, for `explain` and
+// status.
 
 import type { PersistenceContent } from '#proxy/common/contract/units/session-persistence.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -14,22 +15,22 @@ import type { CompiledUnit, ConfiguredField } from '../result.ts';
 import { policyNamed, type RetryWithReserve } from '../upstreams/policies.ts';
 import { fieldsOf, mergedPolicies, serviceTargets, targetsWithPolicies } from './merge.ts';
 
-/** What a dialect says about the backend behind one filter of a pipeline that it generates. */
+/** Describes which BackendPolicies apply to the backend of one filter, in a pipeline that a dialect generates. */
 export interface BackendScope {
-  /** The result of targetsWithPolicies(), weakest first. */
+  /** The keys of the backend's targets that have policies, from the least to the most specific. */
   readonly targets: readonly string[];
   /**
-   * Fields of the pool that the dialect has filled in although no user set them, so that policies override them. If
-   * `failureCodes` is among them, the pool's codes only concern its own retries.
+   * The fields of the pool that hold a default of the dialect, which policies may override. If `failureCodes` is
+   * listed, the pool's codes only apply to the pool's own retry policies.
    */
   readonly defaults?: readonly SettingName[];
   /** Settings that policies cannot give to this backend. */
   readonly ignored?: readonly SettingName[];
-  /** The sessions of a route's rule, which replace the sticky sessions of policies. */
+  /** The `sessionPersistence` of the route's rule, which replaces the sticky sessions of policies. */
   readonly persistence?: PersistenceContent | undefined;
 }
 
-/** A pool with the resilience policies that it may name. */
+/** A pool, and the resilience policies that the pool can refer to by name. */
 interface PoolSettings {
   readonly pool: Pool;
   readonly policies: readonly ResiliencePolicy[];
@@ -52,7 +53,10 @@ interface OwnPool extends PoolSettings {
 
 const resilienceKinds = { retry: 'Retry', circuitBreaker: 'CircuitBreaker', timeLimiter: 'TimeLimiter' } as const;
 
-/** Longer than the names that users can give to the resilience policies of a pipeline. */
+/**
+ * The name of an inherited resilience policy. It is too long for users to choose, so it cannot collide with their
+ * names.
+ */
 const inheritedName = 'BackendPolicy'.padEnd(257, '-');
 
 /** Returns null if no policy applies. Without a `scope`, the pool is one that a user has written. */
@@ -95,7 +99,10 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
   };
 }
 
-/** A Pipeline is shared by all of its routes, so it only gets the policies of its Services, and only those in its own namespace. */
+/**
+ * All routes share a Pipeline, so its pool only gets the policies of the pool's Service, and only if that Service is in
+ * the Pipeline's namespace.
+ */
 function scopeOfPool(read: Reader, { pool: { service }, origin: { namespace } }: OwnPool): BackendScope {
   if (service === undefined || (service.namespace || namespace) !== namespace) return { targets: [] };
   return { targets: targetsWithPolicies(read, () => serviceTargets(read, service, namespace)) };
@@ -105,7 +112,7 @@ function isResilience(name: SettingName): name is keyof typeof resilienceKinds {
   return name in resilienceKinds;
 }
 
-/** The pool's own settings, under the names that a BackendPolicy has. */
+/** Returns the settings that the pool itself configures, under the field names of a BackendPolicy. */
 function configuredBy({ pool, policies, filter }: OwnPool, defaults: readonly SettingName[]): Mapping {
   const { healthCheck, ...loadBalance } = pool.loadBalance;
   const configured: Record<string, unknown> = {
@@ -135,8 +142,9 @@ function withCodes(policy: ResiliencePolicy, { pool }: OwnPool): ResiliencePolic
 }
 
 /**
- * Records in an upstream unit where each setting came from. The unit's inputs cover the policies, so that their status can wait for the proxies.
- * `ineffective` has the paths of the settings that were left out of the unit.
+ * Records in an upstream unit which object configured each setting. The policies become part of the unit's inputs, so
+ * that a policy's status can wait until the proxies run the unit. `ineffective` lists the paths of the settings that
+ * were left out of the unit.
  */
 export function withPolicyNote(
   made: CompiledUnit,

@@ -1,5 +1,5 @@
-// The output of a BackendPolicy: its findings, and a verdict for each target. It has no units of its own, because its
-// settings become part of the units of the backends (apply.ts).
+// Compiles the findings of a BackendPolicy, and a verdict for each of its targets. A policy has no units of its own,
+// because its settings become part of the units of the backends (apply.ts).
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -20,7 +20,7 @@ import { overrides, policiesOn } from './merge.ts';
 
 const invalid: TargetVerdict = { reason: 'Invalid', message: 'The BackendPolicy has errors, so it has no effect.' };
 
-/** Its facts are a list of ancestors. Key: the object key. */
+/** The facts of this cell are the entries for `status.ancestors`. Key: the object key. */
 export const backendPolicyCell: CellKind<Output> = {
   name: 'backend-policy',
   level: levels.routes,
@@ -41,12 +41,15 @@ export const backendPolicyCell: CellKind<Output> = {
   },
 };
 
-/** The warnings that a pool with these settings would get. They go to the policy instead of to each of its routes. */
+/**
+ * Returns the warnings that a pool with these settings would get. They are reported once on the policy, not on each
+ * route.
+ */
 function settingWarnings(configured: Mapping, origin: Origin): Diagnostic[] {
   const settings = backendSettingsSchema.parse(configured);
   const found: Diagnostic[] = [];
   const warn: Warn = (path, message) => {
-    // A less specific policy may choose the way of balancing that uses the key.
+    // The hash key is not useless yet, because a less specific policy may select a hashing algorithm.
     if (path === 'loadBalance.hashKey' && settings.loadBalance?.policy === undefined) return;
     found.push(diagnostic('PoolSettingIgnored', origin, `spec.${path}`, message));
   };
@@ -60,7 +63,10 @@ function settingWarnings(configured: Mapping, origin: Origin): Diagnostic[] {
   return found;
 }
 
-/** A policy is `Conflicted` if earlier policies of the same target override all of its fields. */
+/**
+ * A policy is `Conflicted` if all of its fields are overridden by policies that have the same target and come first by
+ * name.
+ */
 function verdictAmongRivals(read: Reader, origin: Origin, target: PolicyTarget): TargetVerdict {
   const all = policiesOn(read, targetKey(target, origin.namespace));
   const position = all.findIndex(({ source }) => sameValue(source.origin, origin));

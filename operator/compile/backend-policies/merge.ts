@@ -25,13 +25,13 @@ interface AttachedPolicy {
 }
 
 export interface MergedPolicies {
-  /** With the defaults of the schema. */
+  /** The merged settings, completed with the defaults of the schema. */
   readonly settings: BackendSettings;
   readonly fields: readonly ConfiguredField[];
   readonly sources: readonly Source[];
 }
 
-/** The valid policies of one target, sorted by name. Key: see targetKey(); `` has all policies. */
+/** The valid policies of one target, sorted by name. Key: the result of targetKey(), or `` for all policies. */
 const policyClaims: InputKind<Group<AttachedPolicy> | null> = { name: 'backend-policies', level: 0, absent: null };
 
 export function claimTargets({ name, namespace, spec }: TypedObject<'BackendPolicy'>, source: Source, add: AddClaim) {
@@ -48,14 +48,17 @@ export function policiesOn(read: Reader, target: string): AttachedPolicy[] {
 }
 
 /**
- * Returns the keys of those targets that have a policy, in the same order. `keys` is only called if there are policies at
- * all, because each key that is looked up costs memory for every route.
+ * Returns the keys of the targets that have a policy, in the order given. `keys` is only called if any BackendPolicy
+ * exists, because each lookup costs memory for every route.
  */
 export function targetsWithPolicies(read: Reader, keys: () => readonly string[]): string[] {
   return read.get(hasPoliciesCell, '') ? [...new Set(keys())].filter((key) => read.get(hasPoliciesCell, key)) : [];
 }
 
-/** A cell of its own, so that editing a policy only recompiles the backends below it. Key: as for the claims. */
+/**
+ * Whether a target has policies. This is a separate cell, so that editing a policy only recompiles the backends that
+ * the policy applies to. Key: the result of targetKey(), or `` for any target.
+ */
 const hasPoliciesCell: CellKind<boolean> = {
   name: 'has-backend-policies',
   level: levels.lookups,
@@ -63,7 +66,10 @@ const hasPoliciesCell: CellKind<boolean> = {
   compute: (target, read) => policiesOn(read, target).length > 0,
 };
 
-/** The keys of a Service and of its port, weakest first. `home` is the namespace of the reference. */
+/**
+ * Returns the target keys of a Service and of its port, in that order. `home` applies if the reference has no
+ * namespace.
+ */
 export function serviceTargets(read: Reader, reference: ServiceReference, home: string): string[] {
   const namespace = reference.namespace || home;
   const whole = { kind: 'Service', name: reference.name } as const;
@@ -73,12 +79,15 @@ export function serviceTargets(read: Reader, reference: ServiceReference, home: 
   return [whole, { ...whole, sectionName }].map((target) => targetKey(target, namespace));
 }
 
-/** `targets`: the result of targetsWithPolicies(), weakest first. */
+/** Merges the policies of `targets`, which must be ordered from the least to the most specific. */
 export function mergedPolicies(read: Reader, targets: readonly string[]): MergedPolicies {
   return read.get(mergedCell, JSON.stringify(targets));
 }
 
-/** Thousands of backends share a few combinations of targets. Key: the list of targets as JSON. */
+/**
+ * Caches each merge, because thousands of backends share a few combinations of targets. Key: the list of targets as
+ * JSON.
+ */
 const mergedCell: CellKind<MergedPolicies> = {
   name: 'merged-backend-policies',
   level: levels.objects,
@@ -91,7 +100,8 @@ const mergedCell: CellKind<MergedPolicies> = {
       const kept = fields.filter((field) => !overrides(policy, field));
       fields = [...kept, ...policy.fields];
     }
-    // Each field was valid in its policy, and a mapping's required fields come from the policy that began the mapping.
+    // This cannot throw: each field was valid in its own policy, and the first policy with a mapping has its required
+    // fields.
     const settings = mergedSettingsSchema.parse(mappingFrom(fields));
     return { settings, fields, sources: [...new Set(policies.map(({ source }) => source))] };
   },
@@ -115,12 +125,14 @@ function isOfOtherProtocol([setting, chosen = '']: readonly string[], [other, fi
   return fieldsOfOtherProtocol.get(chosen)?.includes(field) === true;
 }
 
-/** The names of headers are equal in any letter case. No two fields of the schema differ in letter case alone. */
+/**
+ * Ignores letter case, because a step may be a header name. No two fields of the schema differ in letter case alone.
+ */
 function isSameField(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((step, at) => step.toLowerCase() === b[at]?.toLowerCase());
 }
 
-/** Splits mappings into their fields. A list is one value. */
+/** Flattens nested mappings into one entry for each leaf field. A list counts as one value. */
 export function fieldsOf(mapping: Mapping, from: Origin, above: readonly string[] = []): ConfiguredField[] {
   return Object.entries(mapping).flatMap(([name, value]) => {
     if (value === undefined) return [];
@@ -129,7 +141,7 @@ export function fieldsOf(mapping: Mapping, from: Origin, above: readonly string[
   });
 }
 
-/** The reverse of fieldsOf(). An empty mapping only makes sure that its parent has that mapping. */
+/** The reverse of fieldsOf(). A field whose value is an empty mapping creates that mapping, but does not clear it. */
 function mappingFrom(fields: readonly ConfiguredField[], depth = 0): Mapping {
   const inner = fields.filter(({ path }) => path.length > depth);
   return Object.fromEntries(

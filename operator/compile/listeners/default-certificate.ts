@@ -10,8 +10,9 @@ import { coversHost, secretPair } from './secret-pairs.ts';
 const maxNamesShown = 8;
 
 /**
- * A warning for those of `hosts` that the default certificate is not valid for. There is none while that certificate is
- * unknown, as when a command reads files without the operator's flags. `remedy` says how to give the hosts their own.
+ * Warns about the `hosts` that the default certificate is not valid for. Nothing is reported if the certificate is
+ * unknown, as when a command reads files without the operator's flags. `remedy` says how to give the hosts a
+ * certificate.
  */
 export function defaultCertificateFindings(
   read: Reader,

@@ -1,5 +1,6 @@
-// Lets the error pages of a GlobalFilter cover requests that have no route, and therefore pass none of its pipelines. Each
-// listener of its targets gets an owner without rules, which only names the pipelines.
+// Applies the error pages of a GlobalFilter to requests that match no route, and therefore run through no pipeline.
+// Each listener of the GlobalFilter's targets gets an owner unit without rules, which names the pipelines that render
+// errors.
 
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -10,7 +11,7 @@ import type { CompiledUnit } from '../result.ts';
 import { ownerContent } from '../routes/owner-content.ts';
 import { mayTarget, targetKey, targetLookups } from '../targets.ts';
 
-/** One owner unit for each listener of each target. `units` are those of the GlobalFilter's pipelines. */
+/** Returns one owner unit for each listener of each target. `units` are the compiled pipelines of the GlobalFilter. */
 export function errorPageOwners(
   read: Reader,
   source: Source,

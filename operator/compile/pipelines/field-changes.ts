@@ -1,4 +1,5 @@
-// Compares two values by what their schema declares about access. A field that declares nothing is never harmless.
+// Compares two versions of a value, using the schema's declarations of how each field affects access. A change of a
+// field without such a declaration never counts as harmless.
 
 import type { z } from 'zod';
 import { type Access, type Direction, isSet, type Parents } from '#proxy/common/contract/access.ts';
@@ -7,7 +8,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 
 export interface FieldChange {
-  /** Such as `jwt.audiences`. Empty for the whole value. */
+  /** The path of the field, such as `jwt.audiences`. It is empty for the whole value. */
   readonly path: string;
   /** `lost` means that the protection is weaker because the field was removed. */
   readonly direction: Exclude<Direction, 'harmless'> | 'lost';
@@ -21,7 +22,7 @@ interface Field {
 
 type Pair<T = unknown> = readonly [before: T | undefined, after: T | undefined];
 
-/** The changes that are not harmless. */
+/** Returns the changes between two versions of a field, except for the harmless ones. */
 export function fieldChanges(field: Field, [before, after]: Pair, parents: Parents = [{}, {}]): FieldChange[] {
   const { schema, access, path } = field;
   const judged = (direction: Direction): FieldChange[] =>
@@ -51,8 +52,9 @@ export function fieldChanges(field: Field, [before, after]: Pair, parents: Paren
 }
 
 /**
- * Pairs the old and new entries of a list for comparison. Among alternatives, such as pools, requests can move between
- * an added or removed entry and any other.
+ * Pairs the old and new entries of a list for comparison. If the entries are alternatives, such as pools, adding or
+ * removing one moves requests between entries. An entry without a partner is then compared with the first entry of the
+ * other list.
  */
 export function entryPairs<T>(before: readonly T[], after: readonly T[], areAlternatives: boolean): Pair<T>[] {
   const hasSameName = (old: T, now: T): boolean => memberOf(old, 'name') === memberOf(now, 'name');

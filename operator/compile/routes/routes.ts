@@ -77,7 +77,10 @@ function inlineKeys(read: Reader, { source, configured }: Parsed): Diagnostic[] 
     });
 }
 
-/** Outside a fleet, a server without a certificate already has the finding CertificateMissing. */
+/**
+ * Warns about hosts that rely on a default certificate which does not cover them. This only applies to a fleet, because
+ * in a folder a server without a certificate already gets the finding CertificateMissing.
+ */
 function uncertifiedHosts(read: Reader, spec: HttpServerSpec, object: Source['origin']): Diagnostic[] {
   const { autoCert, certificates, certificateRefs, unusableCertificates, rules } = spec;
   const hasOwn = autoCert || certificates.length + certificateRefs.length + unusableCertificates.length > 0;
@@ -300,8 +303,8 @@ function globalFilterOf(
 }
 
 function ruleSizeFinding(made: CompiledUnit, { origin }: Source, { index }: RuleSpec): Diagnostic {
-  const configured = { what: 'the rule', remedy: 'split its paths into several rules' };
-  return sizeFinding(made, { object: origin, path: `spec.rules[${index}]` }, configured);
+  const wording = { what: 'the rule', remedy: 'split its paths into several rules' };
+  return sizeFinding(made, { object: origin, path: `spec.rules[${index}]` }, wording);
 }
 
 /** Keeps only the hosts, so that no other server gets their requests and later rules still match. */

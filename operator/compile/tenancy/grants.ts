@@ -49,15 +49,15 @@ export function isGranted(read: Reader, from: Origin, target: Origin): boolean {
   return read.get(grantedCell, `${from.kind} ${from.namespace} ${target.kind} ${target.namespace} ${target.name}`);
 }
 
-/** Null if `from` may refer to the target. Otherwise the finding, for the object and path in `origin`. */
+/** Returns null if `from` may refer to the target, and otherwise a finding at `place`. */
 export function refusal(
   read: Reader,
   from: Origin,
   target: Origin,
-  origin: { readonly object: Origin; readonly path: string },
+  place: { readonly object: Origin; readonly path: string },
 ): Diagnostic | null {
   if (from.namespace === target.namespace || isGranted(read, from, target)) return null;
-  return notGranted(read, from, target, origin);
+  return notGranted(read, from, target, place);
 }
 
 /** The finding for a reference that lacks a grant. */
@@ -65,16 +65,16 @@ export function notGranted(
   read: Reader,
   from: Origin,
   target: Origin,
-  origin: { readonly object: Origin; readonly path: string },
+  place: { readonly object: Origin; readonly path: string },
 ): Diagnostic {
   const title = `${target.kind} ${target.namespace}/${target.name}`;
   const namespaces = read.get(watchedNamespaces, '');
   if (namespaces.length > 0 && !namespaces.includes(target.namespace)) {
     const message = `${title} is in a namespace that the operator does not watch; add it to \`watchNamespaces\` in the values of the chart (\`--namespace\`), or use a ${target.kind} in ${from.namespace}`;
-    return diagnostic('CrossNamespaceReference', origin.object, origin.path, message);
+    return diagnostic('CrossNamespaceReference', place.object, place.path, message);
   }
   const message =
     `${title} is in another namespace, which does not allow this; create a ReferenceGrant there ` +
     `from ${apiNamesOf(read, from.kind).kind} in ${from.namespace} to ${target.kind}, or use one in ${from.namespace}`;
-  return diagnostic('CrossNamespaceReference', origin.object, origin.path, message);
+  return diagnostic('CrossNamespaceReference', place.object, place.path, message);
 }

@@ -11,7 +11,9 @@ import type { Place } from '../engine/inputs.ts';
 type Kind = ResiliencePolicy['kind'];
 type PolicyOf<K extends Kind> = Extract<ResiliencePolicy, { kind: K }>;
 
-/** Only generated pipelines have a `reserve`, and `codes`, which replace the `failureCodes` of the pool for retries. */
+/**
+ * Only generated pipelines have `reserve` and `codes`. For retries, `codes` replaces the `failureCodes` of the pool.
+ */
 export type RetryWithReserve = PolicyOf<'Retry'> & { readonly reserve?: number; readonly codes?: number[] };
 
 /** Only generated pipelines have `timesBody`. It also applies to the `timeout` of the pool. */

@@ -91,7 +91,7 @@ export interface PooledFilter {
   readonly values?: FilterValues | undefined;
   /** Overrides the Service of the pools, so that filters that differ in nothing else can share a spec. */
   readonly service?: ServiceReference | undefined;
-  /** Set if a dialect has generated the filter for a backend. */
+  /** Says which BackendPolicies apply. It is only set if a dialect has generated the filter for a backend. */
   readonly scope?: BackendScope | undefined;
   /** `namespace/pipeline`, the prefix of the unit names. */
   readonly pipeline: string;
@@ -133,7 +133,10 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
   return { spec: rest, upstreams, units, diagnostics };
 }
 
-/** Mirrors, authentication servers and the like are not backends, so they get no policies. */
+/**
+ * Applies BackendPolicies to a pool. Mirrors, authentication servers and similar pools are not backends, so they get
+ * none.
+ */
 function backendPoliciesOf(read: Reader, filter: PooledFilter, use: PoolUse): AppliedPolicies | null {
   if (filter.schema.servesBackendPools !== true || use.role === 'mirror') return null;
   const { policies, spec, sources, scope } = filter;
@@ -143,8 +146,8 @@ function backendPoliciesOf(read: Reader, filter: PooledFilter, use: PoolUse): Ap
 }
 
 /**
- * Adds the inherited settings that the filter applies itself, such as compression. `failureCodes` is left out, because it
- * would change the results of the filter and with them the flow.
+ * Adds the settings from BackendPolicies that the filter applies itself, such as compression. `failureCodes` is left
+ * out, because it would change the results of the filter, and therefore the flow of the pipeline.
  */
 function withInherited(rest: PooledFilter['spec'], use: PoolUse, { inherited }: AppliedPolicies): PooledFilter['spec'] {
   const added = without(inherited, [...takenFromPool, 'failureCodes']);
@@ -229,7 +232,8 @@ function upstreamOf(
   const ineffective: string[] = [];
   const warn: Warn = (path, message) => {
     ineffective.push(path);
-    // A BackendPolicy gets the warnings about its settings itself, but a fault may only appear when policies are merged.
+    // If one BackendPolicy caused the problem, that policy already has the warning. A problem that involves several
+    // policies only appears after the merge, so it is reported here.
     const policies = applied === null ? [] : policiesBehind(applied, path);
     if (policies.length === 1) return;
     const origin = policies.length === 0 ? '' : `in the merged \`${path}\` of ${someOf(policies, 4).join(' and ')}, `;
@@ -256,7 +260,7 @@ function upstreamOf(
     ...(use.redirects ? { redirects: use.redirects } : {}),
     tls: around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values),
   };
-  // One faulty field switches the whole setting off.
+  // One invalid field disables a whole health check or sticky session, so all fields of that setting are ineffective.
   if (content.health === undefined) ineffective.push('healthCheck');
   if (content.sticky === undefined && content.sessionHeader === undefined)
     ineffective.push('loadBalance.stickySession');

@@ -1,8 +1,9 @@
-// Finds the removed objects of a file that the previous version of an object needs while its edit is refused.
+// While an edit of an object is refused, its previous version is retained and served. This file finds the objects that
+// were removed from the same file, but that a retained version still needs.
 //
-// A removed object is needed if compile looks it up and a retained version has its name. The lookup tells kinds apart: a
-// route that names the Service `shop` does not keep the Ingress `shop`. An object that attaches itself to a retained
-// version is needed too, because the refused edit may have been meant to replace that protection.
+// A removed object is needed if compile looks it up and a retained version mentions its name. The lookup distinguishes
+// kinds: a route that names the Service `shop` does not keep the Ingress `shop`. A removed policy that targets a
+// retained version is needed too, because the refused edit may have been meant to replace that protection.
 
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { compile } from '#operator/compile/compile.ts';
@@ -17,7 +18,8 @@ export function neededObjects(compiling: CompilerOptions): FindNeeded {
   return (refused, removed, find) => {
     const candidates = new Map(removed.map((object) => [keyOf(object), object]));
     const retained = [...refused];
-    // Compile only looks for the backends of a route once it has the Gateway, so the objects that it asks for are added.
+    // Compile only looks up the backends of a route once it has found the Gateway. So each round adds the objects that
+    // compile has missed, until no more are found.
     const compiled = new Map(refused.map((object) => [keyOf(object), object]));
     for (let size = 0; size < compiled.size && candidates.size > 0;) {
       size = compiled.size;
@@ -47,7 +49,9 @@ function failedLookups(all: readonly RawObject[], compiling: CompilerOptions): R
   return missed;
 }
 
-/** A name may be part of a longer text, as in `namespace/name` or in a list in an annotation. */
+/**
+ * Splits an object's values into words, because a name may be part of `namespace/name` or of a list in an annotation.
+ */
 function wordsOf({ spec, annotations }: RawObject): string[] {
   return JSON.stringify([spec, annotations])
     .replaceAll(/\\[nrt]/g, ' ')

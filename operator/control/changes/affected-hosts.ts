@@ -1,6 +1,6 @@
-// Finds the hosts that one compile has changed. It walks from the changed units up to their rules, and compares the routes
-// of each host before and after. So attached filters and policies belong to the hosts that they cover, and the cost depends
-// on the size of the change, not on the number of objects.
+// Finds the hosts that one compile has changed. It follows references from the changed units up to the rules, and
+// compares the routes of each host before and after. A change of an attached filter or policy therefore counts for the
+// hosts that it covers. The cost depends on the size of the change, not on the number of objects.
 //
 //   changed units ─▶ rules and owners that lead to them ─▶ routes by host, before and after ─▶ hosts that differ
 
@@ -25,14 +25,17 @@ export interface Route {
   readonly owner: Unit<'owner'>;
   readonly rule: Unit<'rule'>;
   readonly path: PathContent;
-  /** The pipelines that its requests pass through, in order. */
+  /** The pipelines that the route's requests pass through, in order. */
   readonly pipelines: readonly string[];
-  /** Those pipelines, its listener with its filters, and its certificates, with all units that they refer to. */
+  /**
+   * All units that the route depends on: its pipelines, listener, listener filters and certificates, and whatever those
+   * refer to.
+   */
   readonly units: readonly string[];
 }
 
 export interface HostRoutes {
-  /** Such as `shop.example`, `*.shop.example`, or `*:8080` for any host on a port. */
+  /** The host as shown to users, such as `shop.example`, `*.shop.example`, or `*:8080` for any host on a port. */
   readonly name: string;
   readonly match: HostMatch | null;
   readonly before: Route[];
@@ -41,7 +44,10 @@ export interface HostRoutes {
 
 type HostRule = Pick<HostRoutes, 'name' | 'match'> & Pick<Route, 'owner' | 'rule'>;
 
-/** For each of the two versions. Bounds the work for an edit that concerns every host, such as that of a filter on the class. */
+/**
+ * Bounds the work for an edit that affects every host, such as that of a GlobalFilter on an IngressClass. The limit
+ * applies to the old and to the new version separately.
+ */
 const maxComparedHosts = 500;
 
 export class AffectedHosts {
@@ -56,7 +62,7 @@ export class AffectedHosts {
     for (const { unit } of changed) for (const target of targetsOf(unit)) this.referrers.add(target, unit.name);
   }
 
-  /** `omitted` is the number of further hosts, which were not compared. */
+  /** Returns the affected hosts. `omitted` counts the hosts over the limit, which were not compared. */
   find(units: UnitVersions): { readonly hosts: HostRoutes[]; readonly omitted: number } {
     // A unit that has lost a reference has changed itself, so the current references are enough.
     const reached = new Set(units.changed);
@@ -78,7 +84,8 @@ export class AffectedHosts {
       }
     }
     const differing = [...hosts.values()].filter((host) => differs(host, units.changed));
-    // Rules that only changed places still compete differently for requests.
+    // If no host differs, the rules may have been reordered. That changes which rule gets a request, so all hosts
+    // count.
     return { hosts: differing.length > 0 ? differing : [...hosts.values()], omitted: omitted.size };
   }
 }
@@ -94,7 +101,10 @@ export function servesHttp({ content }: Unit<'owner'>): boolean {
   return content.stream === undefined && content.challenges !== true && !isSidecarListener(content.listener);
 }
 
-/** The rules that lead to a changed unit, and all rules of an owner whose own settings have changed, once for each host. */
+/**
+ * Returns one entry for each host of each affected rule. A rule is affected if it leads to a changed unit, or if the
+ * settings of its owner unit have changed.
+ */
 function affectedRules(units: UnitVersions, side: 'before' | 'after', reached: ReadonlySet<string>): HostRule[] {
   const found: HostRule[] = [];
   for (const name of [...reached].filter((one) => one.startsWith('owner/')).toSorted()) {
@@ -136,7 +146,10 @@ function routeReader(lookup: UnitLookup): (owner: Unit<'owner'>, rule: Unit<'rul
   };
 }
 
-/** The filters of a Gateway's listener that run before the rule. Null if they cannot run, which closes the rule. */
+/**
+ * Returns the pipelines of a Gateway listener's filters, which run before the rule. Returns null if the filters cannot
+ * run, in which case the rule serves no requests.
+ */
 export function listenerPipelinesOf({ content }: Unit<'rule'>, lookup: UnitLookup): readonly string[] | null {
   if (content.listenerFilters === undefined) return [];
   const owner = lookup(content.listenerFilters)?.unit;

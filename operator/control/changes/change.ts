@@ -1,4 +1,5 @@
-// One change: the edits of a namespace that followed each other closely, and the watches on their hosts.
+// A change groups the edits that were made in one namespace in quick succession. It watches the traffic of the affected
+// hosts, and derives a verdict from that traffic.
 //
 //   watching ─┬─ errors rise on a host ─▶ bad, and a problem until the errors stop or 15 minutes have passed
 //             └─ a minute has passed, or later changes have taken over all hosts ─▶ good or unknown
@@ -13,27 +14,27 @@ import type { HostEffect } from './effects.ts';
 export type Verdict = 'watching' | 'good' | 'bad' | 'unknown';
 
 export const changeLimits = {
-  /** Edits that follow each other within this time are one change, which lasts at most `maxEditingMs`. */
+  /** Edits at most this far apart belong to one change. A change accepts further edits for at most `maxEditingMs`. */
   groupMs: 5_000,
   maxEditingMs: 30_000,
   watchMs: 60_000,
   problemMs: 15 * 60_000,
   objects: 50,
-  /** The hosts of a change that are kept after its verdict. */
+  /** The maximum number of hosts that a change keeps after its verdict. */
   listedHosts: 20,
 } as const;
 
-/** What a bad verdict rests on. */
+/** The evidence for a bad verdict. */
 export interface Blame {
   readonly watch: HostWatch;
   readonly edit: Edit;
   /** The Services behind the host whose endpoints changed at about the same time. */
   readonly endpointsOf: readonly ObjectKey[];
-  /** Other hosts whose errors had risen too. */
+  /** The number of other hosts whose errors had risen too. */
   readonly moreHosts: number;
 }
 
-/** What a verdict that is not bad rests on. */
+/** The evidence for the verdict `good` or `unknown`. */
 export interface Summary {
   /** The outcome of the host that decides the verdict. */
   readonly outcome: HostOutcome;
@@ -51,17 +52,20 @@ export class Change {
   omittedEdits = 0;
   /** By the name of the host. */
   readonly watches = new Map<string, HostWatch>();
-  /** The watches that the proxies are asked for. */
+  /** The watches whose traffic is still requested from the proxies. */
   readonly active = new Set<HostWatch>();
-  /** Includes hosts that are not watched for lack of room, and those that are no longer listed. */
+  /** The number of affected hosts, including those that `watches` lacks because of a limit. */
   hostCount = 0;
-  /** Hosts that were not watched for lack of room. They may be failing, so they prevent a good verdict. */
+  /**
+   * The number of hosts that were not watched because of a limit. They may be failing, so they prevent a good verdict.
+   */
   unwatchedHosts = 0;
+  /** Whether the change touches a protection or removes a route, so that refusals may be intended (protections.ts). */
   isProtective = false;
   verdict: Verdict = 'watching';
   blame: Blame | null = null;
   summary: Summary | null = null;
-  /** The questions to the fleet, and how many of them not all proxies answered. */
+  /** Counts how often the proxies were asked for traffic, and how often a response was missing or partial. */
   readonly questions = { asked: 0, incomplete: 0, hasOlderProxy: false };
 
   constructor(namespace: string, now: number) {
@@ -73,12 +77,17 @@ export class Change {
     return this.verdict === 'bad' && this.active.size > 0;
   }
 
-  /** A proxy that misses a question now and then, as in a rollout, does not prevent a verdict. */
+  /**
+   * True if over a quarter of the results were incomplete. A few gaps, as during a rollout, do not prevent a verdict.
+   */
   get lacksProxies(): boolean {
     return this.questions.incomplete * 4 > this.questions.asked;
   }
 
-  /** An edit after a bad verdict, such as a rollback, is a change of its own. */
+  /**
+   * Whether a further edit belongs to this change. An edit after a bad verdict, such as a rollback, starts a new
+   * change.
+   */
   accepts(now: number): boolean {
     const { groupMs, maxEditingMs } = changeLimits;
     return this.verdict === 'watching' && now - this.editedAt <= groupMs && now - this.startedAt <= maxEditingMs;
@@ -91,7 +100,7 @@ export class Change {
     else this.omittedEdits++;
   }
 
-  /** Returns the watch if it is new. */
+  /** Starts or restarts the watch of a host. Returns the watch if it is new, and null otherwise. */
   addHost(effect: HostEffect, hasRoom: boolean): HostWatch | null {
     const known = this.watches.get(effect.name);
     known?.restart(effect, this.editedAt);
@@ -104,7 +113,7 @@ export class Change {
     return watch;
   }
 
-  /** Returns true if the change has got its verdict by this call. */
+  /** Updates the verdict, or the recovery after a bad one. Returns true if this call has decided the verdict. */
   judge(now: number, endpointsOf: (watch: HostWatch) => ObjectKey[]): boolean {
     const age = now - this.editedAt;
     if (this.verdict !== 'watching') {
@@ -139,7 +148,7 @@ export class Change {
     return true;
   }
 
-  /** Prefers the object behind the pipeline or rule in which the errors arise. */
+  /** Chooses the edit to blame, preferring the object that defines the pipeline or rule in which the errors arise. */
   private blamedEdit({ effect: { editedBy }, causes: [cause] }: HostWatch): Edit {
     // Every host of a change has at least one edited object.
     const [first] = [...editedBy.values()] as [ObjectKey];
@@ -149,7 +158,10 @@ export class Change {
   }
 }
 
-/** Hosts with too few requests do not prevent a good verdict, which then counts them. Any other doubt does. */
+/**
+ * Chooses the host that decides the verdict. Hosts with too few requests do not prevent a good verdict, but any other
+ * outcome than `good` does.
+ */
 function summaryOf(watches: readonly HostWatch[]): Summary | null {
   const busiestFirst = watches.toSorted((a, b) => b.after.requests - a.after.requests);
   const byOutcome = Map.groupBy(busiestFirst, (watch) => watch.outcome());

@@ -10,13 +10,13 @@ import { redactedObject } from '#operator/resources/redacted.ts';
 
 export interface Edit extends ObjectKey {
   readonly action: 'created' | 'changed' | 'deleted';
-  /** The first few changed fields, such as `spec.rules[0].host`. Values are never kept. */
+  /** The first few changed fields, such as `spec.rules[0].host`. */
   readonly fields: readonly string[];
   /** The field manager that last wrote the object, such as `helm`. Empty for files and for deleted objects. */
   readonly manager: string;
 }
 
-/** An object before and after a turn of the loop. At least one of the two exists. */
+/** An object before and after one compile. At least one of the two versions exists. */
 export interface Versions extends ObjectKey {
   readonly before: RawObject | undefined;
   readonly after: RawObject | undefined;
@@ -60,7 +60,10 @@ export function joinEdits(first: Edit, second: Edit): Edit {
   return { ...second, action: 'changed', fields };
 }
 
-/** Blanks the rules that stay the same, because redacting thousands of them would slow every edit down. */
+/**
+ * Returns the new spec with null in place of each unchanged rule, because redacting thousands of rules would slow down
+ * every edit. If the number of rules has changed, the list is reported as a whole, so all rules become null.
+ */
 function changedRules({ spec: { rules: old } }: RawObject, { spec }: RawObject): RawObject['spec'] {
   const { rules } = spec;
   if (!Array.isArray(old) || !Array.isArray(rules)) return spec;
@@ -71,7 +74,10 @@ function changedRules({ spec: { rules: old } }: RawObject, { spec }: RawObject):
   };
 }
 
-/** True for an empty mapping too, because it does not show whether its former members were secrets. */
+/**
+ * Whether all values of a mapping are redacted. An empty mapping counts too, because its former members may have been
+ * secrets.
+ */
 function mayHoldSecrets(shown: Mapping): boolean {
   return Object.values(shown).every((value) => value === redactedText);
 }

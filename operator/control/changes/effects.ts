@@ -1,5 +1,6 @@
-// Turns one compile into what each namespace has edited, and which hosts that concerns. One compile can cover the edits of
-// several tenants, so each host goes to the namespaces of the edited objects that its changed units come from.
+// Derives from one compile which objects each namespace has edited, and which hosts those edits affect. One compile can
+// cover the edits of several tenants. Each host is therefore assigned to the namespaces of the edited objects from
+// which its changed units were compiled.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { WatchedHost } from '#proxy/common/contract/reports/host-traffic.ts';
@@ -17,7 +18,7 @@ export interface HostEffect {
   readonly target: Pick<WatchedHost, 'host' | 'listeners' | 'owners'>;
   /** The objects that route the host, or did so before. */
   readonly routedBy: readonly ObjectKey[];
-  /** The edited objects behind the host's changed units, by unit. Rules come first. */
+  /** Maps each changed unit of the host to the edited object from which it was compiled. Rule units come first. */
   readonly editedBy: ReadonlyMap<string, ObjectKey>;
   /** The names of the endpoints units behind the host. */
   readonly endpoints: readonly string[];
@@ -26,7 +27,7 @@ export interface HostEffect {
 export interface Effect {
   readonly edited: Set<Versions>;
   readonly hosts: HostEffect[];
-  /** Further hosts, which were not compared. */
+  /** The number of affected hosts that were not compared because of a limit. */
   omittedHosts: number;
   isProtective: boolean;
 }
@@ -39,7 +40,7 @@ export interface Compiled {
 
 const backendFaults: ReadonlySet<string> = new Set(['ServiceNotFound', 'ServicePortNotFound', 'PipelineNotFound']);
 
-/** By namespace. An edit that changes no unit has no effect. */
+/** Returns the effects by namespace. An edit that changes no unit has no effect. */
 export function effectsOf({ edited, delta, compiler }: Compiled, index: AffectedHosts): Map<string, Effect> {
   const units = unitVersions(delta, compiler);
   const byKey = new Map(edited.map((object) => [keyOf(object), object]));
@@ -71,7 +72,8 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
     const hasWrongBackend = ({ rule }: Route): boolean => {
       const findings = rule.origins.flatMap((origin) => compiler.diagnostics().get(keyOf(origin)) ?? []);
       const errors = findings.filter(({ severity }) => severity === 'error');
-      // A deleted backend is a withdrawal, and an annotation may have added a protection to the closed route.
+      // Only plain edits count as mistakes. Deleting a backend may be meant to close the route, and a changed
+      // annotation may have added a protection.
       const isPlain = blamed.every(
         ([, { before, after }]) => after !== undefined && sameValue(before?.annotations ?? {}, after.annotations),
       );
@@ -94,7 +96,8 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
     }
   }
   for (const object of indirect) effects.get(object.namespace)?.edited.add(object);
-  // A rollback of the namespace's release would undo these edits too.
+  // Changed protections without an HTTP host count too, because rolling back the namespace's release would also undo
+  // them.
   for (const name of withoutHost) {
     if (!mayProtect(units.before(name)?.unit) && !mayProtect(units.after(name)?.unit)) continue;
     for (const object of editsOf(name)) effectOf(object).isProtective = true;
@@ -109,7 +112,8 @@ function isBackendFault({ code, path }: Diagnostic): boolean {
 function unitVersions({ upserts, removes }: CompileDelta, compiler: Compiled['compiler']): UnitVersions {
   const after = (name: string) => compiler.units().get(name);
   const before = (name: string) => compiler.formerUnit(name);
-  // A new selector changes only the inputs of a Service's endpoints. The addresses follow a moment later.
+  // An endpoints unit counts even if its content is the same. A new selector of a Service changes only the unit's
+  // inputs at first, and the addresses follow a moment later.
   const changed = upserts.filter(
     ({ unit }) => unit.kind === 'endpoints' || !sameValue(before(unit.name)?.unit.content, unit.content),
   );

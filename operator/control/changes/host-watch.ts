@@ -1,8 +1,9 @@
-// Judges one host of a change by the counts that the proxies report each second.
+// Judges the traffic of one host after a change, using the counts that the proxies report each second.
 //
-// Errors have risen if there are at least five, if their share is five points above that before the change, and if chance is
-// an unlikely explanation. The change is blamed only if the rise showed in the first seconds, or if a filter that it changed
-// refuses the requests. Backends also fail by themselves, and a later rise is more likely their own.
+// Errors have risen if there are at least five, if the error rate is five percentage points higher than before the
+// change, and if chance is an unlikely explanation. The change is blamed only if the rise began in the first seconds,
+// or if a changed filter refuses the requests. Backends also fail by themselves, which is the more likely cause of a
+// later rise.
 
 import { randomUUID } from 'node:crypto';
 import {
@@ -22,16 +23,17 @@ import type { HostEffect } from './effects.ts';
  */
 export type HostOutcome = 'good' | 'tooFew' | 'failing' | 'unexplained' | 'silent';
 
-export const rule = {
+export const thresholds = {
   minErrors: 5,
   minRise: 0.05,
   minLogLikelihoodRatio: 9,
   /** With fewer requests, a host is never called good. */
   minRequests: 20,
-  /** The time that the proxies get to apply an edit. Its requests do not count. */
+  /** The time that the proxies get to apply an edit. Requests within this time are not counted. */
   applyMs: 1_000,
+  /** Errors that begin later than this after an edit are only blamed on the edit if a changed filter causes them. */
   onsetMs: 5_000,
-  /** Errors have stopped once they were back at their former share for this long. */
+  /** A host has recovered once its error rate has been back at the former level for this long. */
   recoveryMs: 3_000,
 } as const;
 
@@ -48,7 +50,9 @@ export class HostWatch {
   private askedAt: number;
   private readonly fiveMinutes = noCounts();
   private readonly shortlyBefore = noCounts();
-  /** Null during the first seconds. */
+  /**
+   * Whether the errors began right after the edit. Null until `onsetMs` has passed and enough requests were counted.
+   */
   private roseAtOnce: boolean | null = null;
   private latest = { counts: noCounts(), since: 0 };
 
@@ -58,10 +62,13 @@ export class HostWatch {
     this.startedAt = this.editedAt = this.askedAt = now;
   }
 
-  /** What the traffic is compared with. Errors that had begun before the change are not its fault. */
+  /**
+   * The baseline: the five minutes before the change, or only the last seconds if errors had already begun by then.
+   * Such errors must not be blamed on the change.
+   */
   get before(): Counts {
     const { fiveMinutes, shortlyBefore } = this;
-    const hadBegun = shortlyBefore.errors >= 3 && shareOf(shortlyBefore) >= shareOf(fiveMinutes) + rule.minRise;
+    const hadBegun = shortlyBefore.errors >= 3 && shareOf(shortlyBefore) >= shareOf(fiveMinutes) + thresholds.minRise;
     return hadBegun ? shortlyBefore : fiveMinutes;
   }
 
@@ -71,6 +78,7 @@ export class HostWatch {
 
   /** Another edit of the same change has reached the host, so only the requests from now on count. */
   restart(effect: HostEffect, now: number): void {
+    // The new entries appear twice, so that they both come first and overwrite the old values.
     const editedBy = new Map([...effect.editedBy, ...this.effect.editedBy, ...effect.editedBy]);
     this.effect = { ...effect, editedBy };
     this.editedAt = now;
@@ -79,9 +87,12 @@ export class HostWatch {
     this.roseAtOnce = null;
   }
 
-  /** Adds the traffic that the proxies reported when asked at `askedAt`. `isProtective`: the change touches a protection. */
+  /**
+   * Adds the traffic that the proxies reported when asked at `askedAt`. `isProtective` says whether the change touches
+   * a protection.
+   */
   take(traffic: HostTraffic, askedAt: number, isProtective: boolean): void {
-    const isApplied = this.askedAt >= this.editedAt + rule.applyMs;
+    const isApplied = this.askedAt >= this.editedAt + thresholds.applyMs;
     this.askedAt = Math.max(this.askedAt, askedAt);
     if (this.isBlamed) return this.checkRecovery(traffic.after);
     addCounts(this.fiveMinutes, traffic.before);
@@ -94,27 +105,29 @@ export class HostWatch {
     const isOwnRefusal = isProtective && Boolean(cause?.filter) && this.effect.editedBy.has(cause?.pipeline ?? '');
     this.isBlamed = hasRisen(before, after) && (this.roseAtOnce !== false || isOwnRefusal);
     this.latest.since = askedAt;
-    if (askedAt - this.editedAt >= rule.onsetMs && after.requests >= rule.minRequests)
-      this.roseAtOnce ??= after.errors > 1 && shareOf(after) >= shareOf(before) + rule.minRise / 2;
+    if (askedAt - this.editedAt >= thresholds.onsetMs && after.requests >= thresholds.minRequests)
+      this.roseAtOnce ??= after.errors > 1 && shareOf(after) >= shareOf(before) + thresholds.minRise / 2;
   }
 
   /** The result for a host that the change is not blamed for. */
   outcome(): HostOutcome {
     const { before, after, shortlyBefore } = this;
-    // Clients that fail before HTTP, as with a wrong certificate, are not counted. `shortlyBefore` spans four seconds.
-    const expected = (shortlyBefore.requests * (this.askedAt - this.editedAt - rule.applyMs)) / 4_000;
-    if (shortlyBefore.requests >= rule.minRequests && after.requests < expected / 10) return 'silent';
-    if (after.requests < rule.minRequests) return 'tooFew';
-    if (shareOf(after) >= shareOf(before) + rule.minRise) return 'unexplained';
+    // Clients that fail before sending a request, as with a wrong certificate, only show as a drop in traffic.
+    // `shortlyBefore` spans four seconds.
+    const expected = (shortlyBefore.requests * (this.askedAt - this.editedAt - thresholds.applyMs)) / 4_000;
+    if (shortlyBefore.requests >= thresholds.minRequests && after.requests < expected / 10) return 'silent';
+    if (after.requests < thresholds.minRequests) return 'tooFew';
+    if (shareOf(after) >= shareOf(before) + thresholds.minRise) return 'unexplained';
     return shareOf(after) >= 0.9 ? 'failing' : 'good';
   }
 
   private checkRecovery(counts: Counts): void {
     const { latest } = this;
     addCounts(latest.counts, counts);
-    if (this.askedAt - latest.since < rule.recoveryMs || latest.counts.requests < rule.minRequests) return;
-    // Half the rise that is needed for a verdict, so that chance does not end a problem that is just above the threshold.
-    this.hasRecovered = shareOf(latest.counts) < shareOf(this.before) + rule.minRise / 2;
+    if (this.askedAt - latest.since < thresholds.recoveryMs || latest.counts.requests < thresholds.minRequests) return;
+    // Recovery uses half the threshold of a bad verdict. Otherwise an error rate just above that threshold could seem
+    // to recover by chance.
+    this.hasRecovered = shareOf(latest.counts) < shareOf(this.before) + thresholds.minRise / 2;
     this.latest = { counts: noCounts(), since: this.askedAt };
   }
 }
@@ -124,12 +137,12 @@ export function shareOf({ requests, errors }: Counts): number {
 }
 
 function hasRisen(before: Counts, after: Counts): boolean {
-  if (after.errors < rule.minErrors || shareOf(after) < shareOf(before) + rule.minRise) return false;
+  if (after.errors < thresholds.minErrors || shareOf(after) < shareOf(before) + thresholds.minRise) return false;
   const together = { requests: before.requests + after.requests, errors: before.errors + after.errors };
-  return logLikelihood(before) + logLikelihood(after) - logLikelihood(together) >= rule.minLogLikelihoodRatio;
+  return logLikelihood(before) + logLikelihood(after) - logLikelihood(together) >= thresholds.minLogLikelihoodRatio;
 }
 
-/** Of the counts, if each request fails independently with the share that they show. */
+/** The log-likelihood of the counts, assuming that requests fail independently at the observed error rate. */
 function logLikelihood({ requests, errors }: Counts): number {
   const term = (count: number): number => (count > 0 ? count * Math.log(count / requests) : 0);
   return term(errors) + term(requests - errors);

@@ -1,6 +1,6 @@
-// Decides whether a change of a host touches a protection or removes a route. Refusals after such a change may be intended,
-// and undoing it could reopen what was closed on purpose, so every doubt counts as a yes. Filters are only known by their
-// schemas.
+// Decides whether a change of a host touches a protection or removes a route. Refusals after such a change may be
+// intended, and a rollback could reopen what was closed on purpose. So a doubtful change counts as protective. Filters
+// are judged only by what their schemas declare, never by their kind.
 
 import type { AccessFields, AccessGroup } from '#proxy/common/contract/access.ts';
 import { type AnyUnit, type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
@@ -19,7 +19,7 @@ import {
 
 type Filter = PipelineContent['filters'][number];
 
-/** `hasWrongBackend`: the route is only closed because its backend does not exist. */
+/** `hasWrongBackend` says whether a route is closed only because its backend does not exist. */
 export function isProtective(
   { before, after }: HostRoutes,
   units: UnitVersions,
@@ -30,7 +30,7 @@ export function isProtective(
   const isKey = (name: string): boolean => /^(?:certificate|consumers)\//.test(name) && units.changed.has(name);
   return [...now].some(([match, routes]) =>
     routes.some((route, index) => {
-      // The backends of a split have the same match.
+      // A traffic split has several routes with the same match, so they are paired by position.
       const former = old.get(match)?.[index] ?? old.get(match)?.[0];
       if (route.units.some(isKey)) return true;
       if (isClosed(route) && (former === undefined || !isClosed(former)) && !hasWrongBackend(route)) return true;
@@ -39,7 +39,10 @@ export function isProtective(
   );
 }
 
-/** For a changed unit that belongs to no HTTP host, such as one of MQTT, of a TCP route or of the mesh. */
+/**
+ * Whether a unit may restrict access. This judges changed units without an HTTP host, such as those of MQTT, TCP routes
+ * and the mesh.
+ */
 export function mayProtect(unit: AnyUnit | undefined): boolean {
   if (unit?.kind === 'pipeline') return unit.content.filters.some(isGuard);
   if (unit?.kind === 'rule') return unit.content.paths.some(({ callers }) => callers !== undefined);
@@ -79,7 +82,10 @@ function protectsDifferently(old: Route, now: Route, units: UnitVersions): boole
   });
 }
 
-/** The settings outside filters that restrict access, and the flows that could lead around a guard. */
+/**
+ * Collects the access restrictions that are not filters, and the flows of pipelines with a guard, because a flow can
+ * skip the guard.
+ */
 function restrictionsOf({ owner, rule, path, pipelines }: Route, lookup: UnitLookup): unknown {
   const listener = lookup(owner.content.listener)?.unit;
   const { tls, trustedPeers } = listener?.kind === 'listener' ? listener.content : {};
@@ -100,7 +106,7 @@ function filterDiffers(kind: string, old: Filter | undefined, now: Filter | unde
   const schema = filterSchemas.get(kind);
   if (schema === undefined || [old, now].some((filter) => filter !== undefined && isGuard(filter)))
     return !sameValue([old?.spec, oldPools], [now?.spec, newPools]);
-  // A filter that only responds or forwards, and is added or removed, is another backend.
+  // Adding or removing a filter that only responds or forwards just changes the backend.
   if ((old === undefined || now === undefined) && (schema.role === 'forwarder' || schema.role === 'responder'))
     return false;
   return (
@@ -109,7 +115,10 @@ function filterDiffers(kind: string, old: Filter | undefined, now: Filter | unde
   );
 }
 
-/** The schemas call a stricter value harmless, so both directions are tried. */
+/**
+ * Whether a change affects access in either direction. Schemas report a stricter value as harmless, so the reverse
+ * change is checked too.
+ */
 function bearsOnAccess(
   schema: z.ZodType,
   access: AccessFields | AccessGroup | undefined,
@@ -119,7 +128,7 @@ function bearsOnAccess(
   return fieldChanges(field, [a, b]).length > 0 || fieldChanges(field, [b, a]).length > 0;
 }
 
-/** Users' own code may refuse requests too. */
+/** Whether a filter may refuse requests. A filter that runs the user's own code always may. */
 function isGuard({ kind, spec }: Filter): boolean {
   const schema = filterSchemas.get(kind);
   if (schema === undefined || schema.role === 'guard' || schema.runsModule === true) return true;

@@ -1,12 +1,15 @@
-// The verdict on a change in sentences, the same for Events, the terminal, `top` and the console.
+// Puts the verdict on a change into sentences. Events, the terminal, `top` and the console all use the same text.
 
 import type { Counts, ErrorCause } from '#proxy/common/contract/reports/host-traffic.ts';
 import { counted, someOf } from '#proxy/common/primitives/text/wording.ts';
 import { keyOf, type ObjectKey, titleOf } from '#operator/resources/object.ts';
 import type { Blame, Change, Summary } from './change.ts';
-import { type HostWatch, rule, shareOf } from './host-watch.ts';
+import { type HostWatch, shareOf, thresholds } from './host-watch.ts';
 
-/** `mayRead` says whether the reader may know of an object. The text names no others, nor their hosts and filters. */
+/**
+ * `mayRead` says whether the reader may see an object. The text names neither forbidden objects nor their hosts and
+ * filters.
+ */
 export function verdictText(change: Change, now: number, mayRead: (object: ObjectKey) => boolean = () => true): string {
   const hostOf = ({ effect: { name, routedBy } }: HostWatch): string => {
     if (!routedBy.some(mayRead)) return 'the requests to a host';
@@ -24,7 +27,9 @@ export function verdictText(change: Change, now: number, mayRead: (object: Objec
     : 'The change cannot be judged, because not all proxies reported their requests.';
 }
 
-/** An Event is read with the rights to its namespace, so it names no host that only other namespaces route. */
+/**
+ * Anyone with access to the namespace can read an Event, so the text names no host that only other namespaces route.
+ */
 export function eventText(change: Change, now: number): string {
   return verdictText(change, now, ({ namespace }) => namespace === change.namespace);
 }
@@ -83,7 +88,7 @@ function summaryText({ hostCount }: Change, { outcome, watch, goodHosts }: Summa
     case 'good':
       return `Errors did not rise: ${figures}${skipped === 0 ? '' : ` Not judged, for too few counted requests: ${counted(skipped, 'other host')}.`}`;
     case 'tooFew':
-      return `There were too few requests to judge the change: ${after.requests} on the busiest host, and ${rule.minRequests} are needed.`;
+      return `There were too few requests to judge the change: ${after.requests} on the busiest host, and ${thresholds.minRequests} are needed.`;
     case 'failing':
       return `The change cannot be judged, because the requests already failed: ${figures}`;
     case 'unexplained':

@@ -1,10 +1,10 @@
 // Tracks the objects that each file defines, and which file wins when several define the same one. Events come from the
 // changed file's diff, so their cost depends only on that file's size.
 //
-// An edit that makes an object invalid is refused, and a typo in `kind` must not stop traffic either. kept-objects.ts
-// decides which objects then stay although the file has lost them. A file that may be half written keeps its whole
-// previous state until the caller marks it as settled. If another file defines an object meanwhile, as after `mv`, that
-// definition applies immediately.
+// An edit that makes an object invalid is refused, and a typo in `kind` must not stop traffic either. In both cases,
+// kept-objects.ts decides which objects are still served although the file no longer has them. A file that may be half
+// written keeps its whole previous state until the caller marks it as settled. If another file defines an object
+// meanwhile, as after `mv`, that definition applies immediately.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { addAll, ManyMap } from '#proxy/common/primitives/collections.ts';

@@ -1,10 +1,10 @@
-// Decides which objects keep serving although their file no longer holds them, and reports those objects. The rule is
-// that a removed object ends. There are two exceptions:
+// Decides which objects are still served although their file no longer contains them, and reports those objects.
+// Normally, removing an object from its file deletes the object. There are two exceptions:
 //
 //   a document cannot be read   it may be the missing object, so the object stays
 //   an edit is refused          the previous version of the edited object is served, so what that version needs stays
 //
-// A kind that is `revocable` has no second exception, and the first only while an unreadable document has its name.
+// Objects of a `revocable` kind grant access, so they are only kept while an unreadable document mentions their name.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sharedValue } from '#proxy/common/primitives/same-value.ts';
@@ -12,14 +12,17 @@ import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import type { FindObject, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject, titleOf } from '#operator/resources/object.ts';
 
-/** Returns those of the `removed` objects that the `retained` versions need. `find` has all other objects. */
+/** Returns the `removed` objects that the `retained` versions need. `find` looks up all other objects. */
 export type FindNeeded = (
   retained: readonly RawObject[],
   removed: readonly RawObject[],
   find: FindObject,
 ) => readonly RawObject[];
 
-/** Those of the `missing` objects that the unreadable rest of a file may define. `readable`: its other documents. */
+/**
+ * Returns the `missing` objects that an unreadable part of a file may define. `text` is the whole file, and `readable`
+ * has the texts of its readable documents.
+ */
 export function possiblyUnread(
   missing: readonly RawObject[],
   { text, readable }: { readonly text: string; readonly readable: Iterable<string> },
@@ -46,7 +49,10 @@ const reasons = {
 
 const maxNamesShown = 20;
 
-/** Puts the `kept` objects back into the `objects` of the file at `place`. Returns the file's finding about them. */
+/**
+ * Puts the `kept` objects back into the `objects` of the file at `place`. Returns a finding for the file that lists
+ * them.
+ */
 export function keepObjects(
   kept: readonly RawObject[],
   why: keyof typeof reasons,
@@ -64,7 +70,7 @@ export function keepObjects(
     const refusedEdit = [diagnostic('EarlierVersionServed', { kind, namespace, name }, '', message)];
     objects.set(keyOf(object), hasStatus(object) ? sharedValue(object, { ...object, refusedEdit }) : object);
   }
-  // Objects without a status are named nowhere else, so they come first.
+  // The list may be cut short. Objects without a status come first, because nothing else reports them.
   const names = kept.toSorted((a, b) => Number(hasStatus(a)) - Number(hasStatus(b))).map(titleOf);
   const message = `the previous version of these objects is served until the next restart: ${someOf(names, maxNamesShown).join(', ')}`;
   return [diagnostic('EarlierVersionServed', { kind: 'File', namespace: '', name: place }, '', `${place}: ${message}`)];

@@ -34,7 +34,7 @@ export function resemblesManifestText(text: string, kinds: Kinds): boolean {
   if (text.includes(ownGroup)) return true;
   return text.split(/^---/m).some((document) => {
     const apiVersion = /^apiVersion: *["']?([\w./-]+)/m.exec(document)?.[1];
-    // With a second `apiVersion`, a separator is missing, and the other document may be ours.
+    // A second `apiVersion` means that a `---` is missing, and the second document may be one of our manifests.
     if (isOtherGroup(apiVersion, kinds) && document.match(/^apiVersion:/gm)?.length === 1) return false;
     const declared = document.matchAll(/(?<![\w-])kind["']?\s*[:=\s]\s*["']?([A-Z]\w+)/g);
     return [...declared].some(([, kind = '']) => isKnownKind(kind, kinds));

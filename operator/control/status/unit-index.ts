@@ -1,6 +1,7 @@
-// Tracks the units that determine an object's status: those that name it as an origin or as a BackendPolicy and, for an
-// HTTPServer or Ingress, the listener of its owner units. The listener names only the object that configures the port, but a port
-// that cannot be opened fails every object on it. Live units never affect a condition and are left out.
+// Tracks the units that determine an object's status. These are the units that list the object as an origin or as a
+// BackendPolicy and, for an HTTPServer or Ingress, the listener of its owner units. The listener names only the object
+// that configures the port, but a port that cannot be opened fails every object on it. Live units never affect a
+// condition and are left out.
 //
 // Units are compared by their inputs, the hash of their source specs. Two operator versions agree on the inputs even if
 // they compile different bytes. For a listener configured by another object, any inputs will do.

@@ -96,7 +96,10 @@ export class HostKeeper implements Disposable {
     return counts;
   }
 
-  /** Calls `onShard` with each shard, now and when it changes. Once started, compile must have the shard when `onShard` returns. */
+  /**
+   * Calls `onShard` with each shard, now and whenever the shard changes. Once the keeper has started, `onShard` must
+   * pass the shard to compile before it returns.
+   */
   follow(onShard: (index: number, shard: RecordShard) => void): void {
     this.onShard = onShard;
     for (const [index, { shard }] of this.slots.entries()) if (shard !== null) onShard(index, shard);

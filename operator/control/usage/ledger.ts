@@ -61,7 +61,7 @@ interface Budget {
 export interface LedgerDeps {
   /** Unix milliseconds. */
   readonly now: () => number;
-  /** The `consumer` of a budget. Undefined if no object has this budget. */
+  /** Returns the value for the field `consumer` of a budget. Returns undefined if no object configures this budget. */
   readonly consumerOf: (id: string) => string | undefined;
 }
 

@@ -4,7 +4,10 @@ import type { UsageRow } from './usage-rows.ts';
 
 type Who = Pick<UsageRow, 'namespace' | 'consumer' | 'controller' | 'plan'>;
 
-/** The row of one budget. Undefined if it has neither use nor `limits`. */
+/**
+ * Returns the row for one budget, or undefined if the budget has no `limits` and was used neither this month nor last
+ * month.
+ */
 export function readUsage(
   ledger: Ledger,
   who: Who,

@@ -28,7 +28,7 @@ declare module '#operator/extension.ts' {
 
 declare module '#operator/resources/kind.ts' {
   interface ReadOptions extends Partial<z.infer<z.ZodObject<typeof fields>>> {
-    /** Set by `easegress convert envoy-gateway`, which also reads Backends, and must not miss any of its kinds. */
+    /** Set by `easegress convert envoy-gateway`, which must read all kinds of Envoy Gateway, including Backend. */
     readonly convertsPolicies?: true;
   }
 }

@@ -1,5 +1,6 @@
-// Reads which release of the Gateway API the cluster's CRDs come from. The meaning of some fields depends on it, so every
-// replica of the operator passes it to compile, as an internal object that users cannot write.
+// Reads which release of the Gateway API the cluster's CRDs come from. The meaning of some fields depends on that
+// version, so every replica of the operator passes the version to compile, as an internal object that users cannot
+// write.
 
 import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
@@ -17,7 +18,7 @@ interface WatchDeps {
   readonly log: Pick<StartContext['log'], 'warn'>;
 }
 
-/** The operator may only get CRDs, not watch them. */
+/** The version is polled, because the operator has permission to get CRDs, but not to watch them. */
 const intervalMs = 30_000;
 const timeoutMs = 10_000;
 

@@ -42,8 +42,8 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
   const ofGateway = ({ spec }: RawObject): string | null => {
     const { gatewayClassName: name } = spec;
     if (typeof name !== 'string') return null;
-    const configured = parents.get(`GatewayClass//${name}`);
-    if (configured !== undefined) return ofClass(configured);
+    const gatewayClass = parents.get(`GatewayClass//${name}`);
+    if (gatewayClass !== undefined) return ofClass(gatewayClass);
     // The chart's additional classes are named this way.
     if (namespaces.length > 0)
       return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quotedClass(name)}`;

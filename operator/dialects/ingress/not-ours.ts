@@ -23,15 +23,15 @@ export function whyNotOurIngress(objects: readonly RawObject[], { ingress = ingr
     const { ingressClassName: named } = spec;
     const legacy = annotations[legacyClassAnnotation];
     if (typeof named === 'string' && named !== '') {
-      const configured = classes.get(named);
+      const ingressClass = classes.get(named);
       // If classes cannot be read, the name decides. Otherwise a missing class gets a finding.
       const byName = ingress.classByName && !ingress.classless && named !== ingress.className;
       const reason =
-        configured === undefined
+        ingressClass === undefined
           ? byName
             ? `\`ingressClassName\` is ${quotedClass(named)}`
             : null
-          : ofAnother(configured);
+          : ofAnother(ingressClass);
       const both = legacy === undefined ? '' : ` and takes precedence over the annotation ${legacyClassAnnotation}`;
       return reason === null ? null : `${reason}${both}; ${right}`;
     }

@@ -25,7 +25,7 @@ interface Budget {
 const prefix = 'AIGatewayController/';
 
 export function startBudgets(context: StartContext): Running {
-  /** By the ID of the ledger's budget. */
+  /** The configured budgets, by their ID in the ledger. */
   const budgets = new Map<string, Budget>();
   const consumerOf = (id: string) => (budgets.has(id) ? '' : undefined);
   const service = context.run.use(

@@ -60,8 +60,8 @@ export const aiGateway: Extension = {
   options: (settings) => ({ aiGateway: settings.aiGateway }),
   compile: {
     outputs: { AIGatewayController: controllerCell },
-    claims({ kind: configured, namespace, name, createdAt }, { add }) {
-      if (configured === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
+    claims({ kind: objectKind, namespace, name, createdAt }, { add }) {
+      if (objectKind === kind.kind) add(controllers, { key: namespace, member: `${createdAt} ${name}`, value: name });
     },
     provides: [provide(filterExpansions, expansion)],
   },

@@ -12,7 +12,7 @@ const prefix = 'Consumer/';
 export function startUsage(context: StartContext, names: readonly string[]): Running {
   /** By `namespace/name`. */
   const consumers = new Map<string, ConsumerFacts>();
-  /** `namespace/name` by budget. */
+  /** `namespace/name` of the Consumer, by the ID of each of its budgets. */
   const owners = new Map<string, string>();
   const service = context.run.use(
     new LedgerService({ ...context, topic: 'usage', title: 'Consumers', names, consumerOf: (id) => owners.get(id) }),

@@ -25,7 +25,8 @@ function compile(base64: string, spec: Mapping): CompiledText {
   const options = { basePath, multiSegmentParameters, skipFormats, skipUnsupportedPatterns };
   return getOrInsert<string, CompiledText>(compiled, digest([shortDigest(base64), JSON.stringify(options)]), () => {
     const api = readApi(fileText(Buffer.from(base64, 'base64')), options);
-    // Proxies reject the empty text, and so keep their previous version.
+    // An invalid document becomes an empty text. Proxies reject that text, and so keep the previous version of the
+    // pipeline.
     if ('fault' in api) return { base64: '', findings: [['ValueInvalid', api.fault]] };
     return {
       base64: Buffer.from(JSON.stringify(api.rules)).toString('base64'),

@@ -99,6 +99,6 @@ function readAnswer(plugin: ExecPlugin, text: string): { credential: Credential;
     key: field('clientKeyData'),
   };
   if (credential.token === '' && credential.certificate === '') throw wrong;
-  const written = Date.parse(field('expirationTimestamp'));
-  return { credential, expires: Number.isNaN(written) ? Number.POSITIVE_INFINITY : written };
+  const expires = Date.parse(field('expirationTimestamp'));
+  return { credential, expires: Number.isNaN(expires) ? Number.POSITIVE_INFINITY : expires };
 }

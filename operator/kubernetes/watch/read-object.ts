@@ -112,7 +112,10 @@ function wholeBodyOf(kind: ResourceKind, object: ApiObject): Mapping {
   return kind.trim === undefined ? body : kind.trim(body);
 }
 
-/** Times have whole seconds, so of two writers within a second the one that is listed last counts. */
+/**
+ * Finds the field manager that last wrote the object. Timestamps have whole seconds, so within one second the later
+ * entry wins.
+ */
 function lastManager(managedFields: unknown): Pick<RawObject, 'manager'> {
   const last = listOf(managedFields)
     .filter(isMapping)

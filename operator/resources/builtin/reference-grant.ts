@@ -50,10 +50,16 @@ export const referenceGrantKind = {
   columns: [],
 } as const satisfies ResourceKind;
 
-/** `namespace` in `to` is a common slip. It narrows nothing, because a grant only covers its own namespace. */
+/**
+ * `namespace` in `to` is a common mistake and is tolerated. It restricts nothing, because a grant only covers its own
+ * namespace.
+ */
 const entryFields = { from: ['group', 'kind', 'namespace'], to: ['group', 'kind', 'name', 'namespace'] };
 
-/** Every field of an entry narrows it, so an entry with an unknown field grants nothing. */
+/**
+ * Every field of an entry restricts the grant, and an unknown field may be meant to do so too. Such an entry grants
+ * nothing.
+ */
 function readReferenceGrant({ spec }: RawObject): Reading<ReferenceGrantSpec> {
   const { value, findings } = readFields(referenceGrantSchema, spec, { at: ['spec'] });
   if (value === null) return { value, findings };

@@ -13,32 +13,32 @@ export function celRules(...rules: readonly CelRule[]) {
 }
 
 /** CEL expressions for "this field is set", by type of field. */
-const written = {
+const isSet = {
   text: (field: string) => `(has(self.${field}) && self.${field} != '')`,
   many: (field: string) => `(has(self.${field}) && size(self.${field}) > 0)`,
   object: (field: string) => `has(self.${field})`,
 };
 
 /** Two fields that only work together. */
-export function together(form: keyof typeof written, a: string, b: string): CelRule {
+export function together(form: keyof typeof isSet, a: string, b: string): CelRule {
   return {
-    rule: `${written[form](a)} == ${written[form](b)}`,
+    rule: `${isSet[form](a)} == ${isSet[form](b)}`,
     message: `only one of \`${a}\` and \`${b}\` is set; set both`,
   };
 }
 
 /** For a field that restricts clients and therefore requires TLS. */
-export function withTls(form: keyof typeof written, field: string): CelRule {
+export function withTls(form: keyof typeof isSet, field: string): CelRule {
   return {
-    rule: `!${written[form](field)} || (has(self.https) && self.https)`,
+    rule: `!${isSet[form](field)} || (has(self.https) && self.https)`,
     message: `\`${field}\` requires TLS; set \`https: true\``,
   };
 }
 
 /** Server certificates may stay in an object that sets `https: false`. */
-export function withHttps(form: keyof typeof written, field: string): CelRule {
+export function withHttps(form: keyof typeof isSet, field: string): CelRule {
   return {
-    rule: `!${written[form](field)} || has(self.https)`,
+    rule: `!${isSet[form](field)} || has(self.https)`,
     message: `\`${field}\` requires TLS; set \`https: true\``,
   };
 }

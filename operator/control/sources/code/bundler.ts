@@ -59,8 +59,8 @@ const maxMs = 120_000;
 let turn: Promise<unknown> = Promise.resolve();
 let timer: NodeJS.Timeout | undefined;
 
-// The child should end when its input closes, but it sometimes hangs. It then holds the command's stderr open, and a pipe that
-// reads it never ends.
+// The child process of esbuild should end when its input closes, but it sometimes hangs. It would then hold our stderr
+// open, and a program that reads our stderr through a pipe would wait forever.
 process.once('exit', () => void stop());
 
 export function bundle(root: string, entry: string, target: BundleTarget): Promise<Bundled> {

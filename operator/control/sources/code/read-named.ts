@@ -18,7 +18,10 @@ export interface FolderReading extends Pick<NamedReading, 'inputs'> {
   readonly value: FolderValue;
 }
 
-/** Finds a folder that a filter serves. `written` starts in the working directory. */
+/**
+ * Finds a folder that a filter serves. A relative path is tried in the working directory first, and then beside the
+ * manifest.
+ */
 export async function findFolder(written: string, besideManifest: string): Promise<FolderReading> {
   const inputs = new Map<string, string>();
   for (const [found, place] of [

@@ -125,7 +125,10 @@ export class EventWriter implements Disposable {
     if (this.rateLimiter.admits(event, this.options.clock.now())) this.pending.add(name, event);
   }
 
-  /** The objects may have been deleted, and only those with a status have a known UID. */
+  /**
+   * Queues the Events for a bad verdict. An Event may lack the UID, which is unknown for deleted objects and for kinds
+   * without a status.
+   */
   badChange(objects: readonly ObjectKey[], text: string, id: string): void {
     for (const object of objects.slice(0, maxPerChange)) {
       const { namespace, name } = object;

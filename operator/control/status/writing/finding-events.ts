@@ -5,7 +5,10 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { noteOf, type EventDraft } from '#operator/kubernetes/writes/event-body.ts';
 
 const normal: ReadonlySet<string> = new Set(['AnnotationsWork', 'AnnotationWithoutMeaning']);
-/** A second installation with the same class overwrites the status of all objects at once. */
+/**
+ * `StatusOverwritten` is limited too, because a second installation with the same class overwrites all statuses at
+ * once.
+ */
 const rateLimited: ReadonlySet<string> = new Set([...normal, 'AnnotationDiffers', 'StatusOverwritten']);
 
 /** Faults come first. Annotations that have no effect share one Event. */

@@ -56,7 +56,7 @@ export interface StatusWrite {
   termWait(missing?: boolean): number;
   /** What is left of `ms`, counted from the first call with this reason since the last write. */
   wait(ms: number, reason?: string): number;
-  /** What is left of `ms`, counted from the end of the last write, whether or not that write succeeded. */
+  /** Returns how much of `ms` remains since the end of the last write, whether or not that write succeeded. */
   waitAfterWrite(ms: number): number;
   /** While true, the object is checked again after each ack and each change of endpoints. */
   awaitProxies(awaiting: boolean): void;

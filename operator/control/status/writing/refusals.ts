@@ -1,5 +1,6 @@
-// Logs writes that the API server refuses or that others undo: one line a minute per object kind and response, naming one object and
-// counting the others since the last line. Thousands of objects may be refused at once, until the cause is fixed.
+// Logs status writes that the API server refuses or that another writer undoes. Thousands of objects may be affected at
+// once, so there is only one line a minute for each kind and response. The line names one object, and counts the others
+// since the last line.
 
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import type { Log } from '#proxy/common/process/log.ts';

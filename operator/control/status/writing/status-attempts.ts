@@ -57,7 +57,10 @@ const writerTimes = {
   unclaimed: 30_000,
 };
 const maxOverwrittenWaitMs = 300_000;
-/** One overwrite has ordinary causes, such as a restored backup or a controller that is being replaced. */
+/**
+ * A status counts as contested after this many overwrites in a row. A single one has ordinary causes, such as a
+ * restored backup or a controller that is being replaced.
+ */
 const contestedAfter = 2;
 
 /** Per-object state: when each wait began, and what was written. */

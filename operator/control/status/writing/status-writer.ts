@@ -59,7 +59,7 @@ export interface ObservedObjects {
 
 export class StatusWriter implements Disposable {
   readonly events: EventWriter;
-  /** Writes that restored a status which another writer keeps overwriting. */
+  /** The number of writes that restored a status which another writer keeps overwriting. */
   contested = 0;
   private readonly options: StatusWriterOptions;
   private readonly attempts: StatusAttempts;
@@ -154,7 +154,10 @@ export class StatusWriter implements Disposable {
     if (acks !== undefined) this.events.lookAtSessions(acks);
   }
 
-  /** Reports a bad verdict with an Event on each object. `id` tells the change from others. */
+  /**
+   * Reports a bad verdict with an Event on each object. `id` identifies the change, so that each change gets its own
+   * Events.
+   */
   badChange(objects: readonly ObjectKey[], text: string, id: string): void {
     if (this.options.leadership.leading) this.events.badChange(objects, text, id);
   }

@@ -1,4 +1,5 @@
-// Indexes the annotations that also protect other Ingresses (resources/groups.ts) by the group that they cover.
+// Under some controllers, an annotation of one Ingress protects a whole group of Ingresses (resources/groups.ts). This
+// file indexes such annotations by group. The Ingress that has the annotation is called its owner.
 
 import { type CellKind, type InputKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import type { Group } from '#operator/compile/engine/group.ts';
@@ -17,10 +18,13 @@ interface GroupProtection {
   readonly owner: Origin;
 }
 
-/** Keys: `namespace/group`, `/group` for all namespaces, and `` for all groups. */
+/** The protections of each group. Key: `namespace/group`, `/group` for all namespaces, or `` for all groups. */
 const claimed: InputKind<Group<GroupProtection> | null> = { name: 'foreign-group-claims', level: 0, absent: null };
 
-/** One owner for each annotation, so that a further owner does not make all members compile again. Key: as above. */
+/**
+ * Keeps only the first owner of each annotation, so that a further owner does not recompile all members of the group.
+ * Key: `namespace/group` or `/group`.
+ */
 const groupCell: CellKind<readonly GroupProtection[]> = {
   name: 'foreign-group',
   level: levels.pipelines,
@@ -32,7 +36,7 @@ const groupCell: CellKind<readonly GroupProtection[]> = {
   },
 };
 
-/** Without any such annotation, Ingresses need no cell for each of their hosts. Key: ``. */
+/** Whether any group is protected. If none is, Ingresses need no cell for each of their hosts. Key: ``. */
 const anyCell: CellKind<boolean> = {
   name: 'foreign-any-group',
   level: levels.lookups,
@@ -66,7 +70,10 @@ interface Member extends Pick<TypedObject, 'namespace' | 'annotations'> {
   readonly host: string;
 }
 
-/** What covers one host of an Ingress. Of several owners of an annotation, one in the member's namespace is returned. */
+/**
+ * Returns the protections that cover one host of an Ingress. If an annotation has several owners, one in the same
+ * namespace is preferred.
+ */
 export function groupProtections(read: Reader, { namespace, annotations, host }: Member): GroupProtection[] {
   if (!read.get(anyCell, '')) return [];
   const groups = groupsOf(annotations, host);

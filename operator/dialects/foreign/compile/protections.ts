@@ -27,7 +27,7 @@ import { claimGroupProtections, groupProtections, hasGroupProtections } from './
 
 interface Protection extends Pick<ForeignPolicySpec, 'id' | 'purposes'> {
   readonly isAnnotation?: true;
-  /** It is an annotation of another Ingress. */
+  /** The protection is an annotation of another Ingress in the same group. */
   readonly isShared?: true;
 }
 
@@ -87,7 +87,10 @@ function findingsOf(read: Reader, chain: RequestChain): Diagnostic[] {
   return [...targetFindings(read, chain), ...groupFindings(read, chain)];
 }
 
-/** Only the member's own `ignore` counts. The filters that replace the annotation on its owner do not run for the member. */
+/**
+ * Reports the protections that an Ingress shares with other Ingresses of its group. Only the annotation `ignore` of
+ * this Ingress counts, because filters that replace the protection on another Ingress do not run for this one.
+ */
 function groupFindings(read: Reader, chain: RequestChain): Diagnostic[] {
   const { route, host, skipsForeign } = chain;
   if (host === undefined || skipsForeign === true) return [];
@@ -95,7 +98,7 @@ function groupFindings(read: Reader, chain: RequestChain): Diagnostic[] {
   return groupProtections(read, { namespace: route.namespace, annotations, host })
     .filter(({ id }) => !isProtection(id, annotations) && !ignores(read, keyOf(route), id))
     .map(({ id, owner }) => {
-      // No tenant may close the routes of another, or learn the names of its objects.
+      // A tenant must neither close another tenant's routes nor learn the names of another tenant's objects.
       const isOtherTenant = owner.namespace !== route.namespace && isStrict(read);
       const target = isOtherTenant ? 'an Ingress in another namespace' : keyOf(owner);
       const protection = { id, purposes: [purposeOf(id)], isAnnotation: true, isShared: true } as const;
@@ -153,8 +156,8 @@ function findingOf(read: Reader, chain: RequestChain, target: string, protection
 }
 
 /**
- * Only `ForeignProtection` closes the route. A protection does not close it if its purpose is unknown, or if it is a login
- * and the route already has a login of ours.
+ * Chooses the code of the finding; only `ForeignProtection` closes the route. The route stays open if the purpose of
+ * the protection is unknown, or if the protection is a login and the route already has a login of ours.
  */
 function codeOf(read: Reader, chain: RequestChain, purposes: readonly Purpose[]): Diagnostic['code'] {
   if (read.get(onlyWarns, '')) return 'ForeignAnnotation';

@@ -8,13 +8,16 @@ type Annotations = Readonly<Record<string, string>>;
 const alb = 'alb.ingress.kubernetes.io/';
 const mergeableType = 'nginx.org/mergeable-ingress-type';
 
-/** Client certificates are checked in the TLS handshake, before the path of a request is known. */
+/**
+ * Matches the annotations that cover a whole host, because client certificates are checked in the TLS handshake, before
+ * the path is known.
+ */
 const ofHandshake =
   /^(haproxy-ingress\.github\.io|(mse\.)?ingress\.kubernetes\.io|higress\.io)\/auth-tls-secret$|\/(router\.tls\.options|appgw-ssl-profile)$/;
 const ofLoadBalancer = /^(scheme|(frontend-nlb-)?security-groups|waf.*|web-acl-id|shield-.*)$/;
 const ofPorts = /^(inbound-cidrs|security-group-prefix-lists)$/;
 
-/** The groups of one host of an Ingress. */
+/** Returns the groups to which one host of an Ingress belongs. */
 export function groupsOf(annotations: Annotations, host: string): string[] {
   const group = annotations[`${alb}group.name`];
   return [
@@ -37,7 +40,10 @@ export function groupsCoveredBy(name: string, annotations: Annotations, hosts: r
   return (ofPorts.test(short) ? listenPorts(annotations) : ports).map((port) => `alb ${group} ${port}`);
 }
 
-/** Ingresses join the other groups by an annotation. Sharing a host only makes a group under one controller. */
+/**
+ * Whether the group is formed by a shared host alone, without an annotation. Such a group only exists among the
+ * Ingresses of one controller.
+ */
 export function isImplicit(group: string): boolean {
   return group.startsWith(hostGroup(''));
 }

@@ -100,7 +100,9 @@ export const policyKinds = Object.entries(policies).flatMap(([api, kinds]) => {
   }));
 });
 
-/** Envoy Gateway's Backend protects nothing, so the operator does not watch it. */
+/**
+ * Envoy Gateway's Backend is only read for `easegress convert`. It protects nothing, so the operator does not watch it.
+ */
 export const envoyBackendKind: ResourceKind = {
   ...common,
   kind: 'Backend.gateway.envoyproxy.io',

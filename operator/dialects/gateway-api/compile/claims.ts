@@ -15,7 +15,7 @@ export const gatewayRoutes: Keys = { name: 'gateway-routes', level: 0, absent: n
 /** Object keys of the ListenerSets that name a Gateway, oldest first. Key: `namespace/name` of the Gateway. */
 export const gatewaySets: Keys = { name: 'gateway-sets', level: 0, absent: null };
 
-/** The same ListenerSets, divided by a hash of their keys. Key: one of setShardKeys(). */
+/** The entries of `gatewaySets`, divided into shards by a hash of their object keys. Key: one of setShardKeys(). */
 export const gatewaySetShards: Keys = { name: 'gateway-set-shards', level: 0, absent: null };
 
 const setShardCount = 64;

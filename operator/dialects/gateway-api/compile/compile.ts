@@ -26,7 +26,7 @@ import { isSolver } from './routes/solvers.ts';
 import { streamRouteCell } from './routes/stream-routes.ts';
 import { targetLookups } from '#operator/compile/targets.ts';
 import { findRoute } from './routes/policy-targets.ts';
-import { findGateway, gatewayListeners } from './gateways/filter-targets.ts';
+import { findGatewayTarget, gatewayListeners } from './gateways/filter-targets.ts';
 
 export const gatewayCompile: CompileHooks = {
   outputs: {
@@ -57,7 +57,7 @@ export const gatewayCompile: CompileHooks = {
     }
   },
   provides: [
-    provide(targetLookups, { kind: 'Gateway', find: findGateway, listeners: gatewayListeners }),
+    provide(targetLookups, { kind: 'Gateway', find: findGatewayTarget, listeners: gatewayListeners }),
     provide(targetLookups, { kind: 'HTTPRoute', find: findRoute }),
     provide(targetLookups, { kind: 'GRPCRoute', find: findRoute }),
     provide(portOpeners, portOfGateways),

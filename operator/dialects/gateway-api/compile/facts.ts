@@ -64,7 +64,7 @@ export interface WantedService {
   readonly udpOnly?: readonly number[];
   /** The values in `spec.addresses`, all of type IPAddress. Entries without a value are left out. */
   readonly addresses: readonly string[];
-  /** The value of an address with `routability: Cluster`. It is not among `addresses`. */
+  /** The requested cluster IP, from an address with `routability: Cluster`. It is not listed in `addresses`. */
   readonly clusterIp?: string;
   /** All addresses have `routability: Cluster`, so the Service is of type ClusterIP whatever its fleet configures. */
   readonly isClusterOnly?: true;

@@ -15,7 +15,10 @@ export interface GatewayOptions {
   readonly assumesChart?: boolean;
   /** An empty `allowedResponseHeaders` of ExternalAuth copies all headers, whatever the version of the CRDs. */
   readonly copiesAllAuthHeaders?: boolean;
-  /** For commands that read a cluster: the version of its CRDs. The operator uses the input `crdVersion` instead. */
+  /**
+   * The version of the cluster's CRDs, for commands that read a cluster. The operator uses the input `crdVersion`
+   * instead.
+   */
   readonly crdVersion?: string;
 }
 
@@ -44,7 +47,7 @@ export const gatewayOptions: InputKind<GatewayOptions> = {
 /** The internal kind of the object that sets `crdVersion`. */
 export const crdVersionKind = 'GatewayApiVersion';
 
-/** Key: ''. */
+/** The version of the cluster's CRDs, as crd-version.ts has read it. Key: ''. */
 export const crdVersion: InputKind<string> = { name: 'gateway-crd-version', level: 0, absent: '' };
 
 /** The release of the Gateway API that the cluster has, such as `v1.7.1`. Empty if it is unknown, and for folders. */

@@ -110,7 +110,7 @@ export const gatewaySchema = z.strictObject({
 export type GatewayListener = z.infer<typeof listenerSchema> & {
   /** The path of an unknown field that may restrict access. The listener is not served then. */
   readonly unknownField?: string;
-  /** Set instead of `filters` if those cannot be read. The listener is not served then. */
+  /** Set instead of `filters` if the filters are invalid. The listener is not served then. */
   readonly filterFault?: ListenerFilterFault;
 };
 /** With a `fault`, the Gateway keeps its class and has no listeners. */

@@ -37,7 +37,10 @@ export function checkListenerFilters(
   return { fault: { reason, field, message: `${field}: ${first.message}` }, findings };
 }
 
-/** Helm charts render a field without content as null or as an empty list. */
+/**
+ * Whether a listener has `filters`. Null and an empty list count as absent, because Helm charts render a field without
+ * content that way.
+ */
 export function hasFilterField(listener: unknown): listener is { readonly filters: unknown } {
   const filters = isMapping(listener) ? (listener['filters'] ?? []) : [];
   return !Array.isArray(filters) || filters.length > 0;

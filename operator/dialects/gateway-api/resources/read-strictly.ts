@@ -28,8 +28,8 @@ const restricting: ReadonlySet<unknown> = new Set([
 ]);
 
 /**
- * An unknown field is also an error if its own name has one of these words. The Gateway API reuses its names in new
- * places: version 1.7 has `filters` in a listener.
+ * An unknown field is also an error if its own name contains one of these words. The Gateway API reuses such names in
+ * new places: for example, version 1.7 added `filters` to listeners.
  */
 const restrictingWord =
   /\b(?:filters?|auth[nz]?|oauth2?|authenticat\w+|authoriz\w+|jwt|oidc|login|m?tls|certificates?|validation|verif\w+|allow\w*|deny\w*|denied|block\w*|(?:white|black)list|access|acl|rbac|security|rate ?limits?|waf|firewall|csrf|routability|visibility)\b(?! log)/;

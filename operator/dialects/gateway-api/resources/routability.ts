@@ -11,17 +11,17 @@ export const sentinelRoutability = 'testing.x-k8s.io/sentinel';
 /** `External` comes from a draft of the specification. */
 const unrestricted: ReadonlySet<string> = new Set(['', 'External', sentinelRoutability]);
 
-/** The request asks for the cluster IP of the Gateway's Service. */
+/** Whether the request asks for the cluster IP of the Gateway's Service. */
 export function wantsClusterIp({ routability }: AddressRequest): boolean {
   return routability === 'Cluster';
 }
 
-/** The address that the Gateway's class normally provides satisfies the request. */
+/** Whether the address that the Gateway's class normally provides satisfies the request. */
 export function acceptsDefault({ routability = '' }: AddressRequest): boolean {
   return unrestricted.has(routability);
 }
 
-/** The Gateway must not be reachable from outside the cluster. */
+/** Whether all addresses are cluster-internal, so that the Gateway must not be reachable from outside the cluster. */
 export function isClusterOnly(addresses: readonly AddressRequest[]): boolean {
   return addresses.length > 0 && addresses.every(wantsClusterIp);
 }

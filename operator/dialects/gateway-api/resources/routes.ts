@@ -42,14 +42,17 @@ const duration = z
 const sessionText = z.string().max(1024).optional();
 const sessionCookie = z.strictObject({ name: sessionText, path: sessionText, lifetimeType: sessionText }).optional();
 
-/** Compile checks the texts, so that a rule whose sessions cannot work is still served. */
+/**
+ * The strings are only checked during compile, so that a rule with unusable session settings is still served, without
+ * sessions.
+ */
 const sessionPersistence = z
   .strictObject({
     type: sessionText,
     absoluteTimeout: duration.optional(),
     cookie: sessionCookie,
     header: z.strictObject({ name: sessionText }).optional(),
-    // Earlier versions of the Gateway API have these instead.
+    // Versions of the Gateway API before 1.7 have the following fields instead.
     sessionName: sessionText,
     cookieConfig: sessionCookie,
     idleTimeout: duration.optional().meta({ inactive: true }),

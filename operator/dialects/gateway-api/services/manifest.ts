@@ -19,8 +19,8 @@ const nameLabel = 'gateway.networking.k8s.io/gateway-name';
 const gatewayAnnotation = 'easegress.megaease.com/gateway';
 const hashAnnotation = 'easegress.megaease.com/hash';
 /**
- * Without these, external-dns would publish the cluster-internal name of an alias. It reads the first one up to
- * version 0.21, and the second one from 0.22.
+ * Without these annotations, external-dns would publish the cluster-internal name of an alias Service. It reads the
+ * first annotation up to version 0.21, and the second from 0.22.
  */
 const aliasAnnotations = {
   'external-dns.alpha.kubernetes.io/controller': 'none',
@@ -84,7 +84,7 @@ export function manifestOf(gateway: string, { release, wanted, fleet, ports, has
     ...exposure({ ...fleet, type }, wanted.addresses),
     ...(wanted.clusterIp !== undefined && { clusterIP: wanted.clusterIp }),
   } satisfies Json<V1ServiceSpec>;
-  // The alias is only written when the hash changes.
+  // The alias Service is only rewritten when this hash changes, so the hash covers its annotations too.
   const hash = shortDigest(
     canonicalJson({ labels, annotations, spec, ...(hasAlias === true && { aliasAnnotations }) }),
   );

@@ -9,7 +9,7 @@ import { unless } from './describe.ts';
 export interface AvailableAddresses {
   /** The addresses that the Gateway's class normally provides. */
   readonly defaults: readonly GatewayAddress[];
-  /** Those of the Gateway's own Service. */
+  /** The cluster IPs of the Gateway's own Service. */
   readonly clusterIps: readonly string[];
 }
 

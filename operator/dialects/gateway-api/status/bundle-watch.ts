@@ -1,6 +1,6 @@
-// Reads which release of the Gateway API the installed CRDs come from, for the condition SupportedVersion and the
-// features of our classes, and for the fields of a Gateway's status.
-// Only the leader reads, and only their metadata. CRDs of any release are served as far as their fields are known.
+// Reads which release of the Gateway API the installed CRDs come from. The release decides the condition
+// SupportedVersion, the features that our classes list, and the fields of a Gateway's status. Only the leader reads the
+// CRDs, and only their metadata. CRDs of any release are served as far as their fields are known.
 
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
@@ -22,7 +22,7 @@ interface Bundle {
 interface Crd {
   readonly name: string;
   readonly version: unknown;
-  /** NaN unless the version is of release 1. */
+  /** The minor version, or NaN if the version does not have the form `v1.x.y`. */
   readonly minor: number;
   readonly isExperimental: boolean;
 }

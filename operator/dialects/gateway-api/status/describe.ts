@@ -207,12 +207,15 @@ export function describeRoute(facts: RouteFacts, parentRefs: readonly Mapping[],
   };
 }
 
-/** In a route's entry for a parent, this condition is False in place of Programmed while the route is not in use. */
+/**
+ * While a route is not in use, its status for a parent has this condition with the value False, instead of Programmed.
+ */
 export const inUseType = 'easegress.megaease.com/InUse';
 
 /**
- * Tools such as Argo CD wait until no parent of a route has a Programmed condition other than True. They would wait
- * forever for a state that is no fault and may never end: other routes get the requests, or no sidecar calls the service.
+ * Replaces Programmed by InUse for a route that gets no requests, because other routes take them or no sidecar calls
+ * the service. That state is no fault and may never end, but tools such as Argo CD would wait for Programmed to become
+ * True.
  */
 function forParent(runs: Condition, parentRef: Mapping): Condition {
   const lacksCallers = parentRef['kind'] === 'Service' && runs.reason === conditionReasons.noProxy;

@@ -107,7 +107,7 @@ function gatewayWrite(
   const key = keyOf(object);
   const before = stored.owned ? mappingsIn(stored.present['addresses']) : [];
   const refused = conditions.some(({ type, status }) => type === conditionTypes.accepted && status === 'False');
-  // Compile reports a routability that the class cannot provide.
+  // Compile sets this reason if the class cannot provide the requested routability. Such a Gateway gets no address.
   const isClosed = refused || conditions.some(({ reason }) => reason === noAddress.reason);
   const available = isClosed ? { defaults: [], clusterIps: [] } : availableAddresses(key, details, before, deps);
   const assignment = hasRoutability(details, stored.present, deps)
@@ -153,8 +153,8 @@ function availableAddresses(
 }
 
 /**
- * Whether the CRD has the field `routability`; the API server refuses a status with an unknown field. The object itself
- * shows it too, which helps while the CRD has not been read yet.
+ * Whether the CRD has the field `routability`. This matters because the API server refuses a status with an unknown
+ * field. A Gateway that already uses the field proves it too, even before the CRD has been read.
  */
 function hasRoutability({ addressRequests }: GatewayDetails, present: Mapping, { bundle }: GatewayApiDeps): boolean {
   if (addressRequests !== undefined) return true;

@@ -1,4 +1,4 @@
-// The features that a GatewayClass lists in its status. The conformance suite runs the tests of each one listed.
+// The features that a GatewayClass lists in its status. The conformance suite runs the tests of each listed feature.
 
 const ofEveryClass = [
   'BackendTLSPolicy',
@@ -45,7 +45,7 @@ const ofEveryClass = [
   'UDPRoute',
 ];
 
-/** These need a Service for each Gateway. */
+/** These features need a Service for each Gateway. */
 const withOwnAddresses = ['GatewayAddressEmpty', 'GatewayPort8080', 'GatewayStaticAddresses'];
 
 /** Gateway API 1.7 has dropped these names. */

@@ -8,7 +8,10 @@ import { BundleWatch } from './bundle-watch.ts';
 import { gatewayApiWrite, type GatewayApiOptions } from './desired.ts';
 import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/control/status/writing/kind-writer.ts';
 
-/** The status of these kinds changes with each route that is attached or removed, so it is written at intervals. */
+/**
+ * The status of these kinds changes with each route that is attached or removed, so it is written at most once a
+ * second.
+ */
 const countsRoutes: ReadonlySet<string> = new Set(['Gateway', 'ListenerSet']);
 const countIntervalMs = 1000;
 

@@ -1,5 +1,5 @@
-// Closes the paths of an Ingress that another controller would protect, through the Ingress itself, through
-// another Ingress of its group, or through a Service.
+// Closes the paths of an Ingress that another controller would protect. The protection may be configured on the Ingress
+// itself, on another Ingress of its group, or on a Service.
 
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { keyOf } from '#operator/resources/object.ts';

@@ -16,7 +16,7 @@ export interface RequestChain {
   readonly route: Origin;
   /** The keys of the objects that requests pass through, each with the name of its listener or rule. */
   readonly passes: readonly (readonly [key: string, section?: string | undefined])[];
-  /** For an Ingress: also finds what other Ingresses protect for this host. `` stands for any host. */
+  /** If set, the protections that other Ingresses configure for this host are reported too. `` stands for any host. */
   readonly host?: string | undefined;
   /** Keys of the GlobalFilters, Pipelines and Filters that run for these requests. */
   readonly attached: readonly string[];

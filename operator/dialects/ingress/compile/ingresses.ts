@@ -361,7 +361,7 @@ function tlsFindings(read: Reader, { source }: Parsed<'Ingress'>, spec: IngressS
   return spec.tls.flatMap((entry) => {
     const { secretName } = entry;
     if (secretName === '') {
-      // With ACME, such an entry asks for certificates to be ordered.
+      // With ACME, an entry without a Secret orders certificates, so its hosts do not rely on the default certificate.
       const hosts = spec.autoCert === undefined ? tlsHostsOf(spec, entry) : [];
       return secretlessFindings(read, hosts, { object: source.origin, path: `spec.tls[${entry.index}]` });
     }

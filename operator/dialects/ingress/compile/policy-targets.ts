@@ -1,4 +1,5 @@
-// Classes, Ingresses and Services as entries of `targetRefs`, and the policies that apply to a backend of an Ingress.
+// Looks up IngressClasses, Ingresses and Services for `targetRefs`, and finds the BackendPolicies that apply to a
+// backend of an Ingress.
 
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
@@ -15,7 +16,7 @@ import { classOfIngress, servedCell } from './class.ts';
 import { ingressPortCell } from './listeners.ts';
 import { ingressOptions } from './options.ts';
 
-/** All classes share the two ports of Ingresses. */
+/** Returns the listeners of any IngressClass, because all classes share the HTTP and HTTPS ports of Ingresses. */
 export function classListeners(read: Reader): TargetListener[] {
   return ['http', 'https']
     .flatMap((port) => read.get(ingressPortCell, port) ?? [])
@@ -69,7 +70,7 @@ export function ingressScope(read: Reader, use: IngressBackendUse): BackendScope
   ]);
   const defaults: SettingName[] = ['failureCodes'];
   if (spec.settings.timeout === '' && annotated['timeout'] === undefined) defaults.push('timeout');
-  // The class nginx buffers requests by default.
+  // The class `nginx` buffers requests by default, which a policy may override unless an annotation has decided it.
   if (!decided.includes('bufferRequests')) defaults.push('bufferRequests');
   return { targets, defaults, ignored: decided };
 }

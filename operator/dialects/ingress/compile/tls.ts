@@ -138,7 +138,10 @@ export function secretFindings(read: Reader, key: string, { hosts, issued }: Sec
   return [diagnostic('CertificateNameMismatch', place.object, place.path, message)];
 }
 
-/** For the hosts of a TLS entry without `secretName`. Another entry, also of another Ingress, may have their certificate. */
+/**
+ * Warns about the hosts of a TLS entry without `secretName` that the default certificate does not cover. A host is
+ * skipped if a TLS entry of any Ingress supplies its certificate.
+ */
 export function secretlessFindings(read: Reader, hosts: readonly string[], place: Place): Diagnostic[] {
   const relying = hosts.filter((host) => [host, wildcardOf(host)].every((name) => read.get(tlsHostCell, name) === ''));
   return defaultCertificateFindings(read, relying, { ...place, remedy: 'set `secretName`' });

@@ -46,16 +46,19 @@ export function mayProtect(kind: string, name: string, annotations: Annotations)
   return strength !== null && (kind !== 'Service' || found?.controller.onServices?.test(found.rest) === true);
 }
 
-/** Whether the annotation restricts access under its controller, on whichever object. */
+/** Whether the annotation restricts access under its controller, regardless of the kind of object that has it. */
 export function isProtection(name: string, annotations: Annotations): boolean {
   return strengthOf(name, annotations) !== null;
 }
 
 export interface ForeignAnnotations {
   readonly controllers: readonly string[];
-  /** Without those that mayProtect() covers, which get a finding of their own. */
+  /**
+   * The names of the annotations, except those that mayProtect() covers, because each of those gets a finding of its
+   * own.
+   */
   readonly names: readonly string[];
-  /** Those that always close their Ingress. */
+  /** The names of the annotations that always close their Ingress. */
   readonly protecting: readonly string[];
 }
 
@@ -98,7 +101,7 @@ export function isForeign(name: string): boolean {
   return found !== null && found.controller.isQuiet !== true;
 }
 
-/** Whether the annotation can decide on a protection: it is one, or may switch one off. */
+/** Whether the annotation is a protection, or may switch one off. */
 export function bearsOnProtection(name: string): boolean {
   const { controller, rest = '' } = controllerOf(name) ?? {};
   return [controller?.alwaysCloses, controller?.protects, /^allow_public_/].some((names) => names?.test(rest));
@@ -112,7 +115,10 @@ function controllerOf(name: string): { readonly controller: Controller; readonly
   return null;
 }
 
-/** The list of its controller that has the annotation. Null if it protects nothing, or is switched off. */
+/**
+ * Returns which pattern of its controller the annotation matches. Returns null if the annotation protects nothing, or
+ * is switched off.
+ */
 function strengthOf(name: string, annotations: Annotations): 'alwaysCloses' | 'protects' | null {
   const found = controllerOf(name);
   if (found === null) return null;
@@ -123,7 +129,8 @@ function strengthOf(name: string, annotations: Annotations): 'alwaysCloses' | 'p
     (annotations[name.slice(0, -rest.length) + other] ?? '').trim().toLowerCase();
   const value = valueOf(rest);
   if (/^(|false|off|none)$/.test(value) || controller.isOff?.(rest, value, valueOf) === true) return null;
-  // cert-manager allows all addresses on its challenge Ingresses. HAProxy takes exceptions with `!`.
+  // An allow list with all addresses, as on the challenge Ingresses of cert-manager, protects nothing. In HAProxy,
+  // however, such a list may have exceptions that begin with `!`.
   const allowsAll =
     /^((ip_)?(white|allow)-?list|inbound-cidrs)/.test(rest) && value.split(/[\s,]+/).includes('0.0.0.0/0');
   return allowsAll ? (value.includes('!') ? 'protects' : null) : strength;

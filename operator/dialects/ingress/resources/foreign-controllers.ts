@@ -1,18 +1,19 @@
-// The annotations by which other ingress controllers restrict access, with the names that their source code reads.
-// foreign-annotations.ts applies this table. Patterns match the name of an annotation without its prefix.
+// Lists the annotations by which other ingress controllers restrict access. The names are those that each controller's
+// source code reads. foreign-annotations.ts applies this table. Patterns match the name of an annotation without its
+// prefix.
 
 export interface Controller {
   readonly title: string;
   readonly prefixes: readonly string[];
-  /** These close their own Ingress, even with `--foreign-protections warn` or a login of ours. */
+  /** Annotations that close their own Ingress, even with `--foreign-protections warn` or a login of ours. */
   readonly alwaysCloses?: RegExp;
-  /** These are judged by their purpose, like the policies of a route. */
+  /** Annotations that are judged by their purpose, like the foreign policies of a route. */
   readonly protects?: RegExp;
   /** The protections that the controller also reads from the Services behind its routes. */
   readonly onServices?: RegExp;
   /** Whether a protection is switched off by its value or by another annotation. `other` looks up that annotation. */
   readonly isOff?: (name: string, value: string, other: (name: string) => string) => boolean;
-  /** Its other annotations get no warning, because other programs read them too. */
+  /** The controller's other annotations get no warning, because other programs read them too. */
   readonly isQuiet?: true;
 }
 
@@ -142,7 +143,10 @@ export const controllers: readonly Controller[] = [
   { title: 'Traefik Hub', prefixes: ['hub.traefik.io/'], protects: /^access-control-policy$/, isQuiet: true },
 ];
 
-/** An action of AWS that forwards, or that only redirects to HTTPS. Other actions may keep clients from a path. */
+/**
+ * Whether an action of the AWS load balancer forwards, or only redirects to HTTPS. Other actions may keep clients from
+ * a path.
+ */
 function isHarmlessAction(json: string): boolean {
   if (/"type"\s*:\s*"forward"/.test(json)) return true;
   return (

@@ -65,6 +65,7 @@ const invalidController: ControllerSpec = {
   middlewares: [],
 };
 
+/** Whether the spec is the stand-in for an invalid controller. A valid controller may lack providers too. */
 export function isInvalid({ className, providers }: ControllerSpec): boolean {
   return className === invalidController.className && providers.length === 0;
 }

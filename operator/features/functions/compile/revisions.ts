@@ -40,16 +40,17 @@ export interface Share {
   readonly name: string;
   readonly percent: number;
   readonly tags: readonly string[];
-  /** `traffic` names the revision, but it does not exist. Its requests get 503. */
+  /** Set if `traffic` names a revision that does not exist. The requests of this share get 503. */
   readonly lost?: true;
 }
 
 const allToLatest: FunctionSpec['traffic'] = [{ latest: true, percent: 100 }];
 
 /**
- * One entry for each revision with a share or a tag. `latest` is the newest revision that has been ready; until there is one,
- * requests wait for the newest. It also stands in for a newer revision that has never been ready, including the `upcoming` one,
- * which is about to be created. It never stands in for an older or a lost revision, because that would undo a rollback.
+ * Returns one entry for each revision with a share or a tag. `latest` means the newest revision that has been ready;
+ * until there is one, requests wait for the newest. The latest revision also gets the share of a newer revision that
+ * has never been ready, including the `upcoming` one, which is about to be created. It never gets the share of an older
+ * or a lost revision, because that would undo a rollback.
  */
 export function sharesOf(
   traffic: FunctionSpec['traffic'],

@@ -89,7 +89,9 @@ export function canRun(read: Reader, object: InlineFunction): boolean {
   );
 }
 
-/** How `traffic` divides the requests of a function of any runtime but Knative. */
+/**
+ * Returns how `traffic` divides a function's requests among its revisions. This applies to all runtimes except Knative.
+ */
 export function currentShares(read: Reader, object: InlineFunction): Share[] {
   const revisions = revisionsOf(read, object);
   return sharesOf(object.spec.traffic, revisions, upcomingRevision(read, object, revisions.at(-1)?.name));
@@ -99,7 +101,10 @@ function servedRevisions(read: Reader, object: InlineFunction): string[] {
   return currentShares(read, object).flatMap(({ name, lost }) => (lost === true ? [] : name));
 }
 
-/** The revision that a changed spec is about to get. One edit may both change the code and give that revision a share. */
+/**
+ * Returns the name of the revision that a changed spec is about to get, if `traffic` already names it. One edit may
+ * both change the code and give the new revision a share.
+ */
 function upcomingRevision(read: Reader, object: InlineFunction, newest: string | undefined): string | undefined {
   if (newest === undefined) return undefined;
   const next = revisionName(object.name, revisionNumber(object.name, newest) + 1);
@@ -151,7 +156,9 @@ function sourceFindings(read: Reader, object: InlineFunction): Diagnostic[] {
   return [diagnostic(isMissing === true ? 'ValueNotFound' : 'InvalidSource', { kind, namespace, name }, path, source)];
 }
 
-/** The code in the file or the ConfigMap that the function names, if it names one. */
+/**
+ * Reads the code from the file or ConfigMap that the function names, if any. A string in `source` is an error message.
+ */
 function referencedSource(
   read: Reader,
   { kind, namespace, name, spec }: InlineFunction,

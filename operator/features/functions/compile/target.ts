@@ -51,7 +51,8 @@ function ownRevisions(read: Reader, object: TypedObject<'FunctionSpec'>) {
   const { namespace, spec } = object;
   const isInline = spec.runtime === 'inline';
   return currentShares(read, object).map((share) => {
-    // A proxy that does not know `lost` finds no server in this pool, so it serves no other code either.
+    // An older proxy ignores `lost`. The pool has no servers, so such a proxy cannot run another revision's code
+    // instead.
     if (share.lost === true) return { ...share, pool: unlimited };
     const service = isInline
       ? runnerService(read.get(functionOptions, '').release)

@@ -53,7 +53,7 @@ export function callTargetOf(located: Located, gateway: Gateway, label: string):
   const entrance = route.visibility === 'cluster' ? gateway.private : outside;
   if (entrance === null || entrance.host === '') return null;
   const hosts = routeHosts(located).map(({ host }) => host);
-  const configured = hosts.find((host) => !host.startsWith('*')) ?? hosts[0] ?? '*';
-  const host = configured.replace('*', label);
+  const pattern = hosts.find((host) => !host.startsWith('*')) ?? hosts[0] ?? '*';
+  const host = pattern.replace('*', label);
   return { tls, address: entrance.host, port: entrance.port, host, path: routePath(located) };
 }

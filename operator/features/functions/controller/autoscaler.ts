@@ -46,7 +46,9 @@ export class Autoscaler {
     if (demand !== undefined) this.activeAt = Math.max(this.activeAt, now - demand.idleMs);
   }
 
-  /** `observedMs`: for how long all proxies have been reporting; 0 if one is silent. */
+  /**
+   * `observedMs` says for how long all proxies have been reporting. It is 0 while the reports of any proxy are missing.
+   */
   replicas(now: number, { current, observedMs }: { current: number; observedMs: number }, policy: ScalePolicy): number {
     const { min, max, windowMs, idleMs } = policy;
     const within = (replicas: number): number => Math.max(min, Math.min(max, replicas));

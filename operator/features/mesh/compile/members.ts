@@ -124,7 +124,7 @@ export const coverageCell: CellKind<Coverage> = {
     return {
       meshedPorts: meshed.map(({ port }) => port),
       encrypted: plain === 0 ? 'all' : plain === all.length ? 'none' : 'some',
-      // For a Service without Pods, this says what its Pods will do.
+      // A Service without endpoints is judged by its mode, which its future Pods will have.
       refusesCleartext:
         endpoints.length === 0
           ? serviceClaim(read, namespace, name)?.mode === 'strict'

@@ -20,7 +20,7 @@ interface MeshPipeline {
   readonly title: string;
   readonly source: Source;
   readonly policies?: readonly ResiliencePolicy[];
-  /** For the filter `proxy`. */
+  /** Says which BackendPolicies apply to the filter `proxy`. */
   readonly scope?: BackendScope;
 }
 

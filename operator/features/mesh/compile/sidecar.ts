@@ -44,8 +44,9 @@ export const sidecarCell: CellKind<Output> = {
 export const keepAliveMs = 600_000;
 
 /**
- * The defaults of a listener protect a public port. Between applications they would break what works without a sidecar,
- * such as long queries in URLs, spare connections, uploads that trickle, and consumers that pause.
+ * The default limits of a listener are meant for a public port. Between applications they would break traffic that
+ * works without a sidecar, such as long query strings, idle spare connections, slow uploads, and clients that pause
+ * reading.
  */
 export const listenerLimits = {
   headerFields: 1000,

@@ -1,6 +1,5 @@
-// The pipeline with which a mesh service is called. The views of all callers share it. A rule of a route that has
-// settings of its own gets a variant. From the weakest to the strongest, settings come from BackendPolicies, from the rule,
-// and from the ServiceMesh.
+// Compiles the pipeline with which a mesh service is called. All callers share this pipeline, but a route's rule with
+// settings of its own gets a variant. The rule's settings override BackendPolicies, and the ServiceMesh overrides both.
 //
 //   colour (MeshAdaptor) ─▶ mock ─▶ proxy ─┬─▶ pool of the request's canary
 //                                          └─▶ main pool
@@ -44,7 +43,7 @@ export const targetCell: CellKind<Target> = {
   compute: (key, read) => compileTarget(read, key, null),
 };
 
-/** `key` is that of targetCell. */
+/** Compiles the service's pipeline with the settings of one rule. `key` has the same form as the keys of targetCell. */
 export function targetVariant(read: Reader, key: string, rule: RuleSettings): RuleVariant {
   const { pipeline, units } = compileTarget(read, key, rule);
   const { retry, timeLimiter } = claimOf(read, key)?.service.resilience ?? {};
@@ -90,15 +89,15 @@ function compileTarget(read: Reader, key: string, rule: RuleSettings | null): Ta
       endpoints: membersName(key, canary),
       ...(port === undefined ? connectionTo(claim) : { ...transparent, idleTimeout }),
     };
-    // The inputs and the settings cover the BackendPolicies.
+    // Keep `inputs` and `settings` of the compiled unit, because they record the BackendPolicies.
     return { ...compiled, ...emit('upstream', unit.name, content, [source]), inputs: compiled.inputs };
   });
   return { units, diagnostics: [], pipeline: made.name, findings: made.diagnostics };
 }
 
 /**
- * Every sidecar would check every instance, so sidecars run no health checks. Their client is the application beside them,
- * which gains nothing from compression or buffering.
+ * Sidecars ignore these settings of BackendPolicies. With health checks, every sidecar would probe every instance.
+ * Compression and buffering gain nothing, because a sidecar's client runs in the same Pod.
  */
 const notInSidecars = ['healthCheck', 'compression', 'bufferRequests'] as const;
 
@@ -111,7 +110,8 @@ function scopeOf(read: Reader, key: string, rule: RuleSettings | null): BackendS
   return {
     ...rule?.scope,
     targets: [...ofServices, ...targets],
-    // Here `failureCodes` is that of the ServiceMesh. The retries of a rule have their own codes.
+    // The pool's `failureCodes` come from the ServiceMesh, so they are not a default. The retries of a rule have their
+    // own codes.
     defaults: defaults.filter((setting) => setting !== 'failureCodes'),
     ignored: notInSidecars,
   };

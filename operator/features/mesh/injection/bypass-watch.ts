@@ -1,4 +1,4 @@
-// Finds settings of the cluster under which connections silently bypass their sidecars, or the routes of the mesh. Nothing
+// Finds cluster settings under which connections silently bypass their sidecars, or the routes of the mesh. No request
 // fails in these cases, so the operator reports them in its log, in a metric, and as a warning when a Pod is created.
 
 import { z } from 'zod';
@@ -82,7 +82,10 @@ const configMap = z.object({ data: z.record(z.string(), z.string()).default({}) 
 const socketBalancing =
   "Cilium replaces ClusterIPs before sidecars see them, so routes, canaries and retries of the mesh do not apply; set socketLB.hostNamespaceOnly=true in Cilium's chart";
 
-/** Older releases of Cilium write `strict` or `probe` for replacing kube-proxy. */
+/**
+ * Whether Cilium resolves ClusterIPs in the sockets of Pods. Its older releases use `strict` or `probe` instead of
+ * `true`.
+ */
 function balancesInSockets(config: Readonly<Record<string, string>>): boolean {
   const isOn = (key: string): boolean => ['true', 'strict', 'probe'].includes(config[key]?.toLowerCase() ?? '');
   return (isOn('kube-proxy-replacement') || isOn('bpf-lb-sock')) && !isOn('bpf-lb-sock-hostns-only');
@@ -90,11 +93,13 @@ function balancesInSockets(config: Readonly<Record<string, string>>): boolean {
 
 const addressList = z.array(z.string()).catch([]);
 
-/** Names the first Service or Pod that sidecars would take for a host outside the cluster. */
+/**
+ * Returns a warning about the first Service or Pod that sidecars would mistake for a host outside the cluster, or null.
+ */
 function missingNetwork(store: BypassDeps['store'], networks: readonly string[]): string | null {
   if (networks.length === 0) return null;
   const cluster = new CidrSet(networks);
-  // A family without networks is intercepted whole.
+  // If no network of an IP family is listed, sidecars intercept all addresses of that family.
   const versions = new Set<number>(networks.map((network) => networkBounds(network).version));
   for (const [kind, title, field] of [
     ['Service', 'Service', 'clusterIPs'],

@@ -27,7 +27,7 @@ export interface Injector {
   readonly className: string;
   /** The operator's CAs, as PEM. */
   readonly ca: string;
-  /** Why connections in this cluster bypass their sidecars (bypass-watch.ts). */
+  /** Warnings about cluster settings that let connections bypass their sidecars (bypass-watch.ts). */
   readonly bypasses?: readonly string[];
 }
 

@@ -54,7 +54,7 @@ export interface InjectionOptions {
   readonly annotated: Readonly<Partial<Record<keyof typeof annotations, string>>>;
   /** The resources for which the Pod has a budget that all of its containers share. */
   readonly shared: readonly string[];
-  /** Without the sidecar, the Pod has the QoS class Guaranteed. */
+  /** Whether the Pod would have the QoS class Guaranteed without the sidecar. */
   readonly isGuaranteed: boolean;
   readonly errors: readonly Cause[];
   readonly warnings: readonly string[];
@@ -97,7 +97,7 @@ const annotations = {
   'memory-limit': memory,
 } as const;
 
-/** These become the flags of the init container that have the same names. */
+/** These annotations are passed to the init container as flags of the same names. */
 export const setupAnnotations = [
   'skip-incoming-ports',
   'skip-outgoing-ports',
@@ -135,7 +135,10 @@ export function readInjectionOptions(pod: Pod): InjectionOptions {
   };
 }
 
-/** An annotation with an invalid value is an error. One that is unknown, or has no effect on this kind of sidecar, is a warning. */
+/**
+ * An annotation with an invalid value is an error. An unknown annotation, or one without effect on this kind of
+ * sidecar, gets a warning.
+ */
 function readAnnotations(pod: Pod, intercepts: boolean) {
   const errors: Cause[] = [];
   const warnings: string[] = [];
@@ -186,9 +189,9 @@ function keptFree(taken: readonly number[]): string {
 
 function interceptionFaults(pod: Pod): Cause[] {
   const { metadata, spec } = pod;
-  const annotated = metadata.labels?.[meshLabel] ?? 'enabled';
-  if (annotated !== 'enabled')
-    return [cause(`metadata.labels["${meshLabel}"]`, `is ${quoted(annotated)}; expected \`enabled\` or \`disabled\``)];
+  const label = metadata.labels?.[meshLabel] ?? 'enabled';
+  if (label !== 'enabled')
+    return [cause(`metadata.labels["${meshLabel}"]`, `is ${quoted(label)}; expected \`enabled\` or \`disabled\``)];
   const message = `is ${sidecarUser}, the user of the sidecar, whose connections bypass the mesh; choose another user`;
   return [spec, ...applicationContainers(pod)].some((each) => each.securityContext?.runAsUser === sidecarUser)
     ? [cause('securityContext.runAsUser', message)]

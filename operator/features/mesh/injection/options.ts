@@ -10,14 +10,17 @@ export const sidecarOptionsSchema = z.strictObject({
   operator: z.string().min(1),
   /** The webhook also gets the Pods of labelled namespaces. Those without a `mesh-service` are then intercepted. */
   intercept: z.boolean().default(false),
-  /** The networks of Pods and Services. Connections to other addresses are not intercepted. Empty: all are. */
+  /**
+   * The networks of Pods and Services. Only connections to these networks are intercepted, or all connections if the
+   * list is empty.
+   */
   networks: z.array(z.string()).max(100).refine(areNetworks, 'expected CIDR networks').default([]),
   image: z.string().min(1),
   imagePullPolicy: z.enum(['Always', 'IfNotPresent', 'Never']).default('IfNotPresent'),
   /** Names of Secrets in the namespace of each Pod. */
   imagePullSecrets: z.array(z.string()).default([]),
   resources: z.looseObject({ requests: mapping.nullish(), limits: mapping.nullish() }).default({}),
-  /** Both the requests and the limits in a Pod of the QoS class Guaranteed. */
+  /** In a Pod of the QoS class Guaranteed, the sidecar uses these amounts as both its requests and its limits. */
   guaranteedResources: z.strictObject({ cpu: z.unknown(), memory: z.unknown() }).partial().default({}),
   securityContext: mapping.default({}),
   logLevel: z.enum(['error', 'warn', 'info', 'debug']).default('info'),

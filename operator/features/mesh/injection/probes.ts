@@ -41,7 +41,8 @@ export function forwardProbes(
         const timeoutSeconds = field.startsWith('lifecycle') ? 0 : (rest['timeoutSeconds'] ?? 1);
         const probe = forwardedProbes.valueType.safeParse({ ...details, type, port, timeoutSeconds }).data;
         if (type === undefined || host !== '' || port === probePort || !Number.isInteger(port)) continue;
-        // A later Kubernetes may add fields or values. Without them, the sidecar would run another probe.
+        // A later Kubernetes may add fields or values. The sidecar would ignore them and run a different probe, so the
+        // probe is not forwarded.
         if (probe === undefined || Object.keys(details).some((name) => !(name in probe))) {
           warnings.push(
             `the sidecar does not know all settings of ${field} in container ${container.name}, so the kubelet runs it itself; if port ${port} is strict, list it in the annotation ${annotationPrefix}skip-incoming-ports`,

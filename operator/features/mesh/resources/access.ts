@@ -1,4 +1,4 @@
-// For `easegress diff`: how each field of a ServiceMesh bears on who can call what.
+// Declares for `easegress diff` how a change of each field of a ServiceMesh affects who can call which service.
 
 import {
   type AccessFields,
@@ -17,10 +17,13 @@ import { globalTenant, type MeshService } from './service-mesh.ts';
 
 const fromStrictToOpen: readonly unknown[] = ['strict', 'permissive', 'disable'];
 
-/** Moving to another tenant loses some callers and gains others. */
+/** A service that moves to another tenant loses some callers and gains others. The global tenant admits all callers. */
 const tenant: AccessRule = (_, after) => (after === globalTenant ? 'weaker' : 'unknown');
 
-/** Without the field, the accounts are the name of the service and those of its intercepted Pods. */
+/**
+ * Without `serviceAccounts`, the allowed accounts are the one named after the service and those of its intercepted
+ * Pods.
+ */
 const serviceAccounts: AccessRule = (before, after, parents) => {
   if (after === undefined) return 'weaker';
   const direction = weakerIfAdded(before ?? [parents[0]['name']], after, parents);
@@ -29,7 +32,10 @@ const serviceAccounts: AccessRule = (before, after, parents) => {
 
 type Grant = MeshService['allow'][number];
 
-/** Each new grant must lie within an old one. Two regular expressions cannot be compared. */
+/**
+ * A change of `allow` is harmless if an old grant covers each new one. Different regular expressions cannot be
+ * compared.
+ */
 function allow(before: unknown, after: unknown): Direction {
   // `diff` only passes values that the schema has accepted.
   const [old, now] = [before, after] as [Grant[], Grant[]];

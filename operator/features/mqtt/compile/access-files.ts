@@ -13,8 +13,8 @@ import type { MqttProxySpec } from '../resources/mqtt-proxy.ts';
 type AccessFiles = Pick<BrokerService, 'passwordFile' | 'aclFile'>;
 
 /**
- * Null if a file is missing, because the broker must not serve without it. An ACL with faults is passed on: proxies reject it, and
- * keep the previous version of the broker. Adds its findings to `found`.
+ * Returns null if a file is missing, because the broker must not serve without it. An invalid ACL is still passed on,
+ * so that proxies reject it and keep the previous version of the broker. Findings are added to `found`.
  */
 export function accessFiles(
   read: Reader,

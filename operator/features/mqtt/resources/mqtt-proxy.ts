@@ -13,7 +13,7 @@ import { portLimitsSchema } from '#operator/resources/http-server/port-limits.ts
 
 const protects = { protects: true };
 const pemSize = 262_144;
-/** For inline text. A file or a Secret may be larger. */
+/** The maximum size of a password file or ACL that is written inline. One from a file or a Secret may be larger. */
 const fileSize = 262_144;
 const max = 2_147_483_647;
 const { className, address, certificateRefs, caCertBase64, tls, proxyProtocolFrom } = httpServerSchema.shape;

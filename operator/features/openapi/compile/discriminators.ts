@@ -1,11 +1,11 @@
-// Finds the `discriminator` of each `oneOf` and `anyOf`. It stands beside the list, or, as springdoc writes it, on the base
-// type that all alternatives include by `allOf`.
+// Finds the `discriminator` of each `oneOf` and `anyOf`. It is usually in the same schema as the list of alternatives.
+// springdoc puts it on the base type that all alternatives include with `allOf`.
 
 import { relatedSchemas, type SchemaId, type SchemaRules } from '#proxy/common/contract/api-rules.ts';
 import { listOf, type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { ApiDocument } from './document.ts';
 
-/** The schemas as they are written in the document, each with its place. */
+/** The schemas as they are written in the document, each with its JSON Pointer. */
 export type SourceSchemas = ReadonlyMap<SchemaId, { readonly schema: Mapping; readonly at: string }>;
 
 interface Alternative {
@@ -60,7 +60,10 @@ function mappingFor(discriminator: unknown, alternatives: readonly Alternative[]
   return [...all].flatMap(([value, id]): [string, SchemaId][] => (id === undefined ? [] : [[value, id]]));
 }
 
-/** `Cat` for `#/components/schemas/Cat`, and for `./Cat.yaml` in the mapping of a document whose files were joined. */
+/**
+ * Returns the name of the schema in a reference: `Cat` for `#/components/schemas/Cat`, and also for `./Cat.yaml`, which
+ * remains in `mapping` after the files of a document were joined.
+ */
 function nameOf(reference: string): string {
   return reference.slice(reference.lastIndexOf('/') + 1).replace(/\.(?:json|ya?ml)$/, '');
 }

@@ -1,4 +1,5 @@
-// Finds the path parameter that can hold slashes. OpenAPI has no such parameters, so each generator marks them in its own way.
+// Finds the path parameters whose values can contain slashes. OpenAPI has no such parameters, so each generator marks
+// them in its own way.
 
 import {
   type OperationRules,
@@ -21,8 +22,8 @@ export function isMarkedMultiSegment(parameter: Mapping): boolean {
 }
 
 /**
- * Returns the path without the marks in its placeholders, and all parameters that can hold slashes. `named` lists those
- * that a setting or isMarkedMultiSegment() names.
+ * Returns the path with plain `{name}` placeholders, and all parameters that can contain slashes. `named` lists the
+ * parameters that are already known to be such, from `multiSegmentParameters` or isMarkedMultiSegment().
  */
 export function readTemplate(
   path: string,
@@ -38,7 +39,7 @@ export function readTemplate(
     const own = relatedSchemas(schemas, declared.get(name) ?? 0, true)
       .map((id) => schemas[id]?.pattern?.[0])
       .find(Boolean);
-    // A slash in a character class, as in a pattern for base64, does not mean that the server's router takes one.
+    // A slash in a character class, as in a pattern for base64, does not mean that the server's router accepts slashes.
     const needsSlash = own?.replace(/\[(?:\\.|[^\]\\])*\]/g, '').includes('/') === true;
     const pattern = glob === undefined ? (needsSlash ? own : undefined) : patternOfGlob(glob);
     // Fastify calls its wildcard `*`.

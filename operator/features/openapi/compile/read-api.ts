@@ -217,7 +217,7 @@ class RulesReader {
       at,
       "OpenAPI defines no form for this parameter's style and type, so its value is not checked",
     );
-    // Without its form, we cannot tell which parts of a request belong to the parameter.
+    // The serialization is undefined, so the parameter cannot be found in a request, and must not be required.
     return { style, schema: anything, required: false };
   }
 

@@ -84,7 +84,7 @@ export class SchemaTable {
     return id;
   }
 
-  /** Returns the table, after the last call of add(). */
+  /** Completes and returns the table. Must be called after the last add(). */
   finish(): readonly SchemaRules[] {
     addDiscriminators(this.schemas, this.sources, this.document);
     return this.schemas;

@@ -142,9 +142,9 @@ interface Share {
 }
 
 function sharesOf(instances: readonly DiscoveredAddress[], common: Pick<Address, 'from' | 'outside'>): Share[] {
-  const configured = instances.filter(({ weight }) => weight > 0);
-  const isEven = configured.every(({ weight }) => weight === configured[0]?.weight);
-  const mean = configured.reduce((sum, { weight }) => sum + weight / configured.length, 0);
+  const weighted = instances.filter(({ weight }) => weight > 0);
+  const isEven = weighted.every(({ weight }) => weight === weighted[0]?.weight);
+  const mean = weighted.reduce((sum, { weight }) => sum + weight / weighted.length, 0);
   return instances.map(({ ip, host, port, secure, weight }) => ({
     address: {
       ip,

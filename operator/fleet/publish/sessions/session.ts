@@ -104,7 +104,7 @@ export class Session {
   private readonly rejections = new Rejections();
   private readonly outgoing: UnitSender;
   /** The version that the proxy reported. */
-  private sentVersion = '';
+  private reportedVersion = '';
   private table = new Map<string, string>();
   private tableCharacters = 0;
   private nacksInRow = 0;
@@ -262,12 +262,12 @@ export class Session {
     this.view = this.deps.viewFor(minor);
     if (hello.destinations !== undefined) this.request(hello.destinations);
     this.sendTickets();
-    this.sentVersion = hello.version;
+    this.reportedVersion = hello.version;
     const step = this.view.stepOf(hello.digest);
     const known = hello.digest === emptyDigest || step !== null;
     this.deps.log.info({ session: this.id, proxy: this.proxy, known }, 'session opened');
-    if (hello.digest === emptyDigest) this.open(() => this.outgoing.startFrom(new Map(), this.sentVersion));
-    else if (step !== null) this.open(() => this.outgoing.startAt(step, this.sentVersion));
+    if (hello.digest === emptyDigest) this.open(() => this.outgoing.startFrom(new Map(), this.reportedVersion));
+    else if (step !== null) this.open(() => this.outgoing.startAt(step, this.reportedVersion));
     else this.askTable();
   }
 
@@ -308,7 +308,7 @@ export class Session {
     this.timer('answer', 0, null);
     const table = this.table;
     this.table = new Map();
-    this.open(() => this.outgoing.startFrom(table, this.sentVersion));
+    this.open(() => this.outgoing.startFrom(table, this.reportedVersion));
   }
 
   private open(start: () => void): void {
@@ -326,7 +326,7 @@ export class Session {
     const units = this.rejections.replace(rejected.filter(({ unit }) => this.view.has(unit)));
     if (expected === 'change') {
       addAll(units, this.outgoing.acked());
-      this.sentVersion = version;
+      this.reportedVersion = version;
       this.nacksInRow = 0;
       this.timer('ack', 0, null);
     }

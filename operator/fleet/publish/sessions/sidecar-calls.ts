@@ -17,7 +17,7 @@ const pair = z.object({
   errors: amount,
   failures: amount,
   durationMs: amount,
-  /** The highest of all callers and ports, because percentiles cannot be added up. */
+  /** The highest 99th percentile among all callers and ports, because percentiles cannot be added up. */
   p99Ms: amount.optional(),
   relayed: callsReport.element.shape.relayed,
 });

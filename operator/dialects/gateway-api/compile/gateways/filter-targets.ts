@@ -15,7 +15,11 @@ import { classOf } from './classes.ts';
 import { gatewayStateCell } from './gateways.ts';
 import { allSetListeners } from './set-summary.ts';
 
-export function findGateway(read: Reader, { name, sectionName }: PolicyTarget, namespace: string): TargetState | null {
+export function findGatewayTarget(
+  read: Reader,
+  { name, sectionName }: PolicyTarget,
+  namespace: string,
+): TargetState | null {
   const { controller: controllerName } = read.get(ingressOptions, '');
   const title = `Gateway ${namespace}/${name}`;
   const spec = find(read, 'Gateway', namespace, name)?.object?.spec;
@@ -28,7 +32,10 @@ export function findGateway(read: Reader, { name, sectionName }: PolicyTarget, n
   return { controllerName, missing: missingSection(`${title} has no HTTP or HTTPS listener`, sectionName, names) };
 }
 
-/** With `tenancy: strict`, a tenant must not answer for the hosts of others, so on shared ports it only has those it holds. */
+/**
+ * Returns the HTTP listeners that a target covers. With `tenancy: strict`, a tenant must not respond for the hosts of
+ * other tenants. On shared ports, only the listeners whose exact hostname the tenant holds are then returned.
+ */
 export function gatewayListeners(
   read: Reader,
   { name, sectionName }: PolicyTarget,
@@ -53,7 +60,10 @@ export function gatewayListeners(
     .filter((served) => served.stream === undefined && (!isConfined || isHeld(served)));
 }
 
-/** The keys of the targets around a listener, outermost first. A listener of a ListenerSet only has the whole Gateway. */
+/**
+ * Returns the target keys of a listener's Gateway and of the listener itself. A ListenerSet's listener cannot be
+ * targeted by name, so only the Gateway's key is returned for it.
+ */
 export function listenerTargets({ gateway, parent, name: sectionName }: ServedListener): string[] {
   const [namespace = '', name = ''] = gateway.split('/');
   const whole = { kind: 'Gateway', name } as const;

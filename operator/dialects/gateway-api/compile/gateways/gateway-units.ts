@@ -48,7 +48,7 @@ export const gatewayCell: CellKind<Output> = {
     read.hold(gatewayUnitsCell, key);
     const identity = read.get(clientCertificateCell, key);
     const fault = identity !== null && 'reason' in identity ? identity : null;
-    const { listeners, lost } = listenerFacts(read, parsed, state.listeners);
+    const { listeners, findings } = listenerFacts(read, parsed, state.listeners);
     const sets = setSummary(read, key);
     const all = [...state.listeners, ...sets.listeners];
     const attachedSets = state.refused === undefined ? sets.attached : 0;
@@ -64,7 +64,12 @@ export const gatewayCell: CellKind<Output> = {
       listeners,
       ...(attachedSets === 0 ? {} : { attachedSets }),
     };
-    const diagnostics = [...parsed.diagnostics, ...state.diagnostics, ...withoutEffect(parsed, spec, state), ...lost];
+    const diagnostics = [
+      ...parsed.diagnostics,
+      ...state.diagnostics,
+      ...withoutEffect(parsed, spec, state),
+      ...findings,
+    ];
     // The Gateway also configures the client validation of ports that only its ListenerSets use.
     for (const { finding } of sets.listeners.flatMap(({ clients }) => clients.unresolved)) {
       if (!diagnostics.some(({ path }) => path === finding.path)) diagnostics.push(finding);
@@ -167,7 +172,10 @@ export function certificateUnits(read: Reader, holder: Parsed, states: readonly 
   });
 }
 
-/** The listeners that decide the ports of a Gateway. Its own come before those of its ListenerSets. */
+/**
+ * Returns the listeners that decide the ports of a Gateway. The Gateway's own listeners come before those of its
+ * ListenerSets.
+ */
 function portUsers(read: Reader, gateway: string): ListenerState[] {
   return [...(read.get(gatewayStateCell, gateway)?.listeners ?? []), ...setSummary(read, gateway).listeners];
 }

@@ -83,8 +83,11 @@ interface ValidationContext extends Pick<GatewayFacts, 'refused'> {
   readonly obstacle: GatewayFacts['unserved'];
   /** False if a fault of the Gateway keeps all listeners from being served. */
   readonly isOpen: boolean;
-  /** With strict tenancy, a listener of one tenant must not take a host from the routes of another. */
-  readonly isApart: boolean;
+  /**
+   * True with strict tenancy on shared ports, where a listener of one tenant must not take a host from another tenant's
+   * routes.
+   */
+  readonly isolatesTenants: boolean;
   /** The findings about the Gateway. */
   readonly diagnostics: Diagnostic[];
   /** By port, because listeners on one port share the result and its findings. */
@@ -111,7 +114,10 @@ export const gatewayStateCell: CellKind<GatewayState | null> = {
   },
 };
 
-/** Null unless one of our Gateways admits the ListenerSet. Key: its object key. */
+/**
+ * The validated listeners of a ListenerSet. Null unless one of our Gateways admits the ListenerSet. Key: its object
+ * key.
+ */
 export const setStateCell: CellKind<HolderState | null> = {
   name: 'listener-set-state',
   level: levels.objects,
@@ -130,7 +136,7 @@ export const setStateCell: CellKind<HolderState | null> = {
       listeners: set.spec.listeners,
       conflictOf(listener, index) {
         const own = { order: listenerOrder(set, index), namespace: set.namespace, listener };
-        const earlier = earlierRivals(read, gateway, own, validation.isApart);
+        const earlier = earlierRivals(read, gateway, own, validation.isolatesTenants);
         return conflictWithEarlier(listener, { listeners: [...validation.spec.listeners, ...earlier] });
       },
       isOverLimit: (index) => overLimit !== null && listenerOrder(set, index) >= overLimit,
@@ -165,7 +171,7 @@ function validateGateway(read: Reader, gateway: string): ValidationContext | nul
     refused,
     obstacle: faultOf(obstacle),
     isOpen: refused === undefined && obstacle === null,
-    isApart: placement.kind === 'shared' && isStrict(read),
+    isolatesTenants: placement.kind === 'shared' && isStrict(read),
     diagnostics,
     validations: new Map(),
   };
@@ -183,7 +189,7 @@ export function isAccepted({ facts }: ListenerState): boolean {
   return facts.refused === undefined && facts.conflict === undefined;
 }
 
-/** The fault of a servable Gateway whose Service lacks a port for one of the listeners. */
+/** Returns the reason `Pending` while a Gateway's own Service lacks the port of an accepted listener. */
 export function waitingForPorts(placement: Placement, listeners: readonly ListenerState[]): GatewayFacts['unserved'] {
   const isWaiting =
     placement.kind === 'separate' && listeners.some((each) => isAccepted(each) && each.bindPort === null);
@@ -233,7 +239,7 @@ function validateListener(
   listener: GatewayListener,
   index: number,
 ): ListenerState {
-  const { read, gateway, placement, isApart } = validation;
+  const { read, gateway, placement, isolatesTenants } = validation;
   const { origin, diagnostics } = holder;
   const at = `spec.listeners[${index}]`;
   const { name, port, hostname = '' } = listener;
@@ -242,7 +248,7 @@ function validateListener(
   const clients = terminates ? validationOf(validation, port) : noValidation;
   const isOverLimit = holder.isOverLimit(index);
   const conflict = isOverLimit ? null : holder.conflictOf(listener, index);
-  const rivals = isApart ? holder : validation.spec;
+  const rivals = isolatesTenants ? holder : validation.spec;
   const unsupported = conflict !== null && origin.kind === 'ListenerSet' ? null : listenerRefusal(listener);
   const unusable = unsupported ?? (lacksAuthority(clients) ? noAuthority : portClash(validation, rivals, listener));
   const invalid = isOverLimit ? tooMany : unusable;
@@ -285,7 +291,7 @@ function validateListener(
           ...(stream === undefined ? {} : { stream }),
           hostname,
           narrower: narrowerThan(listener, rivals),
-          ...(!isApart && hasRivalsBelow(read, gateway, listener) && { yieldsToSets: true }),
+          ...(!isolatesTenants && hasRivalsBelow(read, gateway, listener) && { yieldsToSets: true }),
           ...(hasFilters(listener) && { hasFilters: true }),
         };
   return { spec: listener, facts, served, bindPort, clients, secrets };
@@ -302,7 +308,7 @@ function portClash(
   if (stream !== 'udp' && stream !== 'passthrough') return null;
   const isTerminated =
     rivals.listeners.some((other) => other.port === port && terminatesTls(other)) ||
-    (!validation.isApart && setsTerminateTls(validation.read, validation.gateway, port));
+    (!validation.isolatesTenants && setsTerminateTls(validation.read, validation.gateway, port));
   const taken = (why: string) =>
     ({ reason: 'PortUnavailable', field: 'port', message: `port ${port} ${why}; choose another port` }) as const;
   if (!isTerminated) return null;

@@ -1,5 +1,5 @@
-// Completes the facts about the listeners of a Gateway or ListenerSet with what depends on routes: how many are attached,
-// and with strict tenancy, whether another namespace holds a listener's hostname.
+// Completes the facts about the listeners of a Gateway or ListenerSet with the parts that depend on routes. These are
+// the number of attached routes and, with strict tenancy, whether another namespace holds a listener's hostname.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -17,17 +17,20 @@ import { attachmentCell } from '../routes/attach.ts';
 import type { ListenerState } from './gateways.ts';
 import { orderedCertificates } from './listener-certificates.ts';
 
-/** For a Gateway or ListenerSet. `lost`: the findings about hostnames that other tenants hold, or that ACME fails for. */
+/**
+ * `holder` is a Gateway or ListenerSet. The findings concern hostnames that other tenants hold, and problems with ACME
+ * certificates.
+ */
 export function listenerFacts(
   read: Reader,
   holder: Parsed,
   states: readonly ListenerState[],
-): { readonly listeners: ListenerFacts[]; readonly lost: Diagnostic[] } {
+): { readonly listeners: ListenerFacts[]; readonly findings: Diagnostic[] } {
   const counts = new Map(read.get(attachedCell, keyOf(holder.source.origin)));
   const lost = states.map((listener, index) => lostHostname(read, holder, listener, index));
   return {
     listeners: states.map((each, index) => factsOf(each, counts.get(each.spec.name) ?? 0, lost[index] ?? null)),
-    lost: states.flatMap(
+    findings: states.flatMap(
       (each, index) => lost[index] ?? orderedCertificates(read, holder.source, each, index).diagnostics,
     ),
   };

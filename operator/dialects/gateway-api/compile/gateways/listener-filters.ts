@@ -1,6 +1,6 @@
-// Compiles the filters of a listener (GEP-5224). They become pipelines, and an owner without rules that lists them. The
-// rules of the listener's routes name that owner, so editing the filters compiles no route again. The proxy runs the
-// pipelines before it chooses a route (proxy/router/hosts/listener-filters.ts).
+// Compiles the filters of a listener (GEP-5224) into pipelines, and into an owner unit without rules that lists those
+// pipelines. The rules of the listener's routes only name that owner, so editing the filters recompiles no route. The
+// proxy runs the pipelines before it chooses a route (proxy/router/hosts/listener-filters.ts).
 //
 // A listener whose filters cannot run stays in the routing table and responds with 503.
 
@@ -42,12 +42,15 @@ interface Compiling {
 /** The unit of a filter's pipeline, or why the filter cannot run. */
 type Compiled = { readonly pipeline: string } | Pick<ListenerFacts, 'refused' | 'unresolved'>;
 
-/** The name of the owner that has the listener's filters. */
+/** The name of the owner unit that lists the pipelines of the listener's filters. */
 export function listenerFiltersOwner({ gateway, name }: ServedListener): string {
   return `owner/Gateway/${gateway}/filters/${name}`;
 }
 
-/** Adds the units, findings and faults of the filters. `states` are in the order of `output.facts.listeners`. */
+/**
+ * Adds the units, findings and faults of the listeners' filters to `output`. `states` are in the order of
+ * `output.facts.listeners`.
+ */
 export function withListenerFilters(
   read: Reader,
   holder: Parsed,

@@ -72,7 +72,10 @@ export function gatewayRefusal(spec: GatewaySpec): FieldFault<NonNullable<Gatewa
   return { reason: 'Invalid', field: `spec.listeners[${twice}].name`, message };
 }
 
-/** The specification forbids another scope in place of the requested one, so such a Gateway is not served at all. */
+/**
+ * Reports an address whose `routability` cannot be provided. The specification forbids falling back to another
+ * routability, so such a Gateway is not served at all.
+ */
 export function routabilityObstacle(
   { addresses }: GatewaySpec,
   hasService: boolean,

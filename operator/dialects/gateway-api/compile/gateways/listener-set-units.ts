@@ -28,9 +28,9 @@ export const listenerSetCell: CellKind<Output> = {
     const set = read.get(setStateCell, key);
     const refusal = parentRefusal(gateway, state, set, origin.namespace);
     const refused = fault === null ? refusal : { reason: 'Invalid' as const, message: fault };
-    const { listeners, lost } = listenerFacts(read, parsed, set?.listeners ?? []);
+    const { listeners, findings } = listenerFacts(read, parsed, set?.listeners ?? []);
     const facts: ListenerSetFacts = { kind: 'listenerSet', refused, unserved: set?.unserved, listeners };
-    const diagnostics = [...parsed.diagnostics, ...(set?.diagnostics ?? []), ...lost];
+    const diagnostics = [...parsed.diagnostics, ...(set?.diagnostics ?? []), ...findings];
     if (refusal !== undefined)
       diagnostics.push(diagnostic('ListenerSetNotAttached', origin, 'spec.parentRef', refusal.message));
     const states = set?.listeners ?? [];

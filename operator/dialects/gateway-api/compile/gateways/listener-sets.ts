@@ -1,6 +1,6 @@
-// Decides which ListenerSets a Gateway admits, and indexes their listeners by port and hostname. With the index, a change
-// of one ListenerSet does not have to look at the others (set-rivals.ts). These functions read only inputs, so that cells
-// of any level can call them.
+// Decides which ListenerSets a Gateway admits, and indexes their listeners by port and hostname. With the index, one
+// ListenerSet can be compiled without reading all others (set-rivals.ts). These functions read only inputs, so that
+// cells of any level can call them.
 
 import type { GatewayListener } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -17,11 +17,14 @@ import { allowsNamespace } from './namespaces.ts';
 type ListenerSet = TypedObject<'ListenerSet'>;
 type Gateway = TypedObject<'Gateway'>;
 
-/** The limit across all ListenerSets of one Gateway. A unit may have to list all of their hostnames, and has 12 MiB. */
+/**
+ * The maximum number of listeners in all ListenerSets of one Gateway. One unit may have to list all of their hostnames,
+ * and a unit is limited to 12 MiB.
+ */
 export const maxSetListeners = 16_384;
 
 export interface SetListener {
-  /** Sorts listeners by precedence: see listenerOrder(). */
+  /** The sort key for precedence, from listenerOrder(). */
   readonly order: string;
   /** The namespace of its ListenerSet. */
   readonly namespace: string;
@@ -30,7 +33,7 @@ export interface SetListener {
 
 /** Selects listeners of a Gateway's ListenerSets on one port. A hostname of `` stands for listeners without one. */
 export interface PortScope {
-  /** `namespace/name`. */
+  /** `namespace/name` of the Gateway. */
   readonly gateway: string;
   readonly port: number;
   readonly udp?: boolean;

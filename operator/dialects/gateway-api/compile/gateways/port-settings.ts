@@ -71,7 +71,10 @@ export function portOfGateways(
   return null;
 }
 
-/** The first valid HTTP, HTTPS or TLS listener on the port. The Gateway's own come before those of its ListenerSets. */
+/**
+ * Returns the first valid HTTP, HTTPS or TLS listener on the port. The Gateway's own listeners come before those of its
+ * ListenerSets.
+ */
 function firstListenerOn(read: Reader, gateway: TypedObject<'Gateway'>, port: number): GatewayListener | undefined {
   const { namespace, name, spec } = gateway;
   const opensPort = (each: GatewayListener): boolean =>

@@ -106,7 +106,7 @@ export function allocatedPort(read: Reader, gateway: Origin, port: number): numb
   const service = find(read, 'Service', servicesIn, name)?.object ?? null;
   if (service === null || !isGatewayService(service)) return null;
   const { ports, type } = service.spec;
-  // A Gateway that was public serves nothing until its Service has become internal.
+  // A Gateway that now asks for cluster-internal addresses serves nothing until its Service has stopped being public.
   const { addresses = [] } = find(read, 'Gateway', gateway.namespace, gateway.name)?.object?.spec ?? {};
   if (type !== 'ClusterIP' && isClusterOnly(addresses)) return null;
   const target = ports.find((each) => each.port === port)?.targetPort;

@@ -1,9 +1,10 @@
-// Finds the listeners of ListenerSets that compete with a listener for its port or hostname. A Gateway may have thousands
-// of ListenerSets, so no listener is compared with all others. Each question is a cell that returns the first match in
-// the index of listener-sets.ts. A new ListenerSet rarely changes that result, and then no other set is compiled again.
+// Finds the listeners of ListenerSets that compete with a listener for its port or hostname. A Gateway may have
+// thousands of ListenerSets, so no listener is compared with all others. Instead, each search is a cell that returns
+// the first match in the index of listener-sets.ts. A new ListenerSet rarely changes that result, so the other sets are
+// rarely compiled again.
 //
-// A rival is a listener that can hold its place: its set is admitted and within the limit, its port is available, and its
-// protocol agrees with the listeners before it.
+// A listener only counts as a rival if its set is admitted and within the limit, its port is available, and its
+// protocol agrees with the earlier listeners on that port.
 
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
@@ -25,15 +26,21 @@ interface Search extends PortScope {
 }
 
 /**
- * The listeners of ListenerSets that come before `own` and may conflict with it. With `isApart`, a hostname of another
- * namespace is no conflict, because the tenant that holds the hostname wins regardless of age (listener-facts.ts).
+ * Returns the listeners of ListenerSets that come before `own` and may conflict with it. With `isolatesTenants`, the
+ * same hostname in another namespace is no conflict, because the tenant that holds the hostname wins regardless of age
+ * (listener-facts.ts).
  */
-export function earlierRivals(read: Reader, gateway: string, own: SetListener, isApart: boolean): GatewayListener[] {
+export function earlierRivals(
+  read: Reader,
+  gateway: string,
+  own: SetListener,
+  isolatesTenants: boolean,
+): GatewayListener[] {
   const onPort = portScope(gateway, own.listener);
   const { hostname = '' } = own.listener;
-  const namespace = isApart && hostname !== '' ? own.namespace : undefined;
+  const namespace = isolatesTenants && hostname !== '' ? own.namespace : undefined;
   const isOfOtherTenant = (other: SetListener): boolean =>
-    isApart && other.namespace !== own.namespace && other.listener.hostname !== undefined;
+    isolatesTenants && other.namespace !== own.namespace && other.listener.hostname !== undefined;
   return [read.get(firstOnPortCell, JSON.stringify(onPort)), firstRival(read, { ...onPort, hostname, namespace })]
     .filter((other) => other !== null)
     .filter((other) => other.order < own.order && !isOfOtherTenant(other))
@@ -72,7 +79,7 @@ function isWide(hostname: string): boolean {
   return hostname === '' || hostname.startsWith('*');
 }
 
-/** The order of the first listener over the limit, or null. Key: `namespace/name` of the Gateway. */
+/** The sort key of the first listener over the limit, or null if all fit. Key: `namespace/name` of the Gateway. */
 export const overLimitCell: CellKind<string | null> = {
   name: 'gateway-sets-over-limit',
   level: levels.lookups,

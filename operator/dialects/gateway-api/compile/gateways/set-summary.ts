@@ -1,5 +1,5 @@
-// What a Gateway needs to know about its ListenerSets: how many are attached, and which ports they need. The sets are
-// summed up in shards, so that a change of one set only makes the Gateway look at the other sets of its shard.
+// Summarizes the ListenerSets of a Gateway: how many are attached, and which ports they need. The sets are divided into
+// shards, so that a change of one set only requires reading the other sets of its shard.
 
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
@@ -12,7 +12,7 @@ import { streamModeOf } from './listener-rules.ts';
 export interface SetSummary {
   /** The number of ListenerSets that have a usable listener. */
   readonly attached: number;
-  /** At least the oldest listener for each use of a port (see useOf()), oldest first. */
+  /** The oldest listener of each shard for each use of a port (see useOf()), sorted by age. */
   readonly listeners: readonly ListenerState[];
 }
 
@@ -34,7 +34,10 @@ export function setSummary(read: Reader, gateway: string): SetSummary {
   };
 }
 
-/** Every listener of the admitted ListenerSets, oldest first. The caller is compiled again for each change of a set. */
+/**
+ * Returns every listener of the admitted ListenerSets, oldest first. The calling cell is recomputed whenever any set
+ * changes.
+ */
 export function allSetListeners(read: Reader, gateway: string): ListenerState[] {
   const sets = [...(read.get(gatewaySets, gateway)?.entries() ?? [])];
   return sets.flatMap(([, key]) => read.get(setStateCell, key)?.listeners ?? []);
@@ -61,7 +64,10 @@ const shardCell: CellKind<Shard> = {
   },
 };
 
-/** Equal for listeners that have the same effect on the ports, the Service and the default certificate of the Gateway. */
+/**
+ * Returns the same key for listeners that have the same effect on the ports, the Service and the default certificate of
+ * the Gateway.
+ */
 function useOf(listener: ListenerState): string {
   const { spec, served, secrets } = listener;
   const hasDefaultCertificate = served?.hostname === '' && secrets.length > 0;

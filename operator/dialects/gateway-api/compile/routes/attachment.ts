@@ -29,11 +29,14 @@ export interface ServedListener {
   /** In lower case. `*.a.io` stands for one or more labels, and `` for any host. */
   readonly hostname: string;
   /**
-   * The more specific hostnames of the Gateway's own listeners on this port, including those that are not served. With
-   * strict tenancy on a shared port, those of the listener's own Gateway or ListenerSet.
+   * The more specific hostnames of the Gateway's own listeners on this port, including listeners that are not served.
+   * With strict tenancy on a shared port, the hostnames come from the Gateway or ListenerSet that has this listener.
    */
   readonly narrower: readonly string[];
-  /** Listeners of ListenerSets have more specific hostnames too. They may be thousands, so set-rivals.ts looks them up. */
+  /**
+   * Set if listeners of ListenerSets have more specific hostnames too. There may be thousands, so set-rivals.ts looks
+   * them up on demand.
+   */
   readonly yieldsToSets?: true;
   /** Requests must pass the listener's filters before a route is chosen (gateways/listener-filters.ts). */
   readonly hasFilters?: true;

@@ -47,7 +47,10 @@ export type Backend = { readonly diagnostics: readonly Diagnostic[] } & (
       readonly pool: Fields;
       /** Fields of the filter that has the pool. They belong to this backend alone. */
       readonly proxy: Fields;
-      /** The Service with the endpoints, and then the one that the route names, which may be an ExternalName for it. */
+      /**
+       * The Service that has the endpoints, followed by the Service that the route names. They differ if the route
+       * names an ExternalName.
+       */
       readonly services: readonly ServiceReference[];
     }
   | { readonly type: 'pipeline'; readonly name: string; readonly content: PipelineContent; readonly source: Source }
@@ -65,9 +68,8 @@ export function backendOf(read: Reader, ref: BackendReference, use: BackendUse):
   const group = ref.group ?? '';
   const kind = ref.kind ?? 'Service';
   if (group === '' && kind === 'Service') return serviceBackend(read, ref, use);
-  const ours = ownGroup;
-  if (group !== ours || (kind !== 'Pipeline' && kind !== 'FunctionSpec')) {
-    const message = `kind ${JSON.stringify(kind)} of group ${JSON.stringify(group)} cannot be a backend; use a Service, or a Pipeline or FunctionSpec with \`group: ${ours}\``;
+  if (group !== ownGroup || (kind !== 'Pipeline' && kind !== 'FunctionSpec')) {
+    const message = `kind ${JSON.stringify(kind)} of group ${JSON.stringify(group)} cannot be a backend; use a Service, or a Pipeline or FunctionSpec with \`group: ${ownGroup}\``;
     return invalid(use, 'InvalidKind', diagnostic('BackendInvalid', use.route, `${use.path}.kind`, message));
   }
   const namespace = namespaceOf(ref, use);
@@ -136,7 +138,8 @@ export function streamBackend(
   };
   const declared = appProtocolOf(port);
   if (!terminates || declared === '' || declared === 'tcp') return backend;
-  // These names describe the TLS to the backend, not a protocol inside it.
+  // These values of `appProtocol` describe the TLS connection to the backend, not a protocol inside it, so they set no
+  // ALPN name.
   if (policy !== null && (tlsProtocols.has(declared) || declared === 'tls')) return backend;
   return { ...backend, alpn: http2Protocols.has(declared) ? 'h2' : (alpnNames.get(declared) ?? declared) };
 }

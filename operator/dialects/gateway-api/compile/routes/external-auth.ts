@@ -22,7 +22,9 @@ interface Place {
   readonly path: string;
 }
 
-/** Gateway API 1.7.1 forbids these in `allowedResponseHeaders`, because copying them could smuggle a request. */
+/**
+ * Gateway API 1.7.1 forbids these headers in `allowedResponseHeaders`, because copying them could smuggle a request.
+ */
 const controlHeaders =
   /^(?:content-length|transfer-encoding|te|connection|keep-alive|upgrade|trailer|http2-settings|expect|host|authority|proxy-(?:connection|authenticate|authorization))$/i;
 
@@ -53,7 +55,10 @@ export function externalAuthStep(
   return { step: { name: 'external-auth', kind: 'ForwardAuth', fields, path }, warnings };
 }
 
-/** With older CRDs such a list stays valid, as it has always been. */
+/**
+ * Refuses control headers in `allowedResponseHeaders`. With CRDs before 1.7.1 they stay allowed, so that existing
+ * routes keep working.
+ */
 export function externalAuthFault(read: Reader, { http }: ExternalAuthFilter, path: string): FilterFault | null {
   const name = http.allowedResponseHeaders.find((each) => controlHeaders.test(each));
   if (name === undefined || !hasStrictCrds(read)) return null;
@@ -80,8 +85,9 @@ function httpFields({ http }: ExternalAuthFilter, server: AuthServer): Fields {
 }
 
 /**
- * An empty `allowedResponseHeaders` copied all headers before Gateway API 1.7.1, and copies none since. A backend may
- * still trust those headers, so the client's own copies are removed.
+ * An empty `allowedResponseHeaders` copies all headers before Gateway API 1.7.1, and none from that version on. A
+ * backend may still trust the headers that the authorization server sets, so in the second case the client's headers of
+ * the same names are removed.
  */
 function unlistedHeaders(
   read: Reader,

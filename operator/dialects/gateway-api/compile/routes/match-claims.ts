@@ -82,7 +82,10 @@ export function olderRoute(
   return null;
 }
 
-/** A cell of its own, so that another Gateway or ListenerSet on the port recompiles no Ingress. Key: the port. */
+/**
+ * Whether any Gateway uses the port. This is a separate cell, so that a further Gateway or ListenerSet on the port
+ * recompiles no Ingress. Key: the port.
+ */
 const hasGatewaysCell: CellKind<boolean> = {
   name: 'port-has-gateways',
   level: levels.lookups,

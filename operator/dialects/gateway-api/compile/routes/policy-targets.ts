@@ -25,7 +25,10 @@ export function findRoute(read: Reader, target: PolicyTarget, namespace: string)
   return { controllerName, missing: missingSection(`${kind} ${namespace}/${name} has no rule`, sectionName, names) };
 }
 
-/** The targets of a backend that have policies, weakest first. Those of the listener come before them. */
+/**
+ * Returns the keys of a backend's targets that have policies, from the least to the most specific. The caller puts the
+ * keys of the Gateway and the listener in front.
+ */
 export function ruleTargets(
   read: Reader,
   route: Origin,

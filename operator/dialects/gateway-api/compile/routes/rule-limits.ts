@@ -61,9 +61,9 @@ export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): Ru
     pool['failureCodes'] = retryCodes;
     policies.push(policy);
   }
-  // An empty name keeps a BackendPolicy from adding what the rule has switched off.
+  // An empty policy name keeps a BackendPolicy from adding retries or a time limit that the rule has switched off.
   if (retry?.attempts === 0) pool['retryPolicy'] = '';
   if (request !== undefined) pool['timeLimiterPolicy'] ??= '';
-  const statesTimeout = (request ?? backendRequest) !== undefined;
-  return { pool, policies, retryCodes, defaults: statesTimeout ? ['failureCodes'] : ['failureCodes', 'timeout'] };
+  const hasOwnTimeout = (request ?? backendRequest) !== undefined;
+  return { pool, policies, retryCodes, defaults: hasOwnTimeout ? ['failureCodes'] : ['failureCodes', 'timeout'] };
 }

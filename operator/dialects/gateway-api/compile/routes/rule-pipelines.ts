@@ -19,7 +19,7 @@ export interface PipelinePlan {
   readonly policies: readonly ResiliencePolicy[];
   /** The name in logs and metrics. */
   readonly title: string;
-  /** For the step `proxy`. */
+  /** Says which BackendPolicies apply to the step `proxy`. */
   readonly scope?: BackendScope | undefined;
 }
 
@@ -40,7 +40,8 @@ export class RulePipelines {
   of(plan: PipelinePlan): Made {
     const { steps, policies, title, scope } = plan;
     const content = steps.map(({ name, fields }) => [name, fields]);
-    // The content of BackendPolicies is not part of the name, so that editing one keeps connections and breakers.
+    // The content of BackendPolicies is not part of the pipeline's name, so that editing a policy keeps open
+    // connections and the state of circuit breakers.
     const id = digest([
       content,
       policies,
@@ -96,8 +97,9 @@ export class RulePipelines {
 }
 
 /**
- * The backends of most routes differ only in their Service, so they share one parsed spec. That matters when an edit of a
- * BackendPolicy compiles thousands of routes again. Null for other steps, and for TLS settings, which may contain a key.
+ * The backends of most routes differ only in their Service, so they share one parsed spec. That saves time when an edit
+ * of a BackendPolicy recompiles thousands of routes. Returns null for steps other than `proxy`, and for TLS settings,
+ * because the cache must not keep a private key.
  */
 function sharedBackend({
   name,

@@ -30,9 +30,11 @@ export interface NginxShare {
   readonly partlyProtected: boolean;
   /** The redirect and the snippet of this Ingress also get the requests that no path matches. */
   readonly hasRoot: boolean;
-  /** This Ingress states TLS settings for the host. */
+  /** This Ingress configures TLS settings for the host. */
   readonly tls: boolean;
-  /** How to treat a load balancer that ends TLS. The class `nginx` decides if the host's oldest Ingress has that class. */
+  /**
+   * How to treat requests from a load balancer that terminates TLS. The settings come from the host's oldest Ingress.
+   */
   readonly balancer: BalancerSettings;
   readonly aliases: readonly string[];
   /** Keys of the paths of other Ingresses, if a snippet of this one may rewrite a path into them. */

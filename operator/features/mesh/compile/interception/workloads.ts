@@ -40,7 +40,10 @@ export const selectingServices = claimKind<{ readonly name: string; readonly sel
 /** The Services and Pods that have an address, oldest first. Key: the address. */
 export const addressHolders = claimKind<Origin>('mesh-address-holders');
 
-/** A new Pod may get an address before its former holder is deleted. */
+/**
+ * Returns the newest Service or Pod with the address, because a new Pod may get an address before its former holder is
+ * deleted.
+ */
 export function holderOf(read: Reader, address: string): Origin | undefined {
   return claimed(read, addressHolders, address).at(-1);
 }
@@ -140,8 +143,9 @@ function strictest(all: readonly { readonly mode: MeshTlsMode }[]): MeshTlsMode 
 }
 
 /**
- * An endpoint that a user wrote often has only an address. Only the Pods of the Service's own namespace are matched, so that
- * a Service cannot lead the mesh's mutual TLS to another tenant's Pod.
+ * Finds the Pod of an endpoint. A hand-written endpoint often has no `targetRef`, so its address is looked up. Only
+ * Pods in the Service's own namespace match, so that a Service cannot direct the mesh's mutual TLS to another tenant's
+ * Pod.
  */
 export function sidecarPodOf(
   read: Reader,

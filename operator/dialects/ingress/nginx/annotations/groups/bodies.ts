@@ -1,4 +1,5 @@
-// The size and the buffering of request bodies. nginx's buffers for responses have no equivalent, because those stream.
+// Annotations for the size and the buffering of request bodies. nginx's response buffers have no equivalent, because
+// responses are always streamed.
 
 import { type Feature, meaningless, works } from '../feature.ts';
 

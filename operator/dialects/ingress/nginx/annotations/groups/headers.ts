@@ -31,7 +31,7 @@ export const headers: Feature = {
     'ignore-invalid-headers': 'true',
     'proxy-add-original-uri-header': 'false',
     'use-forwarded-headers': 'false',
-    // Our own option. ingress-nginx always uses this port.
+    // ingress-nginx lacks this option, and always uses port 443.
     'proxy-protocol-https-port': '443',
   },
   read(keys, route) {
@@ -91,7 +91,10 @@ function readDefaults(keys: Keys, route: Route): void {
   });
 }
 
-/** Both settings only concern load balancers in `proxyProtocolFrom` or `trustedPeers`. */
+/**
+ * Reads the options for a load balancer in front of the gateway. They only apply to peers in `proxyProtocolFrom` or
+ * `trustedPeers`.
+ */
 function readBalancer(keys: Keys, route: Route): void {
   const parsePort = (text: string): number | null =>
     /^\d{1,5}$/.test(text) && Number(text) <= 65_535 ? Number(text) : null;
