@@ -8,7 +8,7 @@ export const grpcWebSchema = defineFilterSchema({
   results: [],
   role: 'adaptor',
   access: {},
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   since: '0.4.0',
 });

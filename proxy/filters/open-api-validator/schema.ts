@@ -87,7 +87,7 @@ export const openApiValidatorSchema = defineFilterSchema({
     verifiedSchemes: (before, after, parents) => allowedNames(before ?? ['*'], after ?? ['*'], parents),
   },
   guesses: { openapi: 'document', swagger: 'document' },
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   since: '0.4.0',
 });
