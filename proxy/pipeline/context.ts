@@ -1,7 +1,7 @@
-// The state that one line of execution owns: its messages by namespace, its response hooks and its position in the flow.
-// The request path creates one Context per request, and each parallel branch gets another. What they have in common is
-// in SharedState. The pipeline advances a context, and filters see it as RequestContext. All fields exist from the start
-// so that contexts keep one shape. Rarely used parts (named namespaces, hooks) are created on demand.
+// The state of one run through a flow: its messages by namespace, its response hooks and its position in the flow. The
+// request path creates one Context per request, and each parallel branch gets another. The state that these contexts
+// share is in SharedState. The pipeline advances a context, and filters see it as RequestContext. All fields exist from
+// the start so that contexts keep one shape. Rarely used parts (named namespaces, hooks) are created on demand.
 //
 // A node that completes asynchronously holds the token that defer() gave it. Only the context's current token is valid.
 // A token becomes invalid when its node ends, when it is used, or when the client disconnects.
@@ -44,7 +44,10 @@ const maxTagLength = 512;
 /** Replaced when a flow starts. */
 const noSteps: TraceStep[] = [];
 
-/** A branch starts with the initial value of each field, except as fork() says. Only join() passes anything back. */
+/**
+ * The context of a branch starts with the initial value of each field, except for the messages that fork() gives it.
+ * Only join() passes anything back to the parent context.
+ */
 export class Context extends SharedStateAccessors implements RequestContext {
   readonly shared: SharedState;
   private isBranch = false;
@@ -255,7 +258,8 @@ export class Context extends SharedStateAccessors implements RequestContext {
     }
     for (const note of branch.upstreamNotes ?? []) this.keepNote(note);
     for (const hook of branch.hooks ?? []) this.onResponse(hook);
-    // The branch's hooks ask the branch whether the request was aborted. Hooks run in reverse order, so this one is first.
+    // The branch's hooks read `aborted` from the branch's context, so the value is copied there before they run. Hooks
+    // run in reverse order, so this hook runs first.
     if (branch.hooks !== null) this.onResponse(() => void (branch.aborted = this.aborted ?? branch.aborted));
     for (const body of branch.keptBodies ?? []) (this.keptBodies ??= []).push(body);
     branch.keptBodies = null;
@@ -380,8 +384,8 @@ function allOf<T>(first: T | null, named: ReadonlyMap<string, T> | null): Readon
 }
 
 /**
- * The router is done with the first four, and only ForwardAuth's own request has the last. A new field is a type error
- * until it is copied or listed here.
+ * The fields of a request that a branch gets. The first four exceptions are only read before the flow starts, and only
+ * ForwardAuth's own request has `sendsProxyCredentials`. A new field is a type error until it is copied or listed here.
  */
 type CopiedField = Exclude<
   keyof PipelineRequest,

@@ -47,11 +47,14 @@ export interface PipelineResponse extends ResponseHead {
   isPlaceholder?: true;
 }
 
-/** What an error page may know of a request. The request may have had no route, so there is no context. */
+/**
+ * The parts of a request that an error page may use. A page gets no RequestContext, because the request may have had no
+ * route.
+ */
 export interface FailedRequest {
   readonly method: string;
   readonly authority: string;
-  /** As the client sent it. The query is left out, because it may hold secrets. */
+  /** The path as the client sent it. The query is left out, because it may hold secrets. */
   readonly path: string;
   readonly headers: HeaderList;
   readonly requestId: string;
@@ -136,11 +139,12 @@ export interface RequestContext {
   /** The ID in the access log and in upstream requests; `` if requests have no IDs. */
   readonly requestId: string;
   /**
-   * Path and query as the client sent them, before the route or filters changed `request.target`. A filter that takes a
-   * secret out of the request takes it out of this target too. Nothing else may be removed: the firewall inspects it.
+   * Path and query as the client sent them, before the route or filters changed `request.target`. A filter that removes
+   * a secret from the request also removes it here. Nothing else may be removed, because the firewall inspects this
+   * target.
    */
   sentTarget: string;
-  /** `sentTarget` for logs and traces. A filter removes from it whatever may be a secret. */
+  /** The copy of `sentTarget` for logs and traces. Filters remove anything from it that may be a secret. */
   loggedTarget: string;
   /** The authority as the client sent it, regardless of later changes to `request.authority`. */
   readonly sentAuthority: string;
@@ -282,8 +286,9 @@ export interface FilterInstance<R extends string = string> extends HasStates {
   /** For a filter that `decorates`, if handle() does more than that. */
   decorate?(ctx: RequestContext): string;
   /**
-   * Asked about each final response of 400 and above on the routes of its pipeline, whether or not the flow has reached the
-   * filter. Returns false to leave the response to other filters. Otherwise it calls `done` once the response is ready.
+   * Called for each final response with status 400 or above on the routes of the filter's pipeline, even if the flow
+   * has not reached the filter. Returns false to leave the response to other filters. Otherwise the filter calls `done`
+   * once the response is ready.
    */
   renderError?(request: FailedRequest, response: PipelineResponse, done: () => void): boolean;
   /** Takes over state from the instance with the same name and kind in the previous version. */
@@ -299,7 +304,7 @@ export interface FilterInstance<R extends string = string> extends HasStates {
   readonly connects?: true;
   /** Replaces the default of `clientMaxBodySize` for routes to its pipeline. */
   readonly maxBodySize?: number;
-  /** It caches responses, and needs `ctx.originalRequest`. */
+  /** The filter caches responses, and needs `ctx.originalRequest`. */
   readonly caches?: boolean;
   /** It `answers` CORS preflights or `edits` their response. No other filter runs if OPTIONS has no route. */
   readonly preflights?: 'answers' | 'edits';

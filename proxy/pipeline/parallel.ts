@@ -27,7 +27,10 @@ export interface ParallelParts {
   /** 0 = no limit. */
   readonly timeoutMs: number;
   readonly timer: FilterScope['timer'];
-  /** The request may succeed although a branch fails, so the statistics of its route do not show the failure. */
+  /**
+   * Records failed branches as live states. A request may succeed although a branch fails, so the statistics of its
+   * route would not show the failure.
+   */
   readonly failures: RecentStates;
 }
 
@@ -121,7 +124,10 @@ class ParallelRun implements AbortListener {
   }
 }
 
-/** Why a branch has failed through no fault of the client; `` if it has not. The text has nothing from the request. */
+/**
+ * Describes why a branch has failed through no fault of the client, or returns `` if there is no such failure. The text
+ * never quotes the request.
+ */
 function serverFailureOf({ aborted, failure, response }: Context): string {
   const error = aborted ?? failure;
   if (error !== null && error.status >= 500) return `it ended with ${error.code}`;
@@ -138,7 +144,7 @@ function hasServed({ node, steps, response }: Context, flow: PipelineInstance): 
   const { answers = [], identifies = false } = flow.nodes[node]?.schema ?? {};
   if (!answers.includes(steps.at(-1)?.result ?? '')) return false;
   if (response === null) return !identifies;
-  // Users' code may also refuse with a redirect to a login page.
+  // A filter that can authenticate, such as a user's own code, may also refuse with a redirect to a login page.
   return (
     !refusingStatuses.has(response.status) &&
     !(identifies && response.headers.has('location') && response.status >= 300)

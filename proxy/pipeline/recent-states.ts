@@ -8,7 +8,9 @@ export class RecentStates {
   private readonly kind: string;
   private readonly keepMs: number;
   private readonly now: () => number;
-  /** The last event of each subject and state. Both must come from the configuration, so that the map stays small. */
+  /**
+   * The last event for each pair of subject and state. Neither may come from a request, so that the map stays small.
+   */
   private last: Map<string, Event & { readonly at: number }> | null = null;
 
   /** A state lasts for `keepMs` after its last event. */

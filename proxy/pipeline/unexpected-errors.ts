@@ -1,5 +1,5 @@
-// Logs exceptions that a request survives, such as a TypeError in a filter. The client only gets a status, and the access
-// log only the message, so this is the one place where the stack appears.
+// Logs exceptions that do not end the thread, such as a TypeError in a filter. The client only gets a status, and the
+// access log only gets the message, so this log line is the only place where the stack appears.
 
 import { rootCause } from '#proxy/common/primitives/errors.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -18,7 +18,7 @@ export function logUnexpectedErrorsTo(log: Pick<Log, 'error'>): void {
 /** Ignores the errors that code throws on purpose to refuse a request. */
 export function reportUnexpected(thrown: unknown, fields: LogFields = {}): void {
   if (thrown instanceof ProxyError || thrown instanceof EffortError || thrown instanceof PathError) return;
-  // The Custom filter wraps the error of a user's module, whose own frames say more.
+  // The Custom filter wraps the errors of a user's module, and the stack of the original error is the useful one.
   const stack = framesOf(rootCause(thrown));
   if (destination?.throttle.admits(stack) !== true) return;
   const err = thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : String(thrown);

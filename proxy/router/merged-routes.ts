@@ -55,7 +55,7 @@ export class MergedRoutes<T> {
         }
       }
     }
-    // The copy has no spare capacity.
+    // slice() drops the spare capacity that push() has reserved, which saves memory.
     this.placed.set(owner.name, placed.slice());
   }
 

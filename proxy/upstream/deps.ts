@@ -19,7 +19,7 @@ import type { Ejection } from './health/outliers.ts';
 
 /** How the upstreams of a sidecar differ from those of the gateway. */
 export interface SidecarUpstreams {
-  /** Replaces the limits for the servers of a gateway. */
+  /** Replaces the HTTP/2 limits that the gateway uses for upstream servers. */
   readonly http2?: Http2Limits | undefined;
   readonly isAlive?: IsAlive | undefined;
   /** Returns null for an upstream whose clients share their connections. */
@@ -35,7 +35,9 @@ export interface UpstreamDeps extends Clock, SidecarUpstreams {
   readonly mesh?: MeshClient | undefined;
   /** Limits the idle connections of all upstreams together. */
   readonly idle?: IdleConnections;
-  /** Without it, request bodies stream even if a pool has `bufferRequests`. */
+  /**
+   * The disk space for buffered request bodies. Without it, bodies are streamed even if a pool has `bufferRequests`.
+   */
   readonly bodySpace?: BodySpace;
   /** Idle timeout of response bodies; 0 or absent disables it. */
   readonly bodyIdleMs?: number;

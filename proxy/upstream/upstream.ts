@@ -14,7 +14,9 @@ export interface UpstreamRequest extends RequestHead {
   body: Body | null;
   /** Present when the request asks for an upgrade. The upstream starts it on a 101 response. */
   tunnel: Body | null;
-  /** The request only asks a question, whatever its method. If its connection dies, it is sent again like a GET. */
+  /**
+   * The request has no side effects, whatever its method. If its connection dies, the request is sent again like a GET.
+   */
   readonly isSafe?: true;
   /** A gRPC call's deadline on the now() clock; the origin receives the remaining time. Absent = none. */
   deadline?: number | undefined;
@@ -29,7 +31,7 @@ export interface RelayedClient {
   readonly port: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** The address of the connection itself, whatever forwarding headers say. */
+  /** The address of the TCP peer or of its PROXY header, regardless of forwarding headers. */
   readonly peerAddress?: string;
 }
 

@@ -141,7 +141,10 @@ export function specificity(segment: string): number {
   return parts.length === 1 ? Number.MAX_SAFE_INTEGER : parts.filter((_, at) => at % 2 === 0).join('').length;
 }
 
-/** The specificity of each segment of a template. The parameter `multiSegment` ranks below an ordinary one. */
+/**
+ * The specificity of each segment of a template. The segment with the parameter `multiSegment` ranks below an ordinary
+ * parameter.
+ */
 export function ranksOf(template: string, multiSegment: string | undefined): number[] {
   return template
     .split('/')

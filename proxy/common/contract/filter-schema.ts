@@ -52,7 +52,10 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly spec: S;
   /** The only legal `jumpIf` keys besides ``. */
   readonly results: readonly R[];
-  /** Results for an intended response. They end a flow, but they fail a branch only if the response is a refusal. */
+  /**
+   * The results with which the filter responds on purpose. Such a result ends a flow, but it only fails a parallel
+   * branch if the response is a refusal.
+   */
   readonly answers?: readonly string[];
   /**
    * What it does in a flow, for warnings about filters without effect. A `guard` passes or refuses requests, an `adaptor`
@@ -66,7 +69,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
    * (`reached`), or `always`.
    */
   readonly decorates?: 'reached' | 'always';
-  /** Its instances have `renderError`, which needs no place in the flow. */
+  /** The filter implements `renderError`, and so has an effect even if the flow never reaches it. */
   readonly rendersErrors?: true;
   /** For a filter with a role: whether it may change the method or the path of a request. */
   readonly changesPath?: (spec: z.infer<S>) => boolean;
@@ -119,8 +122,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   /** Findings that the field types cannot express. Without a code it is InvalidField. */
   readonly check?: (spec: z.infer<S>) => [path: string, message: string, code?: 'InvalidPool' | 'SuspiciousValue'][];
   /**
-   * What is only checked when a proxy creates the filter, such as `that the module loads`; `` if nothing is. `validate`
-   * names it beside its verdict.
+   * Describes what can only be checked when a proxy creates the filter, such as `that the module loads`. Returns `` if
+   * there is no such check. `easegress validate` prints the text beside its verdict.
    */
   readonly checkedOnLoad?: (spec: Readonly<Record<string, unknown>>) => string;
   /** Namespaces of the flow whose requests or responses it reads. A warning names those that the flow lacks. */

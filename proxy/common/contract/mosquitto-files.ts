@@ -6,7 +6,7 @@ import { isTopicFilter } from '#proxy/common/primitives/mqtt-topics.ts';
 
 export interface LineFault {
   readonly line: number;
-  /** Continues "line N …", and ends with a remedy. */
+  /** The text continues a sentence that begins with "line N", and ends with a remedy. */
   readonly text: string;
 }
 
@@ -19,7 +19,7 @@ export type PasswordHash = { readonly salt: string; readonly hash: string } & (
 
 export interface PasswordFile {
   readonly users: ReadonlyMap<string, PasswordHash>;
-  /** These lines admit nobody. The other lines apply, as in mosquitto. */
+  /** The lines that define no usable user. The other lines still apply, as in mosquitto. */
   readonly skipped: readonly LineFault[];
 }
 
@@ -31,21 +31,32 @@ export interface TopicRule {
 }
 
 export interface AclFile {
-  /** By user name. The rules before the first `user` line are for clients without a name. */
+  /**
+   * The rules of each user. Rules before the first `user` line have the key `undefined`, and apply to anonymous
+   * clients.
+   */
   readonly users: ReadonlyMap<string | undefined, readonly TopicRule[]>;
-  /** For all clients. In a filter, `%u` stands for the user name and `%c` for the client id. */
+  /**
+   * The rules that apply to all clients. In a topic filter, `%u` stands for the user name and `%c` for the client id.
+   */
   readonly patterns: readonly TopicRule[];
   /** A file with faults must not be used, because a misspelt line may have been meant to deny access. */
   readonly faults: readonly LineFault[];
 }
 
-/** Far above mosquitto's defaults. Higher costs would keep every other client of the proxy waiting for its own check. */
+/**
+ * These limits are far above mosquitto's defaults. A proxy checks one password at a time, so a more expensive hash
+ * would delay the logins of all other clients.
+ */
 export const maxHashCosts = { iterations: 1_000_000, memoryKiB: 128 * 1024, passes: 10, parallelism: 16 } as const;
 
 const base64 = '[A-Za-z\\d+/]+={0,2}';
 const saltedSha512 = new RegExp(`^\\$(?:6|7\\$([1-9]\\d*))\\$(${base64})\\$([A-Za-z\\d+/]{86}==)$`);
 const argon2id = new RegExp(`^\\$argon2id\\$v=19\\$m=(\\d+),t=([1-9]\\d*),p=([1-9]\\d*)\\$(${base64})\\$(${base64})$`);
-/** Base64 characters for the 8 bytes that Argon2 needs as a salt. A shorter hash would be too easy to hit. */
+/**
+ * Argon2 needs a salt of 8 bytes, which take 11 characters in base64. The same minimum applies to the hash, because a
+ * wrong password would match a shorter hash too easily.
+ */
 const minArgon2Length = 11;
 const accesses: readonly TopicAccess[] = ['read', 'write', 'readwrite', 'deny'];
 

@@ -1,5 +1,5 @@
-// Reads and writes single fields of a protobuf message, for callers that need too few of them to justify a library.
-// Each function that reads throws if the message is malformed.
+// Reads and writes single fields of a protobuf message, for callers that need too few fields to justify a library. The
+// reading functions throw if the message is malformed.
 
 const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
@@ -20,7 +20,7 @@ export function encodeField(number: number, ...parts: readonly (Buffer | string)
   return Buffer.concat([Buffer.from([...varintOf(number * 8 + wireType.bytes), ...varintOf(length)]), ...values]);
 }
 
-/** A field of the type `int64` or `uint32`. */
+/** Encodes a field of the type `int64` or `uint32`. */
 export function encodeNumber(number: number, value: number): Buffer {
   return Buffer.from([...varintOf(number * 8 + wireType.varint), ...varintOf(value)]);
 }

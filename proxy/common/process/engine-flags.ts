@@ -12,8 +12,9 @@ export function keepRequestsYoung(): void {
 }
 
 /**
- * Node defines these globals by getters, so that it can load them on demand. Each use then costs over 200 instructions,
- * and a request reads the clock eleven times. Each thread has its own globals.
+ * Replaces the getters of `performance` and `Buffer` with plain values. Node defines these globals as getters in order
+ * to load them on demand. Each use then costs over 200 instructions, and a request reads the clock eleven times. Every
+ * thread must call this function, because each thread has its own globals.
  */
 export function resolveLazyGlobals(): void {
   for (const name of ['performance', 'Buffer'] as const)

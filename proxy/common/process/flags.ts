@@ -128,7 +128,10 @@ export function settingsOf<S extends z.ZodObject>(
 
 const optionalForms = new WeakMap<object, RegExp>();
 
-/** A setting that is `true` without a value. `form` distinguishes its value from a positional argument that follows it. */
+/**
+ * Defines a setting that is `true` if its flag has no value. The next argument only counts as the value if it matches
+ * `form`, and is positional otherwise.
+ */
 export function optionalValue(form: RegExp, text: z.ZodString) {
   const marker = z.string();
   optionalForms.set(marker, form);

@@ -1,4 +1,4 @@
-// Settings whose value is a list that is separated by commas.
+// Schemas for settings whose value is a comma-separated list.
 
 import { z } from 'zod';
 import { areNetworks } from '#proxy/common/primitives/net/ip.ts';

@@ -42,8 +42,8 @@ export function createLogger(options: LoggerOptions): Log {
 }
 
 /**
- * A line gets the field `stack` if its caller passes frames in that field, or if `err` is a bug. All threads log through
- * this logger, so the throttle holds for the whole process.
+ * Adds the field `stack` to a log line if the caller passes frames in that field, or if `err` is a bug. All threads log
+ * through the main thread's logger, so the throttle applies to the whole process.
  */
 function withSourceStack(fields: LogFields, throttle: StackThrottle): LogFields {
   const { stack, ...others } = fields;
@@ -58,7 +58,10 @@ export function linePrinter(format: 'json' | 'text', log: Log, outlet: Destinati
     : (line) => log.info({ line }, 'objects have changed');
 }
 
-/** `07:48:00 info  message key=value`, from pino's line so that redaction is the same. A stack follows on lines of its own. */
+/**
+ * Formats a line as `07:48:00 info  message key=value`, followed by any stack frames. The input is pino's JSON line, so
+ * that both formats redact the same fields.
+ */
 function formatTextLine(line: string): string {
   const { time, level, msg, stack, ...fields } = JSON.parse(line) as Record<string, unknown>;
   const frames = Array.isArray(stack) ? stack.map((frame) => `    at ${escapeControls(String(frame))}\n`) : [];

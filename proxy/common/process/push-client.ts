@@ -62,7 +62,7 @@ export class PushStream<T> {
     options.signal?.addEventListener('abort', this.stop);
   }
 
-  /** This end of the connection; empty while there is none. */
+  /** The local IP address of the connection, or `` while there is no connection. */
   get localAddress(): string {
     const { session } = this.client;
     return session.destroyed ? '' : (session.socket.localAddress ?? '');

@@ -6,7 +6,7 @@ import { SourceMap, type SourceMapPayload, type SourceOrigin } from 'node:module
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Replaces places in the bundle by places in the source. Other frames stay as they are. */
+/** Replaces positions in the bundle with positions in the source files. Other frames stay unchanged. */
 export function sourceFrames(frames: readonly string[], bundle = path.dirname(import.meta.dirname)): string[] {
   const maps = new Map<string, SourceMap | null>();
   const translate = (place: string, url: string, line: string, column: string): string => {
@@ -21,7 +21,7 @@ function readMap(url: string, bundle: string): SourceMap | null {
   try {
     const file = fileURLToPath(url);
     if (!file.startsWith(bundle + path.sep)) return null;
-    // The build wrote this file.
+    // The cast is safe, because our own build wrote the map.
     return new SourceMap(JSON.parse(readFileSync(`${file}.map`, 'utf8')) as SourceMapPayload);
   } catch {
     // A library or a user's module has no map.

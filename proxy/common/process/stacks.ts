@@ -1,16 +1,26 @@
-// The stacks of unexpected errors: which errors are bugs, their frames, and how often a stack is logged.
+// Helpers for logging unexpected errors: they recognise bugs, extract stack frames, and limit how often a stack is
+// logged.
 
 const maxFrames = 20;
 const repeatAfterMs = 60_000;
-/** A bug has one place, so only code that generates functions could exceed this. */
+/**
+ * The throttle remembers this many source positions. Each bug has one position, so only generated code could exceed the
+ * limit.
+ */
 const maxPlaces = 1_000;
 
-/** Whether the error is of a type that only a mistake in code causes. Node's own errors of these types have a code. */
+/**
+ * Whether the error has a type that only a programming mistake causes. Node also throws these types for bad input, but
+ * its errors have a `code`.
+ */
 export function isBug(error: unknown): error is Error {
   return [TypeError, ReferenceError, RangeError].some((type) => error instanceof type) && !('code' in Object(error));
 }
 
-/** The lines of the stack that name a place. The message is left out, because a client's text in it could imitate such lines. */
+/**
+ * Returns the frames of the error's stack. The message is skipped, because it may contain client input that imitates a
+ * frame.
+ */
 export function framesOf(thrown: unknown): string[] {
   if (!(thrown instanceof Error) || typeof thrown.stack !== 'string') return [];
   const { stack, message } = thrown;
@@ -18,7 +28,9 @@ export function framesOf(thrown: unknown): string[] {
   return [...stack.slice(end).matchAll(/^ {4}at (.+)$/gm)].slice(0, maxFrames).map(([, frame = '']) => frame);
 }
 
-/** Admits the stack of each place once a minute, because a bug on the request path repeats with every request. */
+/**
+ * Lets each source position log its stack once a minute, because a bug on the request path repeats with every request.
+ */
 export class StackThrottle {
   private readonly loggedAt = new Map<string, number>();
   private readonly now: () => number;

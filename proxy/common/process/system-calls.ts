@@ -12,8 +12,8 @@ export interface SystemCalls {
   /** setsockopt(2) with an integer. Returns false if it fails, or if the socket is closed. */
   writeSocketOption(socket: Socket | UdpSocket, level: number, option: number, value: number): boolean;
   /**
-   * socket(2) for TCP, with integer options that must be set before it is bound. Returns the descriptor. Throws an error
-   * with the `code` of a failed call.
+   * Creates a TCP socket with socket(2), and sets integer options that must be set before bind(2). Returns the
+   * descriptor. If a call fails, throws an error with the `code` of that failure.
    */
   openTcpSocket(version: 4 | 6, options: readonly (readonly [level: number, option: number, value: number])[]): number;
   /** One sendmsg(2), for which the kernel splits `data` into datagrams of `segment` bytes. Returns false if none was sent. */

@@ -80,7 +80,10 @@ export function trimAfter(size: number, trim: () => void = trimHeap, expectsWork
 
 let smallChangesSize = 0;
 
-/** Many small changes leave as much freed memory behind as a large one. Returning it to the system needs no pause. */
+/**
+ * Many small changes leave as much freed memory behind as one large change. That memory is returned to the system at
+ * once, because doing so needs no garbage collection.
+ */
 function releaseAfterMany(size: number): void {
   smallChangesSize += size;
   if (smallChangesSize < large) return;

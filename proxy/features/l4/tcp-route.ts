@@ -13,7 +13,10 @@ import type { AwaitedCalls, AwaitingCall, Withdrawal } from '#proxy/upstream/hea
 import { isUnanswered } from '#proxy/upstream/health/silent.ts';
 import { type Endpoint, maxAttempts, nameOf, Session } from './session.ts';
 
-/** By the TLS settings of a backend, which live as long as their owner. */
+/**
+ * Caches one context for the TLS settings of each backend. An entry lives as long as the owner unit that has those
+ * settings.
+ */
 const secureContexts = new WeakMap<object, SecureContext>();
 
 export class TcpRoute implements StreamRoute, AwaitingCall {
@@ -117,7 +120,7 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
     });
   }
 
-  /** Null if the backend gets the decrypted bytes. */
+  /** The TLS settings for the connection to the backend. Null if the gateway does not encrypt that connection. */
   private tlsTarget(): TlsTarget | ProxyError | null {
     const { tls } = this.session;
     if (tls === undefined) return null;

@@ -45,7 +45,7 @@ export interface BrokerSettings {
   readonly brokerMode: boolean;
   /** The claim that replaces the user name of a client whose password is a JSON Web Token. */
   readonly usernameClaim: string | undefined;
-  /** The common name of a client's certificate replaces its user name, and it needs no password. */
+  /** The common name of a client's certificate replaces its user name, and such a client needs no password. */
   readonly usernameFromCertificate: boolean;
   /** If set, a client with a user name needs that user's password, and one without a name needs `anonymous`. */
   readonly passwords: PasswordFile['users'] | undefined;
@@ -163,8 +163,8 @@ export type CloseReason =
 /** A packet that the broker refused or a connection that it closed. The client's strings may be long. */
 export interface Incident {
   /**
-   * `close` is a connection that the broker ended. `systemTopic` is a granted subscription
-   * that gets nothing. The others are refused packets.
+   * `close` is a connection that the broker ended. `systemTopic` is a subscription to `$SYS`, which is granted but gets
+   * no messages. The other kinds are refused packets.
    */
   readonly kind: 'connect' | 'publish' | 'subscribe' | 'close' | 'systemTopic';
   /** One of a closed set, as in the counters. */

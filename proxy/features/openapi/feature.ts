@@ -12,7 +12,7 @@ import type { ProxyFeature } from '#proxy/runtime/feature.ts';
 
 type Totals = Omit<FilterProblems, 'groups'> & { readonly groups: LRUCache<string, ProblemGroup> };
 
-/** An answer to the operator may have 512 KiB, and a character up to three bytes. */
+/** In characters. A response to the operator may have 512 KiB, and a character takes up to three bytes. */
 const maxAnswerLength = 150_000;
 
 export const openApi: ProxyFeature = {

@@ -1,5 +1,6 @@
-// Groups the firewall's hits by filter, rule, variable and kind of path. A group is logged at its first hit, and then at most
-// once a minute. Clients choose paths and names, so each filter also has a limit on its groups and on its lines.
+// Groups the firewall's hits by filter, rule, variable and path pattern. A group is logged at its first hit, and then
+// at most once a minute. Clients choose paths and variable names, so each filter also has limits on its groups and its
+// log lines.
 
 import { crc32 } from 'node:zlib';
 import { LRUCache } from 'lru-cache';
@@ -25,7 +26,7 @@ interface Group extends Omit<ReportedHit, 'value'>, Pick<HitReport, 'filter' | '
   loggedAt: number;
 }
 
-/** An answer to the operator may have 512 KiB. */
+/** In characters. A response to the operator may have 512 KiB. */
 const maxAnswerLength = 300_000;
 
 export class HitTable {

@@ -78,7 +78,7 @@ export class EnginePool implements AsyncDisposable {
     while (!this.isClosed) {
       const idle = [...this.threads].find(({ job }) => job === null);
       if (idle === undefined && this.threads.size >= this.options.threads) return;
-      // Of several threads, one always stays free of large requests.
+      // If there are several threads, one of them never takes a large request, so that small requests need not wait.
       const withLarge = [...this.threads].filter(({ job }) => job !== null && isLarge(job)).length;
       const job = this.queue.take({ onlySmall: withLarge >= Math.max(1, this.options.threads - 1) });
       if (job === undefined) return;

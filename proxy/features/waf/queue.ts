@@ -86,7 +86,10 @@ export class FirewallJobQueue {
 
 const sizes = new WeakMap<Job, boolean>();
 
-/** Each value passes through all rules, so a short body with many values costs as much as a long text. */
+/**
+ * Whether a request is expensive to inspect. Each value passes through all rules, so a short body with many values
+ * costs as much as a long text.
+ */
 export function isLarge(job: Job): boolean {
   return getOrInsert(sizes, job, () => {
     const { request = new Uint8Array() } = job;

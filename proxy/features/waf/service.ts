@@ -19,7 +19,10 @@ export class FirewallService {
     memoMethod: (name) => new BroadcastChannel(name).unref(),
     dispose: (channel) => channel.close(),
   });
-  /** By filter. "No rule has matched" means nothing without the number of requests that the rules have seen. */
+  /**
+   * The number of inspected and skipped requests of each filter. Without these counts, a report that no rule has
+   * matched would say nothing.
+   */
   private readonly inspections = new LRUCache<string, Inspections & { readonly tenant: string }>({
     max: wafLimits.filtersWithHits,
   });

@@ -1,4 +1,5 @@
-// ConsumerAuth: identifies the Consumer of a request, applies its Plan, and gives the server its name.
+// ConsumerAuth: identifies the Consumer of a request, applies the Consumer's Plan, and sends the Consumer's name to the
+// server.
 
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -71,8 +72,8 @@ class ConsumerAuth implements FilterInstance<Result> {
   }
 
   /**
-   * Also removes the keys of Consumers from the request, unless `forwardKey` is set. Other values stay, such as a
-   * user's token for the server.
+   * Finds the Consumer of a request, and removes its key from the request unless `forwardKey` is set. Values that are
+   * not keys of Consumers stay, such as a user's token for the server.
    */
   private identify(ctx: RequestContext, request: PipelineRequest): Consumer | ConsumerRefusal {
     // An outer filter of the same namespace may already have removed the key.

@@ -1,5 +1,6 @@
-// ErrorPages: replaces the body of error responses. It does nothing in the flow. The request path asks it about the final
-// response, so that it also sees the refusals of earlier filters and the gateway's own errors.
+// ErrorPages: replaces the body of error responses. The filter does nothing in the flow. Instead, the request path
+// calls renderError() with the final response, so that pages also cover the refusals of earlier filters and the
+// gateway's own errors.
 
 import { mediaTypeOf } from '#proxy/common/primitives/media-type.ts';
 import { replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
@@ -64,7 +65,10 @@ function matches({ ranges, from }: Page, { status, upstream }: PipelineResponse)
   return ranges.some(([first, last]) => first <= status && status <= last);
 }
 
-/** The page whose type the client lists first, or else the first page. Clients list the types that they prefer first. */
+/**
+ * Returns the page whose type comes first in `Accept`, or else the first page. Quality values are ignored, because
+ * clients list their preferred types first.
+ */
 function preferred(pages: readonly Page[], { headers }: FailedRequest): Page | undefined {
   for (const accepted of pages.length < 2 ? [] : (headers.get('accept') ?? '').split(',', maxAcceptedTypes)) {
     const page = pages.find(({ contentType }) => mediaTypeOf(contentType) === mediaTypeOf(accepted));
@@ -80,12 +84,12 @@ function setPage(response: PipelineResponse, { data, contentType }: RenderedPage
   const { headers } = response;
   const range = headers.get('content-range') ?? '';
   replaceResponseBody(response, data);
-  // RFC 9110 15.5.17: it tells the client the length of the resource.
+  // In a 416 response, Content-Range gives the client the length of the resource (RFC 9110 15.5.17).
   if (response.status === 416 && range !== '') headers.set('Content-Range', range);
   for (const name of ['content-disposition', 'content-language', 'content-location']) headers.delete(name);
   dropUpstreamSecurityPolicies(response);
   headers.set('Content-Type', contentType);
-  // A browser must not take a plain page with text of the request for HTML.
+  // A plain-text page can contain text from the request, so a browser must not guess that the page is HTML.
   headers.set('X-Content-Type-Options', 'nosniff');
 }
 

@@ -1,5 +1,5 @@
 // Fetches an error page from a Service. The request has the headers that ingress-nginx sends to its default backend, so
-// that such a backend works unchanged. It has no cookies, credentials, query or body of the client.
+// that such a backend works unchanged. The client's cookies, credentials, query and body are not sent.
 
 import type { FailedRequest, FilterScope } from '#proxy/pipeline/filter.ts';
 import { readWhole } from '#proxy/protocols/exchange/body.ts';
@@ -26,7 +26,7 @@ export class PageService {
     this.warn = scope.trouble(upstream.name, 'cannot fetch an error page');
   }
 
-  /** Calls `done` once, possibly before this returns, and with null if the Service has failed. */
+  /** Calls `done` once, possibly before this method returns. The page is null if the Service has failed. */
   fetch(request: FailedRequest, status: number, done: (page: RenderedPage | null) => void): void {
     let call: UpstreamCall | null = null;
     let isDone = false;
@@ -40,7 +40,7 @@ export class PageService {
       this.warn(outcome);
       done(null);
     };
-    // Unlike the timeout of a pool, this one includes the body.
+    // The timeout of a pool ends with the response head, so this timer is needed to cover the body too.
     const stopTimer = this.scope.timer(pageTimeoutMs, () =>
       finish(new ProxyError('UpstreamTimeout', `no page within ${pageTimeoutMs} ms`)),
     );

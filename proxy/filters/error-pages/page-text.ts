@@ -20,7 +20,7 @@ const placeholder = new RegExp(`\\$\\{(${[...placeholders.keys()].join('|')})\\}
 
 /** Longer values are cut, so that a client cannot multiply the size of its request. */
 const maxValueLength = 1024;
-/** The most bytes that escaping makes of a character of a request, as in `\u0022`. */
+/** Escaping turns one character of a request into at most this many bytes, as in `\u0022`. */
 const maxEscapedBytes = 6;
 
 /** `bytes` may be in any encoding that keeps ASCII as it is. */
@@ -29,7 +29,7 @@ export function compilePageText(bytes: Buffer, contentType: string): PageText {
   const parts = bytes.toString('latin1').split(placeholder);
   if (parts.length === 1) return () => bytes;
   const escape = escapeFor(contentType);
-  // A page with hundreds of placeholders gets shorter values, so that together they stay within the size of a page.
+  // A page with hundreds of placeholders gets shorter values, so that all values together stay within `maxPageBytes`.
   const count = (parts.length - 1) / 2;
   const valueLength = Math.min(maxValueLength, Math.floor(maxPageBytes / maxEscapedBytes / count));
   const pieces = parts.map((part, index): PageText => {
@@ -47,7 +47,10 @@ export function compilePageText(bytes: Buffer, contentType: string): PageText {
   return (request, status) => Buffer.concat(pieces.map((piece) => piece(request, status)));
 }
 
-/** Character references are safe in text, in attributes without quotes, and in the strings of scripts. */
+/**
+ * Chooses the escaping for a type of page. HTML and unknown types get character references, which are safe in text, in
+ * unquoted attributes, and in the strings of scripts.
+ */
 function escapeFor(contentType: string): (value: string) => string {
   if (/^text\/plain\b/i.test(contentType)) return (value) => value;
   if (/^[^;]*\bjson\b/i.test(contentType))

@@ -10,7 +10,7 @@ import { poolSchema, serviceRefSchema } from '#proxy/toolkit/pools/pool-schema.t
 
 export const maxPageBytes = 1_048_576;
 
-/** A slow Service must not pile up requests that have already failed. */
+/** This timeout and the limit below keep failed requests from piling up in front of a slow Service. */
 export const pageTimeoutMs = 5000;
 export const maxPageRequests = 256;
 

@@ -78,8 +78,8 @@ export class Site {
     this.precompressed = wordsOf(spec.precompressed).map((name) => codings[name] as FileCoding);
     this.tries = tryFiles.filter((entry) => !entry.startsWith('='));
     this.appPage = this.tries.find((entry, at) => at > 0 && !entry.includes('{path}') && isPage(entry));
-    const fields = tryFiles.map(responseOf).find((response) => response !== null);
-    this.lastly = fields === undefined ? notFound : { ...fields, reason: 'none of `tryFiles` exists' };
+    const fallback = tryFiles.map(responseOf).find((response) => response !== null);
+    this.lastly = fallback === undefined ? notFound : { ...fallback, reason: 'none of `tryFiles` exists' };
     const { match, replacement } = rewriteOf(rewrite);
     this.rewrite = rewrite === '' ? null : { match: compile(match), replacement };
     this.hidden = new HiddenFiles(hidden);

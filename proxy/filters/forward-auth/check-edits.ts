@@ -1,4 +1,5 @@
-// Makes the changes with which a server of Envoy's external authorization protocol admits a request.
+// Applies the header and query changes that a server of Envoy's external authorization protocol asks for when it admits
+// a request.
 
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
@@ -7,7 +8,10 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { forParameter, unescapeBytes } from '#proxy/toolkit/variables/bytes.ts';
 import type { Admission, HeaderEdit } from './check-response.ts';
 
-/** Other spellings of a name, such as `X_User`, are removed too, because some backends read them as the same name. */
+/**
+ * Other spellings of an edited header, such as `X_User` for `X-User`, are removed, because some backends read them as
+ * the same name.
+ */
 export function editRequest(ctx: RequestContext, request: PipelineRequest, admission: Admission): void {
   const { requestHeaders, removedHeaders, parameters, removedParameters } = admission;
   const { headers } = request;
@@ -40,7 +44,10 @@ export function editHeader(headers: HeaderList, { name, value, action }: HeaderE
     headers.set(name, value);
 }
 
-/** Many servers read only the first of several fields with one name. */
+/**
+ * Adds a value to a header and joins all its values in one field, because many servers read only the first field of a
+ * name.
+ */
 export function addValue(headers: HeaderList, name: string, value: string): void {
   const lower = name.toLowerCase();
   const separator = lower === 'cookie' ? '; ' : ', ';
@@ -61,7 +68,7 @@ function withoutParameters(target: string, names: readonly string[]): string {
   return kept.length === 0 ? rawPathOf(target) : `${rawPathOf(target)}?${kept.join('&')}`;
 }
 
-/** Like normalName(), but names in other alphabets stay distinct. */
+/** Like normalName(), but keeps non-ASCII bytes, so that parameter names in other alphabets stay distinct. */
 function spellingOf(name: string): string {
   return name.trim().replaceAll(/[^\x80-\xff]+/g, normalName);
 }

@@ -15,7 +15,7 @@ import type { Variables } from '#proxy/toolkit/variables/variables.ts';
 import { type BuildRequest, configuredHeaders, depthHeader, depthOf } from './auth-request.ts';
 import { type ForwardAuthSpec, timeoutOf } from './schema.ts';
 
-/** Envoy's header that says whether the body was truncated. A client must not be able to claim that. */
+/** With this header, Envoy says whether it has truncated the body. A client must not be able to set the header. */
 const partialBodyHeader = 'x-envoy-auth-partial-body';
 
 const escapedCertificate = compileText('$ssl_client_escaped_cert');
@@ -102,7 +102,8 @@ function httpFields(variables: Variables, headers: ReadonlyMap<string, string>, 
     textField(10, `HTTP/${request.version ?? '1.1'}`),
   ];
   if (body === null) return fields;
-  // `body` is always set, or one invalid byte would hide a request from a policy that reads only that field.
+  // The text field `body` (11) is set even for invalid UTF-8. Otherwise one invalid byte would hide a request from a
+  // policy that reads only that field, and not `raw_body` (12).
   const text = asUtf8(body);
   fields.push(encodeField(11, text));
   if (text !== body || isGrpc(request.headers)) fields.push(encodeField(12, body));
@@ -120,7 +121,7 @@ function identity(variables: Variables): Buffer[] {
   return [encodeField(4, principalOf(tls.certificate)), encodeField(5, escapedCertificate(variables))];
 }
 
-/** As in Envoy: the first URI, else the first DNS name, else the subject. */
+/** Chooses the principal as Envoy does: the certificate's first URI, else its first DNS name, else its subject. */
 function principalOf({ alternativeNames, subject }: PeerCertificate): string {
   // Node escapes the commas within a name, so they cannot be mistaken for separators.
   const names = alternativeNames.split(', ');

@@ -28,18 +28,18 @@ export interface Admission {
 
 export type CheckVerdict = Admission | { readonly kind: 'denied'; readonly head: ResponseHead; readonly body: Buffer };
 
-/** By their number in `HeaderAppendAction`. */
+/** The index of each action is its number in Envoy's enum `HeaderAppendAction`. */
 const actions = ['append', 'addIfAbsent', 'set', 'setIfPresent'] as const;
 
-/** Setting a header takes longer with each one that is there, so their number is limited. */
+/** The number of edits in one list is limited, because each edit scans all headers that the message already has. */
 export const maxCheckEdits = 1000;
 
-/** Throws with the reason unless the response has a valid verdict. */
+/** Returns the server's verdict. Throws an error with the reason if the response has no valid verdict. */
 export function readCheckResponse(head: ResponseHead, data: Buffer, trailers: HeaderList | null): CheckVerdict {
   const message = messageOf(head, data, trailers);
   const code = numberField(Buffer.concat(bytesFields(message, 1)), 1);
   if (bytesFields(message, 5).length > 0) throw new Error(`it reports an error with the code ${code}`);
-  // Envoy only looks at the code. Here a server that contradicts itself admits nothing.
+  // Envoy only looks at the code. This filter also denies a request if the code is OK but `denied_response` is present.
   const isDenied = code !== 0 || bytesFields(message, 2).length > 0;
   return isDenied ? denial(lastField(message, 2)) : admission(lastField(message, 3));
 }
@@ -62,7 +62,7 @@ function denial(response: Buffer): CheckVerdict {
   const edits = headerEdits(response, 2, 'append');
   const headers = HeaderList.of(...edits.map(({ name, value }) => [name, value] as const));
   const body = lastField(response, 3);
-  // As in Envoy. Otherwise a browser could guess that text with parts of the request is HTML.
+  // Envoy sets the same default. Without a type, a browser could take a body that quotes the request for HTML.
   if (body.length > 0 && !headers.has('content-type')) headers.append('Content-Type', 'text/plain');
   return { kind: 'denied', head: { status: code >= 200 && code <= 599 ? code : 403, reason: '', headers }, body };
 }
@@ -80,7 +80,10 @@ function admission(response: Buffer): Admission {
   };
 }
 
-/** Reads a list of `HeaderValueOption`. Action 0 cannot be told from an absent action, and means `byDefault`. */
+/**
+ * Reads a list of `HeaderValueOption`. In protobuf, action 0 looks the same as an absent action, so both mean
+ * `byDefault`.
+ */
 function headerEdits(message: Buffer, number: number, byDefault: HeaderEdit['action']): HeaderEdit[] {
   return repeated(message, number).flatMap((option): HeaderEdit[] => {
     const header = lastField(option, 1);

@@ -1,5 +1,5 @@
-// ForwardAuth: checks each request with an authentication server. Only a 2xx response admits it or, with `grpc`,
-// the code OK. Without `forwardBody`, the request body is not read meanwhile.
+// ForwardAuth: checks each request with an authentication server. A request is only admitted by a 2xx response or, with
+// `protocol: grpc`, by the code OK. Without `forwardBody`, the request body is not read during the check.
 
 import { asError } from '#proxy/common/primitives/errors.ts';
 import { textOf } from '#proxy/common/primitives/mapping.ts';
@@ -57,7 +57,7 @@ class ForwardAuth implements FilterInstance<Result> {
   private readonly cache: VerdictCache | null;
   private readonly afterRewrites: boolean;
   private readonly usesGrpc: boolean;
-  /** 0 = the body is not forwarded. */
+  /** The maximum size in bytes of a body that is sent to the server. 0 means that no body is sent. */
   private readonly maxForwardedBody: number;
   private readonly timeout: number;
   private readonly failureStatus: number;
@@ -150,7 +150,8 @@ class ForwardAuth implements FilterInstance<Result> {
     });
     const resultOf = (head: ResponseHead, body: Body | null): Result => {
       if (outcomes.isRelayed(head.status)) return outcomes.apply(variables, head, body);
-      // A forwarded body is not needed again, so the connection can be kept.
+      // The request is passed without its body. That body is buffered and not needed again, so the connection can be
+      // kept.
       discardAnswer({ endpoint: '', cancel }, { ...request, body: null }, body);
       if (!outcomes.isVerdict(head.status))
         return this.fail(ctx, `the authentication server responds with ${head.status}`);
@@ -240,7 +241,7 @@ class ForwardAuth implements FilterInstance<Result> {
     return 'denied';
   }
 
-  /** Drops the advice to raise a limit, which names a field that only the Proxy filter has. */
+  /** Removes the error's advice to raise a limit, because that advice names a field that only the Proxy filter has. */
   private failCall(ctx: RequestContext, { message }: ProxyError): Result {
     return this.fail(ctx, `the request to the authentication server failed: ${message.replace(/; raise .*/, '')}`);
   }

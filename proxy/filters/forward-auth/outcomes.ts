@@ -41,7 +41,9 @@ export class Outcomes {
     return admits || status === 401 || status === 403 || this.isRelayed(status);
   }
 
-  /** The client gets such a response with its headers and body. A gRPC server may refuse with any status. */
+  /**
+   * Whether the client gets the server's response with its headers and body. A gRPC server may refuse with any status.
+   */
   isRelayed(status: number): boolean {
     const isRefusal = this.spec.protocol === 'grpc' || (status >= 300 && status < 500);
     return this.spec.relayRefusals && isRefusal && (status !== 401 || this.signIn === null);
@@ -55,7 +57,7 @@ export class Outcomes {
     return this.admit(variables, head.headers);
   }
 
-  /** For `grpc`, where the server itself says what to change. */
+  /** Admits a request with `protocol: grpc`, where the server's response lists the changes to make. */
   applyAdmission(variables: Variables, admission: Admission): '' {
     const { ctx, request } = variables;
     const { requestHeaders, responseHeaders } = admission;

@@ -135,7 +135,7 @@ export const forwardAuthSchema = defineFilterSchema({
   check: (fields) => [...checkMtls(fields.mtls), ...conflictsIn(fields)],
 });
 
-/** In milliseconds. */
+/** The timeout for a call to the server, in milliseconds. */
 export function timeoutOf({ timeout }: ForwardAuthSpec): number {
   return durationMs(timeout) || 10_000;
 }

@@ -53,7 +53,10 @@ export class VerdictCache {
     return digest([this.salt, session, variables.authority, spelling, method, target, this.credentialsIn(headers)]);
   }
 
-  /** A key that names a cookie has picked the session from cookies that change all the time, so the others are left out. */
+  /**
+   * The credentials that become part of a cache key. If the configured key names a cookie, the Cookie header is left
+   * out: that cookie already identifies the session, and other cookies change all the time.
+   */
   private credentialsIn({ names, values }: HeaderList): string[] {
     const found = names.flatMap((name, at) => {
       const lower = name.toLowerCase();

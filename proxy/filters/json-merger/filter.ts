@@ -33,7 +33,10 @@ interface Received {
   readonly data: Buffer;
 }
 
-/** The outcome of reading one branch's response. Null stands for a success without a body, which adds nothing. */
+/**
+ * The outcome of reading one branch's response. Null stands for a successful response without a body, which adds
+ * nothing to the merged result.
+ */
 type Reading = Received | Failure | null;
 
 const late = new ProxyError('UpstreamTimeout', 'the body took too long');

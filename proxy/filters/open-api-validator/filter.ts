@@ -80,7 +80,8 @@ class OpenApiValidator implements FilterInstance<Result> {
     if ('status' in match) {
       this.problems?.countRequest();
       this.problems?.addUnknown(request, match, verifiedSchemes !== undefined);
-      // The server might take an unknown path for a closed operation.
+      // With `verifiedSchemes`, an unknown path is refused even in `mode: log`, because the server might route it to a
+      // protected operation.
       return verifiedSchemes === undefined ? this.conclude(ctx, match) : this.refuse(ctx, match);
     }
     if (announced !== undefined) return '';

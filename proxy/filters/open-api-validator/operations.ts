@@ -26,7 +26,7 @@ export interface Match {
   /** The parameters of the path, and their values with escapes. */
   readonly names: readonly string[];
   readonly values: readonly string[];
-  /** The ranksOf() of the template. */
+  /** The specificity of each segment of the template, as ranksOf() computes it. */
   readonly ranks: readonly number[];
 }
 
@@ -35,7 +35,7 @@ interface MultiSegmentTemplate {
   /** A tree with only this template. */
   readonly root: Node;
   readonly method: string;
-  /** The number of segments, and the position of the one with the parameter. */
+  /** `length` is the number of segments in the template, and `at` is the index of the segment with the parameter. */
   readonly length: number;
   readonly at: number;
   readonly fits: (match: Match) => boolean;
@@ -64,7 +64,10 @@ export class Operations {
     sortTemplates(this.root);
   }
 
-  /** The matches, the best one first, and the other methods that the path has. `path` has its escapes. */
+  /**
+   * Returns the matching operations, best first, and the other methods that the path has. `path` is still
+   * percent-encoded.
+   */
   find(method: string, path: string, budget: Search['budget']): { matches: Match[]; allowed: string[] } {
     const segments = path.split('/');
     const allowed: string[] = [];

@@ -90,7 +90,8 @@ class Parameter {
     const members =
       this.isSpread && (style === 'deepObject' || this.mayBe('object')) ? this.spreadMembers(sent, all) : [];
     if (texts.length + members.length === 0) {
-      // An object without members leaves no trace in the query. Spring describes its optional filters in this way.
+      // A required object without members adds nothing to the query, so it may be absent. Spring describes its optional
+      // filters as such objects.
       const mayBeEmpty =
         required && style === 'form' && this.isSpread && this.mayBe('object') && this.validation.accepts(schema, {});
       return required && !mayBeEmpty ? fault('is required') : [];

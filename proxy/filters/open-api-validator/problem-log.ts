@@ -33,7 +33,9 @@ export class ProblemLog {
     this.schedule();
   }
 
-  /** For a request that has an operation. A problem in several items of a list counts once. */
+  /**
+   * Records the problems of a request that has an operation. The same problem in several items of a list counts once.
+   */
   addInvalid(operation: string, { status, detail, errors }: Problem): void {
     const places = errors?.map((error) => [placeOf(error).replaceAll(/\/\d+(?=\/|$)/g, '/*'), error.detail] as const);
     for (const [place, fault] of new Map(places ?? [['request', detail]]))
@@ -60,7 +62,7 @@ export class ProblemLog {
   private schedule(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    // The thread's timer also fires after the filter was replaced.
+    // The thread's timer still fires after the filter is replaced, so the last counts are not lost.
     const { deps } = this.thread;
     deps.timer(reportMs, () => {
       const { checked, isCut, owner } = this;

@@ -1,8 +1,8 @@
-// Decides which operation a path stands for, or that it passes as one of `passPaths`. A path is refused if a server
+// Finds the operation for a path, or lets the path pass because it is in `passPaths`. A path is refused if a server
 // could take it for another operation, because the checks of that operation would be bypassed.
 //
-// `passPaths` and parameters with slashes accept paths that the document does not spell out. Such a path must also stay
-// clear of other operations on servers that ignore letter case or a final slash, as Express and ASP.NET do.
+// `passPaths` and parameters with slashes accept paths that the document does not spell out. Such a path must not match
+// another operation even on servers that ignore letter case or a trailing slash, as Express and ASP.NET do.
 
 import { decodeConfigured } from '#proxy/common/primitives/paths/decoded-path.ts';
 import type { OperationRules } from '#proxy/common/contract/api-rules.ts';
@@ -20,7 +20,7 @@ export class Routing {
   private readonly rules: readonly OperationRules[];
   private readonly operations: Operations;
   private readonly passPaths: readonly string[];
-  /** The operations with their paths in looseForm(). Few documents need them. */
+  /** The operations with their paths in looseForm(). They are built on first use, because few documents need them. */
   private loose: Operations | undefined;
 
   constructor(rules: readonly OperationRules[], passPaths: readonly string[]) {
@@ -29,7 +29,7 @@ export class Routing {
     this.passPaths = passPaths.map(decodeConfigured);
   }
 
-  /** Null if the path passes without an operation. `path` has its escapes. */
+  /** Returns null if the path passes without an operation. `path` is still percent-encoded. */
   find(method: string, path: string, validation: Validation): Match | Problem | null {
     const { matches, allowed } = this.operations.find(method, path, validation);
     const [match] = matches;
@@ -42,7 +42,8 @@ export class Routing {
     const isMultiSegment = operation.multiSegment !== undefined;
     if (matches.length === 1 && !isMultiSegment && !isAmbiguous(path)) return match;
     if (hasParentSegment(path) || hasRival(match, matches)) return unclear;
-    // A value may have an escaped slash, unless a server that decodes it first would reach another operation.
+    // A parameter may contain an escaped slash, unless a server that decodes the path before routing would reach
+    // another operation.
     const isClear = readingsOf(path).every((reading) => {
       const exact = isAmbiguous(path) ? this.operations.find(method, encoded(reading), validation).matches : matches;
       if ((exact[0] ?? match).operation !== operation || hasRival(match, exact)) return false;
@@ -63,13 +64,16 @@ export class Routing {
   }
 
   private findLoosely(method: string, reading: string, validation: Validation): ReturnType<Operations['find']> {
-    // Of two operations with the same loose path, the first counts, so the protected ones come first.
+    // If two operations have the same loose path, the first one wins, so protected operations are sorted to the front.
     this.loose ??= new Operations(this.rules.toSorted((a, b) => b.security.length - a.security.length).map(loosened));
     return this.loose.find(method, encoded(looseForm(reading)), validation);
   }
 }
 
-/** Whether a less specific match ends more specifically, as `/{path}/acl` does beside `/files/{path}`. Servers choose either. */
+/**
+ * Whether another match has other security requirements and a more specific last segment than the best match, as
+ * `/{path}/acl` has compared with `/files/{path}`. Servers differ in which of the two they choose.
+ */
 function hasRival(best: Match, matches: readonly Match[]): boolean {
   return matches.some(
     (other) => needsOtherLogin(other, best) && Number(other.ranks.at(-1)) > Math.max(0, Number(best.ranks.at(-1))),

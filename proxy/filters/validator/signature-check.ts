@@ -130,13 +130,13 @@ function claimedInQuery({ target }: PipelineRequest, literal: SignerLiteral): Cl
   });
 }
 
-interface Configured extends Pick<Claimed, 'signature' | 'time' | 'expires' | 'target'> {
+interface SentSignature extends Pick<Claimed, 'signature' | 'time' | 'expires' | 'target'> {
   /** Key and scope, with a slash between them. */
   readonly credential: string;
   readonly names: string;
 }
 
-function claim({ credential, names, ...rest }: Configured): Claimed | null {
+function claim({ credential, names, ...rest }: SentSignature): Claimed | null {
   const slash = credential.indexOf('/');
   if (slash < 1 || names === '' || rest.signature === '') return null;
   return {

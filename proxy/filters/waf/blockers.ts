@@ -26,7 +26,7 @@ export async function createBlocker({ ipBlocker, geoIPBlocker }: WafSpec, scope:
 /** The European Union writes these two countries differently from ISO 3166, and many lists follow it. */
 const isoCodes: Readonly<Record<string, string>> = { UK: 'GB', EL: 'GR' };
 
-/** 2000::/3. Other IPv6 addresses are local, and have no country in any database. */
+/** Matches 2000::/3, the public IPv6 addresses. Other IPv6 addresses are local, and have no country in any database. */
 const publicIpv6 = /^[23][\da-f]{3}:/i;
 
 async function countryBlocker(spec: NonNullable<WafSpec['geoIPBlocker']>, scope: Scope): Promise<Blocker> {

@@ -10,10 +10,14 @@ import { memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 export type CountryDatabase = Reader<object>;
 
 const maxDatabaseBytes = 256 * 1024 * 1024;
-/** How many networks are searched for a country. In a database of countries, one of the first few has one. */
+/**
+ * hasCountries() gives up after this many networks. In a database of countries, one of the first few networks has a
+ * country.
+ */
 const maxNetworksSearched = 10_000;
 
-// The filters of a thread share a database for as long as one of them holds it. Key: the file and its time of change.
+// The filters of a thread share a database for as long as one of them holds it. The key is the file's path and its
+// ctime.
 const loading = new Map<string, Promise<CountryDatabase>>();
 const loaded = new Map<string, WeakRef<CountryDatabase>>();
 const unloaded = new FinalizationRegistry<string>((key) => {
@@ -43,7 +47,9 @@ export function countryOf(database: CountryDatabase, address: string): string {
   return codeIn(database.get(address));
 }
 
-/** MaxMind and DB-IP nest the code. IPinfo and others have it at the top of the record. */
+/**
+ * MaxMind and DB-IP put the country code in a nested object. IPinfo and others put it at the top level of the record.
+ */
 function codeIn(record: unknown): string {
   const country = memberOf(record, 'country');
   const code = textOf(
@@ -55,7 +61,7 @@ function codeIn(record: unknown): string {
   return code.length === 2 ? code.toUpperCase() : '';
 }
 
-/** Looks at the records themselves, because the name of an edition is free text. */
+/** Searches the records for a country code. The name of the database's edition is free text, and so proves nothing. */
 function hasCountries(database: CountryDatabase): boolean {
   const bits = database.metadata.ipVersion === 6 ? 128 : 32;
   let address = 0n;

@@ -13,7 +13,8 @@ const networks = (description: string) => list(cidrField('Address or network.'),
 const country = text('ISO code.', 2).refine((value) => /^[A-Za-z]{2}$/.test(value), {
   error: 'a code of two letters, such as `DE`',
 });
-// A code that no database uses would refuse nobody. In an allow list it is harmless.
+// Denied countries must exist, because a mistyped code would refuse nobody. In an allow list, such a code admits
+// nobody, which is safe.
 const deniedCountry = country.refine((code) => !/^[A-Za-z]{2}$/.test(code) || isRegion(code.toUpperCase()), {
   error: 'the ISO 3166 code of a country, such as `JP` for Japan',
 });

@@ -54,7 +54,10 @@ interface RequestSummary {
 }
 
 const empty = Buffer.alloc(0);
-/** An uninspected request stays visible for as long as the statistics of requests do. */
+/**
+ * The firewall's state stays degraded this long after a request could not be inspected. Request statistics cover the
+ * same time.
+ */
 const uninspectedMs = 15 * 60_000;
 const verdicts = channel(verdictChannel);
 
@@ -79,7 +82,7 @@ class Firewall implements FilterInstance<Result> {
   private readonly job: Job;
   private readonly warn: (error: unknown) => void;
   private readonly uninspected: RecentStates;
-  /** Why the engine leaves out some rules. Only detection runs with such rules. */
+  /** The reasons why the engine skips some rules. Only a firewall that does not block runs with such rules. */
   private ruleFaults: readonly string[];
 
   constructor(spec: WafSpec, scope: FilterScope, { rules, blocker }: { rules: RuleSet; blocker: Blocker }) {

@@ -44,7 +44,10 @@ export function refusalWithoutRule(status: number, variable: string, message: st
   };
 }
 
-/** A request only passes once all of its hits are excluded, and one text can match dozens of rules. */
+/**
+ * The limit is high, because one value can match dozens of rules, and the user must see all hits in order to exclude
+ * them.
+ */
 const maxReportedHits = 64;
 
 /**

@@ -136,10 +136,11 @@ export class BudgetTable {
     unlock(this.words, lockWord);
   }
 
-  /** Takes the unsent use of up to `max` budgets. The next call continues after them. */
+  /** Takes the unreported use of up to `max` budgets. The next call continues with the budgets that follow. */
   takeUnsent(max: number): BudgetEntries {
     const entries: BudgetEntries = {};
-    // Some room always stays for the others, or many urgent budgets could keep them from being counted.
+    // Urgent budgets get at most 80% of a report. Otherwise many of them could keep all other budgets from being
+    // reported.
     const urgent = this.nextMarked(mark.urgent, Math.floor(0.8 * max));
     for (const index of new Set([...urgent, ...this.nextMarked(mark.changed, max - urgent.length)])) {
       const row = rowAt(index);
@@ -153,7 +154,10 @@ export class BudgetTable {
     return entries;
   }
 
-  /** Call it before a new leader sends its totals. Rows of budgets that it does not list may then be reused. */
+  /**
+   * Must be called before a new leader sends its totals. Rows of budgets that the new leader does not list may then be
+   * reused.
+   */
   forgetListed(): void {
     this.cells[head.isFull] = 0;
     this.add(head.term, 1);

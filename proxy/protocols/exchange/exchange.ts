@@ -41,7 +41,10 @@ export interface RequestHead {
   destination?: string;
   /** For the router: the request has passed the listener filters of this owner, so only that listener's routes match. */
   listenerFilters?: string | undefined;
-  /** Proxy-Authorization is sent on, which is only right for a server that authenticates on behalf of the gateway. */
+  /**
+   * Proxy-Authorization is forwarded instead of removed. This is only right for a server that authenticates on behalf
+   * of the gateway.
+   */
   readonly sendsProxyCredentials?: true;
   /** A sidecar has received the request for its own application, which learns the caller from headers. */
   isForApplication?: true;

@@ -35,7 +35,10 @@ export class HeaderList {
    * shortens the arrays or writes into them by index.
    */
   checked = 0;
-  /** Private to the language, so that the list can still be copied to another thread. */
+  /**
+   * This is a `#` field, which structured cloning skips, so that a list with a watcher can still be copied to another
+   * thread.
+   */
   #watcher: HeaderWatcher | null = null;
   #received: ReceivedField | null = null;
 
@@ -50,7 +53,10 @@ export class HeaderList {
     return list;
   }
 
-  /** Lets a sender copy unchanged fields (field-lines.ts). Changes of the list need not update it. */
+  /**
+   * The first field as it was received, from which a sender can copy unchanged lines (http/field-lines.ts). Code that
+   * changes the list need not update the received fields.
+   */
   get received(): ReceivedField | null {
     return this.#received;
   }
@@ -102,7 +108,10 @@ export class HeaderList {
     if (this.#watcher !== null) this.#watcher(this, name);
   }
 
-  /** For a field that is derived from others and must follow their changes. Clones keep the watcher. */
+  /**
+   * Sets the function to call when a field is set or appended, so that a derived field can follow the change. Clones
+   * keep the watcher.
+   */
   watch(watcher: HeaderWatcher | null): void {
     this.#watcher = watcher;
   }

@@ -1,5 +1,6 @@
-// The token of a persistent session: `backend-server-end`. It holds all the state, so every proxy finds the same endpoint. It
-// is not a credential: a client can change it, but only to reach another endpoint of the same rule.
+// The token of a persistent session has the form `backend-server-endsAt`. The token holds all the state, so every proxy
+// finds the same endpoint. It is not a credential: a client can change it, but only to reach another endpoint of the
+// same rule.
 //
 // A cookie or header holds one token per backend, joined by dots, newest first. Rules of one host that have the same session
 // name share the cookie, and would otherwise end each other's sessions.
@@ -11,7 +12,7 @@ export interface SessionToken {
   readonly backend: string;
   /** A digest of the endpoint's address. */
   readonly server: string;
-  /** Seconds since 1970; 0 = never. */
+  /** When the session ends, in seconds since 1970. 0 means never. */
   readonly endsAt: number;
 }
 

@@ -17,7 +17,7 @@ export class BodyPace {
   /** Bytes that the client has sent beyond the minimum rate. */
   private credit: number;
 
-  /** `bytes`: size of the received body so far. */
+  /** `bytes` is the size of the body that has been received so far. */
   constructor(now: number, bytes: number) {
     this.since = now;
     this.from = bytes;

@@ -9,7 +9,7 @@ import { fieldName } from './field-names.ts';
 
 export class FieldLines {
   private text: string;
-  /** The first received field that was neither added nor passed over. */
+  /** The first received field that has been neither added nor skipped. */
   private next: ReceivedField | null;
   /** The range of `head` that was added, but is not yet in `text`. */
   private head = '';
@@ -30,7 +30,7 @@ export class FieldLines {
 
   /** The caller must have validated the field. */
   add(name: FieldName, value: string): void {
-    // A header list keeps its order, so received fields that are passed over were removed.
+    // A header list keeps its order, so any received field that is skipped here has been removed from the list.
     let field = this.next;
     while (field !== null && field.name !== name) field = field.next;
     this.next = field === null ? null : field.next;

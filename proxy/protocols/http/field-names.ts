@@ -1,7 +1,7 @@
-// The field names that a thread has seen, so that the parser and the renderers of HTTP/1.1 examine each spelling once.
-// Messages repeat the same few dozen names. Their strings are interned, so V8 compares them by address, and they do not
-// keep the text of a head in memory. Peers choose the names, so the table is bounded. A name that is not in the table
-// is only slower.
+// Caches the field names that a thread has seen, so that the parser and the renderers of HTTP/1.1 examine each spelling
+// once. Messages repeat the same few dozen names. The cached strings are interned, so V8 compares them by address, and
+// they do not keep the text of a head in memory. Peers choose the names, so the cache is bounded. A name that is not
+// cached still works, but is slower.
 
 import { interned, TextCache } from '#proxy/common/primitives/text/text-cache.ts';
 import type { FieldName } from '#proxy/protocols/exchange/headers.ts';
@@ -17,7 +17,10 @@ const maxLength = 64;
 const slotBits = 10;
 
 const known = new TextCache(maxNames, encodeName);
-/** The parser's index, by a hash of a few bytes. The cache would first need a new string, and then its hash. */
+/**
+ * The parser's index of names, by a hash of a few of their bytes. A lookup in `known` would first have to create a
+ * string and hash it.
+ */
 const slots: (KnownName | undefined)[] = Array.from({ length: 1 << slotBits }, () => undefined);
 
 /** `text` need not be a valid name. */
@@ -26,8 +29,8 @@ export function fieldName(text: string): FieldName {
 }
 
 /**
- * The name from `start` to `end` in a complete head. The bytes are only read during the call. At least three of them
- * follow any name: the colon and a line break.
+ * Returns the field name from `start` to `end` in a complete head, and keeps no reference to `bytes`. Reading up to
+ * three bytes beyond the name is safe, because a colon and a line break follow every name.
  */
 export function readFieldName(bytes: DataView, start: number, end: number): FieldName {
   const length = end - start;
@@ -53,7 +56,7 @@ function knownName(text: string): KnownName | undefined {
   return text.length > maxLength ? undefined : known.get(text);
 }
 
-/** Only the parser uses the words, and its names are ASCII. */
+/** Latin-1 is enough for `words`, because only the parser uses them, and it accepts only ASCII names. */
 function encodeName(text: string): KnownName {
   const { length } = text;
   const padded = Buffer.from(`${text}\0\0\0`, 'latin1');

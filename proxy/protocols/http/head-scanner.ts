@@ -39,7 +39,9 @@ const firstSpan = 4;
 
 /** Shared positions for heads in a single chunk, the usual case. They are consumed before the next head is scanned. */
 let sharedSpans = new Int32Array(firstSpan + 4 * 128);
-/** The names of the last complete section. They too are consumed before the next head is scanned. */
+/**
+ * The field names of the last complete section. Like `sharedSpans`, they are consumed before the next head is scanned.
+ */
 let sharedNames: readonly FieldName[] = [];
 /** Initial capacity for the fields of a split section. */
 const usualFields = 32;
@@ -124,7 +126,10 @@ export class HeadScanner {
     return this.text.slice(this.spans[at + 2] as number, this.spans[at + 3] as number);
   }
 
-  /** Null if the field's line has other white space than one space after the colon. Only for heads. */
+  /**
+   * Describes a field's line so that a sender can copy it. Returns null unless exactly one space follows the colon.
+   * Must not be used for trailers.
+   */
   receivedField(index: number, value: string): ReceivedField | null {
     const { spans, text } = this;
     const at = firstSpan + 4 * index;
@@ -221,7 +226,7 @@ export class HeadScanner {
     return result;
   }
 
-  /** The states of the field lines. The section's bytes so far are those of `view` from `base` to `end`. */
+  /** Scans the field lines. The bytes of the section that have arrived so far are in `view`, from `base` to `end`. */
   private scanFields(view: DataView, base: number, end: number): Scan {
     let spans = this.spans;
     let i = base + this.pos;
@@ -229,7 +234,7 @@ export class HeadScanner {
     let span = firstSpan + 4 * this.fields;
     const lastSpan = firstSpan + 4 * this.limits.maxFields;
     let room = Math.min(spans.length, lastSpan);
-    // Each turn reads one field line. The first turn starts in the state in which the last chunk ended.
+    // Each iteration reads one field line. The first iteration starts in the state in which the last chunk ended.
     while (i < end && current !== state.endLf) {
       if (current === state.lineStart) {
         const byte = view.getUint8(i);

@@ -9,7 +9,7 @@ import { validToken, validValue } from './chars.ts';
 import { FieldLines } from './field-lines.ts';
 import { saysUpgrade } from './fields.ts';
 
-/** Without their line breaks. */
+/** The status line for each status code, without its line break. */
 const statusLines: string[] = [];
 const reasons: string[] = [];
 for (let status = 100; status < 600; status++) {

@@ -41,7 +41,7 @@ export class ChunkReader {
   offset = 0;
   size = 0;
   failText = '';
-  /** What was tolerated in a response; `` if its chunks are valid. */
+  /** Describes the syntax error that was tolerated in a response, or is `` if all chunks were valid. */
   flaw = '';
   private readonly isTolerant: boolean;
   private state: number = state.size;
@@ -155,7 +155,10 @@ export class ChunkReader {
     return isInToken || current === state.quotedEnd || current === state.space;
   }
 
-  /** For LF or white space after the size or an extension. The new state reads the same byte again. */
+  /**
+   * Whether `byte` is a bare LF or white space that a response may have after a chunk size or an extension. If so,
+   * switches to a state that reads the same byte again.
+   */
   private toleratesInLine(byte: number): boolean {
     if (!this.isTolerant || (byte !== LF && byte !== SP && byte !== HTAB)) return false;
     this.flaw = byte === LF ? bareLf : 'white space after a chunk size';

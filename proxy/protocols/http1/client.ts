@@ -339,7 +339,7 @@ export class ClientConnection implements WriteOwner {
     exchange.endBody(trailers);
   }
 
-  /** Once is enough, because a malformed response is the last one of its connection. */
+  /** Reports at most once per connection, because a malformed response is the last response on its connection. */
   private reportFlaw(exchange: ClientExchange): void {
     if (!this.isFlawReported) exchange.observer.repaired?.(this.parser.flaw);
     this.isFlawReported = true;

@@ -8,7 +8,10 @@ import { validToken, validValue } from '#proxy/protocols/http/chars.ts';
 import { isSpace } from '#proxy/protocols/http/fields.ts';
 
 const framingFields = /^(content-length|transfer-encoding)$/;
-/** Without one of these, a client or a cache could treat the response less carefully than the server has asked. */
+/**
+ * If one of these fields were dropped, a client or a cache could treat the response less carefully than the server has
+ * asked.
+ */
 const protectingFields =
   /^(content-(security-policy|type|disposition|encoding)|strict-transport-security|x-(frame|content-type)-options|cross-origin-\w+-policy|(permissions|referrer)-policy|clear-site-data|(cdn-)?cache-control|surrogate-control|pragma|expires|vary)$/;
 
@@ -24,7 +27,10 @@ export class MalformedSection {
   isComplete = false;
   /** The server does not speak HTTP/1, so there is no point in waiting for an empty line. */
   isOtherProtocol = false;
-  /** The last characters, in which the empty line may have started. Trailers may consist of the empty line alone. */
+  /**
+   * The last two characters, in which the empty line may have started. The initial LF lets trailers consist of the
+   * empty line alone.
+   */
   private tail = '\n';
 
   constructor(isHead: boolean) {
@@ -81,7 +87,8 @@ function repairFields(lines: readonly string[]): string[] | null {
     } else if (isFolded || name !== written) {
       return null;
     } else if (meant === 'content-length') {
-      // Equal lengths become one (RFC 9110 8.6). The strict reader refuses different ones.
+      // Repeated equal lengths are merged (RFC 9110 8.6). Different lengths stay, so that the strict parser refuses the
+      // response.
       for (const length of value.split(',')) lengths.add(withoutSpace(length));
     } else if (value.toLowerCase() !== 'identity') {
       fields.push(`${name}: ${value}`);
@@ -89,7 +96,8 @@ function repairFields(lines: readonly string[]): string[] | null {
       return null;
     }
   }
-  // Shared caches do not store a response that sets a cookie, and must not start to because the cookie is left out.
+  // Shared caches do not store a response that sets a cookie. Dropping an invalid cookie must not make the response
+  // cacheable.
   if (hasLostCookie) fields.push('Cache-Control: private');
   return [...fields, ...Array.from(lengths, (length) => `Content-Length: ${length}`)];
 }
@@ -101,7 +109,8 @@ function unfolded(lines: readonly string[]): { line: string; isFolded: boolean }
     const last = joined.at(-1);
     const rest = withoutSpace(line);
     const meant = rest.slice(0, Math.max(0, rest.indexOf(':'))).toLowerCase();
-    // An indented field of these kinds stays a line of its own, which is invalid, so that the response is refused.
+    // An indented framing or protecting field is not joined to the previous line. It stays an invalid line, so that the
+    // response is refused.
     const isField = framingFields.test(meant) || protectingFields.test(meant);
     if (last === undefined || !isSpace(line.charCodeAt(0)) || isField) {
       joined.push({ line, isFolded: false });
@@ -113,7 +122,7 @@ function unfolded(lines: readonly string[]): { line: string; isFolded: boolean }
   return joined;
 }
 
-/** trim() would also remove control characters and the byte 0xA0. */
+/** Removes only spaces and tabs from both ends. trim() would also remove control characters and the byte 0xA0. */
 function withoutSpace(text: string): string {
   return withoutTrailingSpace(text).replace(/^[ \t]+/, '');
 }

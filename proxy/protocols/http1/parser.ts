@@ -88,7 +88,10 @@ export class MessageParser {
   /** Status for the client (requests only), and a text for the log. */
   failStatus = 0;
   failText = '';
-  /** Responses: the first thing that had to be repaired on this connection, which must not be used again; else ``. */
+  /**
+   * For responses: describes the first syntax error that was repaired on this connection, or is ``. A connection with
+   * such an error must not be reused.
+   */
   flaw = '';
 
   /** Where to continue in the last input chunk. */

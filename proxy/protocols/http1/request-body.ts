@@ -23,7 +23,7 @@ export class RequestBody implements Body {
   private readonly source: BodySource;
   private sink: BodySink | null = null;
   private paused = false;
-  /** Paused by stopping the socket, so that no data has to be held. */
+  /** The body was paused by stopping reads from the socket, so that the connection need not hold any data. */
   private stopped = false;
   private failure: ProxyError | null = null;
 
@@ -44,7 +44,7 @@ export class RequestBody implements Body {
     return this.sink !== null && !this.paused && !this.closed;
   }
 
-  /** Chunks may be delivered from the shared read buffer. */
+  /** Whether the sink is ready and copies each chunk, so that chunks may be delivered from the shared read buffer. */
   get isCopied(): boolean {
     return this.wanted && this.sink?.copiesChunks === true;
   }

@@ -74,7 +74,10 @@ export class RequestReader {
     this.run(data, 0);
   }
 
-  /** For data that the next read overwrites. Most reads are a single head, which is parsed without a copy. So is a body whose receiver makes its own copy. */
+  /**
+   * Takes data that the next read overwrites. Most reads are a single head, which is parsed without a copy. A body
+   * needs no copy either if its receiver makes one.
+   */
   receiveShared(data: Buffer): void {
     const { owner } = this;
     const needsNoCopy = this.parser.idle || owner.copiesBody === true;

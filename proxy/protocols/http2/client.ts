@@ -71,7 +71,9 @@ export class Http2ClientConnection implements ConnectionRole {
     this.scheme = scheme;
   }
 
-  /** `http2` must keep the default window of a stream, which the shared SETTINGS frame announces. */
+  /**
+   * The limits in `http2` must have the default stream window, because all connections send the same SETTINGS frame.
+   */
   attach(socket: Socket, http2?: Http2Limits): void {
     watchClock(this);
     readAfterReset(socket);

@@ -21,7 +21,10 @@ const joinBytes = 16 * 1024;
 
 let scratch: Buffer = Buffer.allocUnsafeSlow(scratchBytes);
 let used = 0;
-/** All connections of a thread write into `scratch`. This writer wrote last, so it can append to its bytes there. */
+/**
+ * All connections of a thread write into `scratch`. The writer that wrote last is kept here, because only that writer
+ * can append to its bytes.
+ */
 const open: { writer: FrameWriter | null } = { writer: null };
 
 export class FrameWriter {

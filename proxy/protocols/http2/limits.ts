@@ -35,8 +35,9 @@ export const http2Limits: Http2Limits = {
 };
 
 /**
- * For both sides of a sidecar. Without it, applications could keep any number of streams, cancel them at any rate, and
- * pause some of them without stalling the rest. The memory budget still applies.
+ * The limits for the clients and servers of a sidecar. Without a sidecar, applications could open any number of
+ * streams, cancel them at any rate, and pause some without stalling the rest. These limits are high so that such
+ * applications keep working. The memory budget still applies.
  */
 export const sidecarHttp2Limits: Http2Limits = {
   ...http2Limits,

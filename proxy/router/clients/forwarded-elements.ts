@@ -54,7 +54,10 @@ export function nearestElement(elements: readonly ForwardedElement[], trusted: C
   return nearest;
 }
 
-/** The element that describes the client's request: the nearest one, or else the one that the trusted peer has added. */
+/**
+ * The element that describes the client's request: the result of nearestElement(), or else the last element, which the
+ * trusted peer has added.
+ */
 export function clientElement(elements: readonly ForwardedElement[], trusted: CidrSet): ForwardedElement | undefined {
   return nearestElement(elements, trusted) ?? elements.at(-1);
 }

@@ -1,12 +1,13 @@
-// The headers that tell an application of the mesh who has called it. Only the sidecar beside that application writes them.
-// Every proxy removes the copies of clients, because it cannot know whether its server would trust them.
+// The headers that tell an application of the mesh who has called it. Only the sidecar beside that application writes
+// these headers. Every proxy removes any that a client has sent, because a proxy cannot know whether its upstream
+// server would trust them.
 
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 
 const addressHeader = 'X-Mesh-Client-Address';
 const identityHeader = 'X-Mesh-Client-Id';
-/** CGI and its descendants turn `-`, `_` and `.` into the same character. */
+/** CGI and similar interfaces turn `-`, `_` and `.` into the same character, so all these spellings are removed. */
 const anySpelling = /^x[-_.]mesh[-_.]client[-_.](?:address|id)$/i;
 
 export function removeMeshCaller(headers: HeaderList): void {

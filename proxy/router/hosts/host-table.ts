@@ -237,7 +237,7 @@ interface ServerName<T> {
   readonly owner: OwnerRouter<T>;
 }
 
-/** Owners by hostnames as the listeners of a Gateway have them: `a.io`, `*.a.io`, or `` for any. */
+/** An index of owners by the hostnames of Gateway listeners: `a.io`, `*.a.io`, or `` for any host. */
 class Hostnames<T> {
   private readonly index = new HostIndex<ServerName<T>>((a, b) =>
     comparePrecedence(a.owner.precedence, b.owner.precedence),
@@ -256,7 +256,7 @@ class Hostnames<T> {
     this.byOwner.delete(owner);
   }
 
-  /** All that cover the host, the most specific first. */
+  /** All entries whose hostname covers the host, the most specific first. */
   all(host: string): ServerName<T>[] {
     const found: ServerName<T>[] = [];
     if (this.byOwner.size > 0) this.index.collect(host, found);

@@ -32,14 +32,17 @@ export interface CompiledHost {
 
 export const anyHost: CompiledHost = { kind: 'any', value: '', regexp: null, key: 'any' };
 
-/** For a hostname as the listeners of a Gateway have it: `a.io`, `*.a.io`, or `` for any. */
+/** Compiles the hostname of a Gateway listener: `a.io`, `*.a.io`, or `` for any host. */
 export function hostnamePattern(hostname: string): CompiledHost {
   if (hostname === '') return anyHost;
   const isWildcard = hostname.startsWith('*.');
   return compileHost(isWildcard ? { kind: 'suffix', value: hostname.slice(1) } : { kind: 'exact', value: hostname });
 }
 
-/** Only for the patterns of the Gateway API: an exact name, a suffix, or any host. */
+/**
+ * Whether a pattern matches the host. Only works for the patterns of the Gateway API: an exact name, a suffix, or any
+ * host.
+ */
 export function coversHost({ kind, value }: CompiledHost, host: string): boolean {
   return kind === 'exact' ? host === value : host.endsWith(value);
 }

@@ -1,8 +1,8 @@
 // Decides whether the filters of a Gateway's listener run before a request is routed (GEP-5224).
 //
 // A port may be shared by the listeners of several Gateways, by Ingresses and by HTTPServers, and the filters of one
-// listener must not see the requests of the others. So the request is first routed as the client sent it, which only
-// decides whose request it is. It belongs to a listener with filters in these cases:
+// listener must not see requests that are meant for any of the others. So a request is first routed as the client sent
+// it, only to find its listener. The request belongs to a listener with filters in these cases:
 //
 //   - it matches a route of that listener
 //   - a route of that listener names its host more precisely than the route that it matches
@@ -24,13 +24,13 @@ interface Claim<T> {
   readonly owner: OwnerRouter<T>;
 }
 
-/** The specificity with which others claim a host; negative if they do not. */
+/** How specifically other owners and routes claim a host. A negative number means that they do not claim it. */
 interface Rivals {
-  /** The Ingress or HTTPServer that owns the host. */
+  /** The specificity of the Ingress or HTTPServer that owns the host. */
   readonly owner: number;
   /** Whether that owner leaves the requests that it does not match to the routes of Gateways. */
   readonly ownerShares: boolean;
-  /** The routes of all Gateways. */
+  /** The highest specificity among the routes of all Gateways. */
   readonly routes: number;
 }
 
@@ -55,7 +55,10 @@ export class ListenerFilterIndex<T> {
     this.byOwner.delete(owner);
   }
 
-  /** For a request that did not match a route of a listener with filters: the owner of the filters that run anyway. */
+  /**
+   * Takes a request that has not matched a route of a listener with filters. Returns the name of the owner whose
+   * filters must still run, or null.
+   */
   find(host: string, match: RouteMatch<T>, rivals: Rivals): string | null {
     const found: Claim<T>[] = [];
     this.index.collect(host, found);

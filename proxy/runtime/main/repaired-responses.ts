@@ -1,4 +1,5 @@
-// Names the servers whose malformed responses were repaired and served, in a counter and in a rare log line.
+// Reports the servers whose malformed responses were repaired and served. Each server gets a counter, and at most one
+// log line an hour.
 
 import { LRUCache } from 'lru-cache';
 import type { Log } from '#proxy/common/process/log.ts';

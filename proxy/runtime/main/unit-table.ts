@@ -32,7 +32,10 @@ export class UnitTable {
   readonly certificateEnds = new Map<string, number>();
   /** The host names that each accepted certificate covers. */
   readonly certificateNames = new Map<string, readonly string[]>();
-  /** Filled on demand, because parsing every certificate would slow a large change down. */
+  /**
+   * The lifetime of each certificate, computed on demand, because parsing every certificate would slow a large change
+   * down.
+   */
   private readonly certificateLifetimes = new Map<string, number | null>();
   /** From disk, and not accepted. */
   private readonly kept = new PackedUnits();
@@ -129,7 +132,7 @@ export class UnitTable {
     return this.accepted.largeContent(digest) ?? this.kept.largeContent(digest);
   }
 
-  /** How long an accepted certificate is valid in all, in milliseconds. Null if the unit holds no certificate. */
+  /** The whole validity period of an accepted certificate, in milliseconds. Null if the unit holds no certificate. */
   certificateLifetime(name: string): number | null {
     return getOrInsert(this.certificateLifetimes, name, () => lifetimeOf(this.accepted.get(name)?.content));
   }

@@ -37,7 +37,8 @@ export function renderErrorPage(run: RoutedRequest, response: PipelineResponse, 
 
 function pipelinesOf({ listener, authority, ownerPolicy: owner, path }: RoutedRequest) {
   const isRouted = path !== null && path.slot !== null;
-  // An HTTPServer has its hosts for itself.
+  // The pages of GlobalFilters do not apply to the hosts of an HTTPServer, which does not share its hosts with other
+  // routes.
   const isShared = owner === null || owner.semantics === 'longest';
   const named = [owner?.after, owner?.before, ...(isShared && !isRouted ? listener.hosts.errorPagesOf(authority) : [])];
   return [

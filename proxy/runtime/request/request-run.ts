@@ -51,7 +51,7 @@ interface Fallthrough {
 
 /** The filters of a Gateway's listener, which run before the request is routed. */
 export interface ListenerFilters {
-  /** The name of their owner. */
+  /** The name of the owner unit that has the filters. */
   readonly name: string;
   readonly pipelines: AttachedPipelines;
   /** The request before the filters changed it. */
@@ -70,7 +70,10 @@ export class RequestRun {
   grpcNotFound = false;
   /** Set it before usePipelines(). */
   attached: AttachedPipelines | null = null;
-  /** The request that is routed: that of the exchange, or what the listener's filters made of it. */
+  /**
+   * The head by which the request is routed: the head of the exchange, or its changed copy once the listener's filters
+   * have run.
+   */
   head: RequestHead;
   private listenerFilters: ListenerFilters | null = null;
   readonly listener: ListenerRuntime;
@@ -196,7 +199,10 @@ export class RequestRun {
     this.send(emptyResponse(status, headers));
   }
 
-  /** Filters of the listener that have already run see the response, for example to set a cookie. */
+  /**
+   * If filters of the listener have already run, their response hooks see this response too, for example to set a
+   * cookie.
+   */
   private send(response: PipelineResponse): void {
     if (this.ctx === null) return sendResponse(this, response);
     this.ctx.answer = response;
@@ -242,7 +248,7 @@ export class RequestRun {
     sendResponse(this, ctx === null ? response : this.runHooks(ctx, response));
   }
 
-  /** The request has its response, which a filter of the listener may still be holding back. */
+  /** Whether the request has a response, even if a filter of the listener is still holding that response back. */
   get isDecided(): boolean {
     return this.answered || (this.ctx?.hold ?? null) !== null;
   }

@@ -5,7 +5,7 @@
 //   ─▶ apply Max-Forwards ─▶ change the head ─▶ run the pipelines, respond and record (request-run.ts)
 //             204                 400           413; 503 without a response
 //
-// On a Gateway's listener with filters, those run once the route is found, and the route is then found again.
+// On a Gateway's listener with filters, the filters run once a route is found, and the request is then routed again.
 //
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
@@ -121,8 +121,8 @@ function answerWithoutRoute(run: RequestRun, isChallenge: boolean): void {
 }
 
 /**
- * Finds owner, rule and path. Only a CORS preflight gets a new match. Null if the request was refused, or was handed to
- * the filters of its listener.
+ * Finds owner, rule and path. The result is `ordinary`, except that a CORS preflight gets a new match. Returns null if
+ * the request was refused, or was handed to the filters of its listener.
  */
 function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Match | null {
   const { listener, exchange, head } = run;
@@ -168,11 +168,12 @@ function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Matc
   return run.isDecided ? null : match;
 }
 
-/** `normalisedTarget`: what the router has made of a path that servers read in different ways, or null. */
+/** `normalisedTarget` is set if the router has normalised a path that servers read in different ways. */
 function startListenerFilters(run: RequestRun, name: string, normalisedTarget: string | null): void {
   const { listener, exchange } = run;
   const owner = listener.hosts.named(name);
-  // The filters may wait, so the listener's reused match cannot serve this request.
+  // The filters may complete asynchronously, so this request cannot use the match that the listener reuses for all
+  // requests.
   const match = new RouteMatch<PipelineInstance>();
   match.owner = owner;
   match.target = normalisedTarget;

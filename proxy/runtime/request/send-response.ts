@@ -33,7 +33,7 @@ const unmatched: ReadonlySet<ProxyErrorCode> = new Set(['NoRoute', 'ConditionFai
 export function sendResponse(run: RespondingRequest, response: PipelineResponse): void {
   if (run.answered) return;
   run.answered = true;
-  // A gateway that sheds load must not spend more on a request than the refusal.
+  // A request that is refused because of overload gets no error page, since rendering a page would add to the load.
   const mayGetPage = response.status >= 400 && run.refusal !== 'Overloaded' && !run.isGrpcCall;
   if (mayGetPage) respondWithPage(run, response);
   else respond(run, response);

@@ -20,14 +20,14 @@ export interface BodyBufferSettings {
   readonly bodyBufferSize?: number;
 }
 
-/** Copied to the data threads, which share its memory. */
+/** This object is copied to the data threads. Its arrays are in shared memory, so all threads see the same values. */
 export interface SharedBodyBuffer {
   readonly folder: string;
-  /** False if the size is configured. */
+  /** True if the capacity follows the free space of the disk, because no size is configured. */
   readonly followsDisk: boolean;
-  /** The size of the space in bytes, as its only element. The main thread writes it. */
+  /** The only element is the size of the space in bytes. The main thread writes it. */
   readonly capacity: Float64Array;
-  /** Blocks in use, in a table of address-slots.ts. */
+  /** The number of blocks in use, in a table of the kind that proxy/listeners/address-slots.ts defines. */
   readonly blocks: SharedArrayBuffer;
   /** One counter for each of `bufferOutcomes`. */
   readonly outcomes: Uint32Array;
@@ -49,7 +49,7 @@ export function createBodyBuffer(settings: BodyBufferSettings, threads: number):
   try {
     if (shared.followsDisk) fitToDisk(shared, statfsSync(shared.folder));
   } catch {
-    // The first large body finds out that the folder cannot be used, and logs the reason.
+    // If the folder cannot be used, the reason is logged when the first large body is written.
   }
   return shared;
 }
@@ -71,7 +71,8 @@ export function followFreeSpace(shared: SharedBodyBuffer): Disposable {
 
 /** Bodies may use half of the space that would be free without them. */
 function fitToDisk(shared: SharedBodyBuffer, { blocks, bavail, bsize }: StatsFs): void {
-  // File systems such as /proc report no size. Writing to them fails, which is not the same as a full space.
+  // File systems such as /proc report no size. The capacity then stays, so that a failed write is not mistaken for a
+  // full disk.
   if (blocks === 0) return;
   shared.capacity[0] = Math.min(usualBytes, Math.floor((bavail * bsize + usedBytes(shared)) / 2));
 }

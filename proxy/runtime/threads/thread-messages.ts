@@ -75,7 +75,7 @@ export type ToThread<Step = PrepareStep> =
   | { type: 'cacheSegments'; segments: readonly Segment[] }
   /** The answer to `openTable`: the memory, or why there is none. */
   | { type: 'table'; id: number; table: SharedArrayBuffer | string }
-  /** The slot of a series that a thread has claimed, and its page in each thread. */
+  /** Assigns a slot to a series that a thread has claimed. `pages` has each thread's page with that slot. */
   | { type: 'assignSeries'; name: string; slot: number; pages: readonly SharedArrayBuffer[] }
   /** These units' slots are about to be reused. */
   | { type: 'releaseSeries'; names: readonly string[] }

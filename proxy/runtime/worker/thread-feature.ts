@@ -27,7 +27,7 @@ export interface ThreadContext {
   readonly outbound: PipelineDeps['outbound'];
   /** Counters that all threads share. */
   readonly shared: PipelineDeps['shared'];
-  /** Exchanges the topics of the fleet. Absent = there is no fleet. */
+  /** Sends and receives the topics of the fleet. Undefined if there is no fleet. */
   readonly thread: DataThread | undefined;
   /** The folder for data that survives a restart; empty if there is none. */
   readonly stateDir: string;

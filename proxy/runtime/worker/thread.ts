@@ -276,7 +276,10 @@ function collectingAfterLoad(plane: DataPlane): DataPlane {
   };
 }
 
-/** The stats' timer outlives a stopped proxy by 15 minutes. A closure in assemblePlane() would keep the whole proxy in memory. */
+/**
+ * This is a top-level function, because the timer of the statistics outlives a stopped proxy by 15 minutes. A closure
+ * in assemblePlane() would keep the whole proxy in memory for that time.
+ */
 function monotonicNow(): number {
   return performance.now();
 }
@@ -301,7 +304,7 @@ function bound(plane: ServingPlane): ServingPlane {
   };
 }
 
-/** The main thread writes the log. */
+/** Returns a log that sends each line to the main thread, which writes it. */
 function logThrough(answer: (message: FromThread) => void): Log {
   return logTo((level, fields, message) => {
     const stack = isBug(fields['err']) ? { stack: framesOf(fields['err']) } : {};

@@ -1,4 +1,5 @@
-// What the exporter of the access log shares with its OTLP encoder, which the exporter loads on first use.
+// The types that the exporter of the access log shares with its OTLP encoder. The exporter loads the encoder on first
+// use.
 
 import type { Collector } from '#proxy/common/contract/units/collector.ts';
 

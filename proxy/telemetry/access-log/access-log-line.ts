@@ -15,7 +15,7 @@ export type Escapes = 'text' | 'json';
 export const maxValueLength = 512;
 /** Longer texts are copied faster by native code than by a loop. */
 const maxLoopedLength = 32;
-/** About 500 KiB for each kind of escapes. */
+/** The size of each cache of encoded names. A full cache takes about 500 KiB. */
 const maxNames = 2048;
 /** Matches a quote, a backslash, or anything that is not printable ASCII. */
 const special = /[^ !#-[\]-~]/;

@@ -31,7 +31,10 @@ interface PathSeries {
 }
 
 interface UsedSeries {
-  /** Names of units. An edit can give a pool another Service without changing the paths that lead to it. */
+  /**
+   * The unit names of the pool and its endpoints. Both are compared, because an edit can give a pool another Service
+   * without changing the paths that lead to the pool.
+   */
   readonly upstream: string | undefined;
   readonly endpoints: string | null | undefined;
   readonly status: string;
@@ -39,7 +42,7 @@ interface UsedSeries {
   readonly handle: ClaimedHandle;
 }
 
-/** Keeps the search short. A path that has used more series starts again with none. */
+/** The limit keeps the linear search short. When a path reaches it, the path's list of series is cleared. */
 const maxUsed = 64;
 
 export class BackendCounter implements RequestObserver {
@@ -120,7 +123,10 @@ function statusOfCall({ status, error }: UpstreamNote, clientStatus: number): nu
   return clientStatus >= 400 ? clientStatus : proxyErrors[error].status;
 }
 
-/** A canary's request stays the canary's, even if the Service for error pages has sent the response. */
+/**
+ * Whether a call went to the Ingress's own backend or its canary. A request counts for that backend even if the Service
+ * for error pages has sent the response.
+ */
 function isBackendOfIngress({ title }: UpstreamNote): boolean {
   return title === 'proxy#main' || title === 'canary#main';
 }

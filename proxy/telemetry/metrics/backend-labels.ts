@@ -1,5 +1,5 @@
-// Reads the names that users wrote from the names and titles of units. Hashes and generated names are never used. This
-// runs once for each path, pool and status, not for each request.
+// Derives the labels of backend metrics from the names and titles of units. Labels only have names that users wrote,
+// and never hashes or generated names. These functions run once for each path, pool and status, not for each request.
 
 import { STATUS_CODES } from 'node:http';
 import { sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
@@ -7,7 +7,10 @@ import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { BackendLabels, NginxLabels, RouteLabels } from './backend-series.ts';
 import type { RecordedPath, RequestRecord } from './record.ts';
 
-/** Rules are named `rule/KIND/NAMESPACE/NAME/…`. Returns null for those of sidecars, which count their calls elsewhere. */
+/**
+ * Rules are named `rule/KIND/NAMESPACE/NAME/…`. Returns null for the rules of sidecars, which count their calls
+ * elsewhere.
+ */
 export function routeOfRule(rule: string): RouteLabels | null {
   const [, kind = '', namespace = '', name = ''] = /^rule\/([A-Z]\w*)\/([^/]+)\/([^/]+)/.exec(rule) ?? [];
   return kind === '' ? null : { kind, namespace, name };
@@ -18,16 +21,20 @@ export function backendOfCall(call: UpstreamNote, record: RequestRecord, route: 
   // A canary Ingress becomes the filter `canary`. In a Pipeline, a pool with a `filter` is a candidate.
   const isCanary = /^canary#|#candidate#/.test(call.title);
   const named = backendOfPipeline(record, route);
-  // A pipeline that is attached to the route can have pools too.
+  // The call may instead come from a pool of a pipeline that is attached to the route.
   const isOfPipeline = call.upstream.startsWith(`upstream${record.pipeline.slice('pipeline'.length)}/`);
-  // The title has the Service that the route names, even if that is an ExternalName.
+  // The pipeline's title is preferred, because it has the Service that the route names, even if that Service is an
+  // ExternalName.
   if (isOfPipeline && named.port !== '' && call.title === 'proxy#main') return named;
   const service = serviceOfEndpoints(call.endpoints ?? '', route);
   if (service !== null) return { ...service, isCanary };
   return { name: isOfPipeline && named.port === '' ? named.name : '', port: '', isCanary };
 }
 
-/** The pipeline of a Service has the title `NAMESPACE/SERVICE:PORT`. Any other has the name of its object. */
+/**
+ * The pipeline of a Service has the title `NAMESPACE/SERVICE:PORT`. Any other pipeline has the name of its object as
+ * its title.
+ */
 export function backendOfPipeline({ pipelineTitle, path }: RequestRecord, route: RouteLabels): BackendLabels {
   // A request that was redirected to HTTPS ran no pipeline.
   const title = pipelineTitle || (path?.slot?.current?.title ?? '');

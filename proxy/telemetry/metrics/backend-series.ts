@@ -1,4 +1,5 @@
-// The series that count what each backend of each route answered: their labels, and the cells of their slots.
+// Defines the series that count the responses of each backend of each route: their labels, and the cells of their
+// slots.
 //
 // Which statuses a backend sends is only known from its traffic. So a data thread creates a series with its first
 // request (backend-counts.ts), and the main thread then gives it a slot (proxy/runtime/main/metrics/backend-slots.ts).
@@ -21,7 +22,7 @@ export interface BackendLabels {
   readonly isCanary: boolean;
 }
 
-/** What ingress-nginx distinguishes besides route, backend and status. */
+/** The labels that ingress-nginx has in addition to route, backend and status. */
 export interface NginxLabels {
   readonly host: string;
   readonly path: string;
@@ -38,7 +39,9 @@ export interface SeriesLabels {
   readonly nginx?: NginxLabels | undefined;
 }
 
-/** The subject of the message with which a data thread asks for a slot. Its value is the name of the series. */
+/**
+ * The subject of the message with which a data thread asks for a slot. The message's value is the name of the series.
+ */
 export const slotWanted = 'backendSeries';
 
 /** The name of a series holds all of its labels, so equal labels share a slot across rules, listeners and edits. */
@@ -47,14 +50,17 @@ export function seriesName(labels: SeriesLabels): string {
 }
 
 export function labelsOfSeries(name: string): SeriesLabels {
-  // Written by seriesName().
+  // The cast is safe, because seriesName() has written the name.
   return JSON.parse(name) as SeriesLabels;
 }
 
-/** ingress-nginx has ten bounds from 10 to 100 bytes by default, which nearly every message exceeds. */
+/**
+ * These bounds differ from the default of ingress-nginx, whose ten bounds from 10 to 100 bytes are exceeded by nearly
+ * every message.
+ */
 const sizeBounds = [100, 1000, 10_000, 100_000, 1_000_000];
 
-/** Together they fill the 40 cells of a slot. Only `callSeconds` is used without --nginx-metrics. */
+/** The four histograms fill the 40 cells of a slot. Without --nginx-metrics, only `callSeconds` is used. */
 export const backendHistograms = {
   /** Calls of the backend, until the response head or the failure. */
   callSeconds: { first: 0, bounds: durationBuckets },

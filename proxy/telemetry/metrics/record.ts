@@ -21,7 +21,7 @@ export interface RequestRecord {
   /** Name of the rule's unit and index of its path; `` and -1 when no route was found. */
   rule: string;
   pathIndex: number;
-  /** That path itself. It is replaced whenever the rule changes. */
+  /** The compiled path at `pathIndex`. The object is replaced whenever the rule changes. */
   path?: RecordedPath | null;
   /** The pipeline's unit name and display name; `` when none ran. */
   pipeline: string;
@@ -61,7 +61,10 @@ export interface RequestRecord {
   errorLayer: string;
   errorDetail: string;
 
-  /** `performance.now()` at its end, if known. Reading the clock again would cost as much as counting it by host. */
+  /**
+   * The value of `performance.now()` when the request ended, if known. Observers use it because reading the clock again
+   * would cost as much as counting the request by host.
+   */
   endedAt?: number;
   /** Milliseconds since 1970 when the request's head was complete. */
   time: number;

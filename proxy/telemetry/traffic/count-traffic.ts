@@ -64,7 +64,7 @@ export class TrafficCounter implements RequestObserver {
     let previous = '';
     for (const trace of record.traces) {
       const hasResponded = trace.unit === responder;
-      // The branches of a parallel node follow their pipeline, and have its name.
+      // The trace of a parallel branch follows the trace of its pipeline, and has the same unit name.
       const isBranch = trace.unit === previous;
       previous = trace.unit;
       if (trace.unit !== record.pipeline && !isBranch) this.addToAttached(trace, record, hasResponded);
@@ -143,7 +143,10 @@ export class TrafficCounter implements RequestObserver {
     return meter;
   }
 
-  /** A pipeline that runs before or after the route's own counts its own time, and only the statuses that it caused. */
+  /**
+   * Counts a request for a pipeline that runs before or after the route's own. Such a pipeline counts only its own
+   * duration, and a status only if it made the response.
+   */
   private addToAttached({ unit, steps }: PipelineTrace, record: RequestRecord, hasResponded: boolean): void {
     const { sample } = this;
     this.setOutcome(record, record.grpcStatus);

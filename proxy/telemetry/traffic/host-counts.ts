@@ -4,26 +4,28 @@
 import type { Counts, HostTraffic } from '#proxy/common/contract/reports/host-traffic.ts';
 import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 
-/** The last seconds have a slot each, and so have the steps of the last five minutes. */
+/** Each of the last eight seconds has a slot, and so does each step (`stepSeconds`) of the last five minutes. */
 const secondSlots = 8;
 const stepSlots = 300 / stepSeconds + 1;
 /** A slot holds the number of its second or step, the requests, and the errors. */
 const slotSize = 3;
 
-/** An active watch, and what it has counted since its last answer. */
+/** The counts of an active watch since they were last sent to the operator. */
 export interface Tally {
-  /** In seconds of the thread's clock, as are all times here. */
+  /** When the watched change was published. Like all times in this file, it is in seconds of the thread's clock. */
   readonly changedAt: number;
   traffic: HostTraffic;
 }
 
 export class HostCounts {
-  /** As the client sent it, so `a.test` and `a.test:443` are counted apart. */
+  /** The authority as the client sent it, so `a.test` and `a.test:443` are counted separately. */
   readonly authority: string;
   readonly listener: string;
-  /** The same authority on another listener. */
+  /** The counts of the same authority on another listener. */
   sibling: HostCounts | null = null;
-  /** The owner of the last request, and the different one before it. Empty if the host had none. */
+  /**
+   * The owner that served the last request, and the host's previous owner. Each is empty if there was no such owner.
+   */
   owner = '';
   formerOwner = '';
   /** Null unless the host is watched. */
@@ -39,7 +41,10 @@ export class HostCounts {
     this.listener = listener;
   }
 
-  /** Adds a request without the table, if it is for this host, in the same second as the last one, and not watched. */
+  /**
+   * The fast path, which needs no lookup in the table of hosts. Returns false, and counts nothing, unless the request
+   * is for this host, falls in the same second as the last request, and the host is not watched.
+   */
   tryAdd(authority: string, second: number, errors: number): boolean {
     if (second !== this.second || this.tallies !== null || authority !== this.authority) return false;
     this.requests++;

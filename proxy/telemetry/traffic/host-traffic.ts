@@ -1,5 +1,6 @@
-// Counts a data thread's requests by host, and answers the question `hostTraffic`. Every host that has an owner keeps its
-// last five minutes. Only while an operator watches a host are its errors also counted by cause.
+// Counts a data thread's requests by host, for the operator's question `hostTraffic`. The counts of the last five
+// minutes are kept for every host that has an owner. While an operator watches a host, the host's errors are also
+// counted by cause.
 
 import {
   addCause,
@@ -33,15 +34,21 @@ interface Watch extends Tally, Pick<WatchedHost, 'listeners' | 'owners'> {
 
 /** A watch ends if no operator has asked for it for this long. */
 const watchSeconds = 15;
-/** In a full table, hosts with fewer requests in five minutes make room. Clients can invent hosts under a wildcard. */
+/**
+ * A full table drops the hosts with fewer requests than this in five minutes, because clients can invent any number of
+ * hosts under a wildcard.
+ */
 const quietRequests = 20;
-/** Another replica may have pushed the change before this one's question arrives, so newer seconds may show its effect. */
+/**
+ * Another operator replica may have pushed the change before the question arrives. So the last seconds before
+ * `changedAt` may already show the effect of the change, and do not count as the time shortly before it.
+ */
 const lagSeconds = 2;
 const shortlyBeforeSeconds = 4;
 
 export class HostTrafficTable {
   private readonly deps: HostTrafficDeps;
-  /** By authority. */
+  /** The counts by authority. Counts of the same authority on other listeners are linked through `sibling`. */
   private readonly hosts = new Map<string, HostCounts>();
   private size = 0;
   private sweptAt = 0;
@@ -131,7 +138,7 @@ export class HostTrafficTable {
     this.patterns.add(pattern, watch);
   }
 
-  /** Adds the host, with its past, to the watches that cover it. */
+  /** Adds the host to the watches that cover it, together with the host's counts from before the change. */
   private attachWatches(host: HostCounts, now: number): void {
     const found: Watch[] = [];
     this.patterns.collect(hostOf(host.authority) ?? '', found);
@@ -140,7 +147,8 @@ export class HostTrafficTable {
       const isOwn = pattern.kind === 'exact' || owners.includes(host.owner) || owners.includes(host.formerOwner);
       if (!isOwn || !listeners.includes(host.listener) || host.tallies?.includes(watch) === true) continue;
       (host.tallies ??= []).push(watch);
-      // For a watch that starts late, the step of the change has too many requests from after the change.
+      // If a watch starts late, the step that contains the change already has many requests from after the change, and
+      // is left out.
       host.sumFiveMinutes(traffic.before, now - changedAt > lagSeconds ? changedAt - stepSeconds : changedAt);
       const last = Math.floor(changedAt) - lagSeconds;
       host.sumSeconds(traffic.shortlyBefore, last - shortlyBeforeSeconds + 1, last);

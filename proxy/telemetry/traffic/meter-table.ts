@@ -40,7 +40,9 @@ export class MeterTable {
     deps.counted(0, 0);
   }
 
-  /** The time since the table was created, in steps of `stepSeconds`, with a fraction. `ms` is a reading of its clock. */
+  /**
+   * The time since the table was created, in steps of `stepSeconds`, with a fraction. `ms` is a value of `deps.now()`.
+   */
   now(ms = this.deps.now()): number {
     return (ms - this.startedAt) / (stepSeconds * 1000);
   }

@@ -54,7 +54,9 @@ export class TrafficMeter {
   readonly name: MeterName;
   /** The next meter of the same route, which has one for each owner and listener. */
   sibling: TrafficMeter | null = null;
-  /** For a route, the host of its last request. It saves most requests the lookup of their host. */
+  /**
+   * For a route: the counts of the host of its last request. Most requests have the same host, and so need no lookup.
+   */
   host: HostCounts | null = null;
   /** The step of the last request, and its columns. */
   step: number;

@@ -22,7 +22,7 @@ export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
 }
 
 export const maxStatsBytes = 64 * 1024 * 1024;
-/** The counts by host may use an additional quarter of the memory for stats. */
+/** The maximum number of hosts with counts. They may use a quarter as much memory as the stats, in addition to it. */
 export const maxCountedHosts = 20_000;
 const hostBytes = 800;
 

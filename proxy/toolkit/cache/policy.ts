@@ -20,7 +20,10 @@ export interface CachePolicy {
   readonly ignoresParameter: ((name: string) => boolean) | null;
   /** Takes `name=value`, with or without attributes. */
   readonly ignoresCookie: (cookie: string) => boolean;
-  /** Takes a lower-case name. Such a header is not stored, because its token belongs to one client. */
+  /**
+   * Whether the header with this lower-case name carries a session token. Such a header is not stored, because the
+   * token belongs to one client.
+   */
   readonly isSessionHeader: (name: string) => boolean;
   readonly ignoreClientCacheControl: boolean;
   readonly ignoreServerCacheControl: boolean;

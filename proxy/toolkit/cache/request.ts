@@ -76,7 +76,7 @@ export class CacheRequest {
     // The client's own credentials may only be disregarded if something has checked them.
     if (policy.shareAuthenticated) this.hasCredentials = false;
     if (policy.shareAuthenticated && originalRequest.isIdentified) this.variant += '\nidentified';
-    else this.readArrival();
+    else this.readOriginalRequest();
     if (this.hasCredentials) this.personal = 'credentials';
     else this.personal = this.hasCookies ? 'cookie' : '';
     this.directives = this.hasDirectives && !policy.ignoreClientCacheControl ? demandsOf(headers) : noDirectives;
@@ -97,7 +97,7 @@ export class CacheRequest {
     return key;
   }
 
-  private readArrival(): void {
+  private readOriginalRequest(): void {
     const { headers, isIdentified } = this.originalRequest;
     this.hasCredentials ||= isIdentified;
     for (let i = 0; i < headers.length; i++) {

@@ -82,7 +82,7 @@ export const selectorAccess: AccessFields = {
     weakerIf(Object.entries(mappingOf(before)).some(([name, value]) => mappingOf(after)[name] !== value)),
 };
 
-/** For `diff`: a consumer in a unit of kind `consumers`. */
+/** How `easegress diff` judges changes to a consumer in a unit of kind `consumers`. */
 export const consumerAccess: AccessFields = {
   ...each(credentials, 'keys', 'identities'),
   labels: noDirection,
@@ -92,7 +92,7 @@ export const consumerAccess: AccessFields = {
   usd: limits,
 };
 
-/** For `diff`: a plan in a unit of kind `consumers`. */
+/** How `easegress diff` judges changes to a plan in a unit of kind `consumers`. */
 export const planAccess: AccessFields = {
   rate: group(weakerIfUnset, { requests: limit, periodMs: noDirection }),
   quota: limits,

@@ -7,7 +7,7 @@ export function addVary(headers: HeaderList, name: string): void {
     headers.append('Vary', name);
     return;
   }
-  const sent = headers.getAll('vary').join(',').toLowerCase().split(',');
+  const listed = headers.getAll('vary').join(',').toLowerCase().split(',');
   const lower = name.toLowerCase();
-  if (!sent.some((one) => one.trim() === lower || one.trim() === '*')) headers.append('Vary', name);
+  if (!listed.some((one) => one.trim() === lower || one.trim() === '*')) headers.append('Vary', name);
 }

@@ -27,7 +27,7 @@ export function sendBuffered(
       return 'clientError';
     },
   });
-  // Until the response starts, a retry or a later node may send the body again.
+  // The body is kept until the response starts, because a retry or a later node may send it again.
   ctx.onResponse(release);
   ctx.onDone(release);
   collector.begin((outcome) => {

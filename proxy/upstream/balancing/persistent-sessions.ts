@@ -16,14 +16,19 @@ export class PersistentSessions<T extends NamedTarget> {
     this.byDigest = new Map(usable.map((target) => [serverDigest(target.id), target]));
   }
 
-  /** Null if the policy of the pool should decide. */
+  /**
+   * Returns the endpoint of the request's session. Null if the request has no usable session, so that the pool's policy
+   * decides.
+   */
   find(request: UpstreamRequest, passed?: ReadonlySet<T>): T | null {
     const token = sessionTokensOf(request.headers, this.spec).find(({ backend }) => backend === this.spec.backend);
     const target = token && this.byDigest.get(token.server);
     return target === undefined || passed?.has(target) === true ? null : target;
   }
 
-  /** Starts a session with the response from `target`, unless the request belongs to one on that endpoint. */
+  /**
+   * Adds a new session token for `target` to the response, unless the request already has a session on that endpoint.
+   */
   mark(request: UpstreamRequest, target: T, response: HeaderList): void {
     if (this.find(request)?.id === target.id) return;
     const { name, backend, timeout, attributes } = this.spec;
@@ -37,7 +42,7 @@ export class PersistentSessions<T extends NamedTarget> {
   }
 }
 
-/** Whether `pair` starts with the `name=value` of such a session's cookie. */
+/** Whether `pair` starts with the `name=value` of the cookie that holds the session tokens for `spec`. */
 export function isSessionCookie(spec: PersistenceContent | undefined, pair: string): boolean {
   if (spec?.in !== 'cookie' || !pair.startsWith(`${spec.name}=`)) return false;
   return isSessionTokenList(pair.slice(spec.name.length + 1).split(';', 1)[0] ?? '');

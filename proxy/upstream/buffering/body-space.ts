@@ -1,5 +1,6 @@
-// The disk space for buffered request bodies. All data threads of a proxy count in the same counters, in blocks. A client
-// and a namespace may each use only a share of the space, so that neither can take it from all others.
+// The disk space for buffered request bodies. The space is counted in blocks, in counters that all data threads of a
+// proxy share. One client or one namespace may use only a share of the space, so that it cannot take the space from all
+// others.
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -8,7 +9,7 @@ import type { Clock } from '../resilience/deadlines.ts';
 export const bodyBufferLimits = {
   /** A body of up to this size stays in memory. A larger one is written in pieces of about this size. */
   memoryBytes: 64 * 1024,
-  /** The default size of the space, if the disk has twice as much free. */
+  /** The default size of the space. It is reduced to half of the free disk space if that is less. */
   usualBytes: 8 * 1024 ** 3,
   clientShare: 0.25,
   namespaceShare: 0.5,
@@ -22,7 +23,7 @@ export const bodyBufferLimits = {
 export const bufferOutcomes = ['stored', 'streamed', 'refused'] as const;
 export type BufferOutcome = (typeof bufferOutcomes)[number];
 
-/** Blocks in use by key, with the same maximum for each key. */
+/** Counts the blocks in use for each key, such as a client or a namespace. All keys have the same maximum. */
 export interface BlockCounts {
   hasRoom(key: string, blocks: number): boolean;
   take(key: string, blocks: number): boolean;
@@ -59,13 +60,16 @@ export class BodySpace {
   }
 }
 
-/** The space as a pool of one namespace may use it. */
+/** The space, together with the namespace whose share a pool uses. */
 export interface BodyBuffer {
   readonly space: BodySpace;
   readonly namespace: string;
 }
 
-/** The blocks of one body. They are taken as its bytes arrive, so that declaring a length reserves nothing. */
+/**
+ * The blocks that one body uses. Blocks are taken as the bytes arrive, so a client cannot reserve space just by
+ * declaring a length.
+ */
 export class BodyReservation {
   private readonly shares: readonly (readonly [counts: BlockCounts, key: string])[];
   private blocks = 0;

@@ -22,7 +22,7 @@ import { WriteBuffers } from './write-buffers.ts';
 /** Called once, with the body to send or with the reason why there is none. */
 export type Collected = (outcome: Body | ProxyError) => void;
 
-/** Such a body needs no collecting. */
+/** Whether the body is already complete in memory or in a file, and so need not be collected. */
 export function isComplete(body: Body): boolean {
   return body instanceof BufferBody || body instanceof StoredBody;
 }
@@ -31,18 +31,18 @@ export class BodyCollector implements BodySink {
   private readonly source: Body;
   private readonly buffer: BodyBuffer;
   private readonly client: string;
-  /** Null once there is an outcome. */
+  /** The callback for the outcome. Null once it has been called, or collecting has been stopped. */
   private done: Collected | null = null;
   /** The bytes that are not in the file. */
   private chunks: Buffer[] = [];
   private pieces: Pieces | null = null;
   private pendingBytes = 0;
-  /** Counts the chunks that are not in `buffers`. */
+  /** Charges the memory budget for the chunks that are not in `buffers`. */
   private readonly held: HeldBytes;
-  /** Only for a body that is too large for memory, and while memory is not short. */
+  /** The reusable buffers for writes. Null unless the body is too large for memory, and also while memory is short. */
   private buffers: WriteBuffers | null = null;
   private disk: { readonly file: TemporaryFile; readonly reservation: BodyReservation } | null = null;
-  /** Not null while a write is in progress. */
+  /** Cancels the deadline of the current write. Null unless a write is in progress. */
   private cancelDeadline: (() => void) | null = null;
   private hasEnded = false;
   private trailers: HeaderList | null = null;
@@ -69,7 +69,10 @@ export class BodyCollector implements BodySink {
     source.start(this);
   }
 
-  /** Stops collecting without an outcome, or frees the collected body. A server that is reading it gets the rest. */
+  /**
+   * Stops collecting without calling `done`, or frees the collected body. A server that is already reading the body
+   * still gets the rest.
+   */
   release(cause: ProxyError | null): void {
     if (this.done !== null) {
       this.discard();
@@ -127,7 +130,7 @@ export class BodyCollector implements BodySink {
     return bytes !== this.source.length && this.isMemoryShort;
   }
 
-  /** Bodies leave the memory well before the budget would make the proxy refuse requests. */
+  /** Bodies move to disk at half of the memory budget, well before the proxy would have to refuse requests. */
   private get isMemoryShort(): boolean {
     return keptBytes() > memoryBudget.limit / 2 || this.source.account?.over === true;
   }
@@ -176,7 +179,10 @@ export class BodyCollector implements BodySink {
     return { reservation, file: new TemporaryFile(this.buffer.space.deps.folder, () => reservation.release()) };
   }
 
-  /** A server that needs a length would take a streamed body without one for an empty body. */
+  /**
+   * If the space is full, a body with a length is streamed. A body without one is refused, because a server that needs
+   * a length would take the streamed body for an empty one.
+   */
   private onFull(file: TemporaryFile): void {
     if (this.source.length >= 0) return this.stream(file);
     this.refuse(
@@ -199,7 +205,7 @@ export class BodyCollector implements BodySink {
     this.buffer.space.deps.count('streamed');
     this.stored = new StoredBody(file, this.chunks, null);
     const { done } = this;
-    // From here on chunks are not copied, and the source must know that when it is paused.
+    // Clearing `done` makes `copiesChunks` false. That must happen before pause(), because the source checks it there.
     this.done = null;
     this.chunks = [];
     this.resumed = new ResumedBody(this.stored, this.source);
@@ -217,7 +223,7 @@ export class BodyCollector implements BodySink {
   private finish(body: Body): void {
     const { done } = this;
     this.done = null;
-    // The source keeps its sink for as long as the exchange lasts.
+    // The source refers to this collector until the exchange ends, so the collector must not keep the chunks in memory.
     this.chunks = [];
     done?.(body);
   }

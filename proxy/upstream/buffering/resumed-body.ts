@@ -9,7 +9,10 @@ import type { StoredBody } from './stored-body.ts';
 
 export class ResumedBody extends BodyRelay {
   private readonly collected: StoredBody;
-  /** What the source has delivered although it is paused. Null once the collected part has been sent. */
+  /**
+   * Deliveries that the source has made although it is paused. They wait until the collected part has been sent, and
+   * the list is null from then on.
+   */
   private early: (() => void)[] | null = [];
   private failure: ProxyError | null = null;
   private isPaused = false;

@@ -16,7 +16,7 @@ export class StoredBody extends CopiedBody {
   readonly trailers: HeaderList | null;
   repeatable = true;
 
-  /** Takes over the creator's use of `file`. */
+  /** Takes over the caller's reference to `file`, so the caller must not release the file. */
   constructor(file: TemporaryFile, tail: readonly Buffer[], trailers: HeaderList | null) {
     super();
     this.file = file;
@@ -35,7 +35,10 @@ export class StoredBody extends CopiedBody {
   }
 }
 
-/** A receiver that returns no buffers leaves them to the garbage collector, so only the newest ones are remembered. */
+/**
+ * A copy remembers this many buffers that it has lent to its receiver. A receiver need not return buffers, so older
+ * ones are left to the garbage collector.
+ */
 const maxLent = 4;
 
 class StoredCopy implements Body {

@@ -7,7 +7,10 @@ import { join } from 'node:path';
 
 type Done = (error: Error | null) => void;
 
-/** O_TMPFILE of Linux, which Node does not export. It is the same on amd64 and arm64, except for O_DIRECTORY. */
+/**
+ * The flags for an unnamed file. Node does not export Linux's O_TMPFILE, which consists of this bit and O_DIRECTORY.
+ * Only O_DIRECTORY differs between amd64 and arm64.
+ */
 const unnamed = 0o20_000_000 | constants.O_DIRECTORY | constants.O_RDWR | constants.O_EXCL;
 const ownerOnly = 0o600;
 
@@ -17,7 +20,10 @@ export class TemporaryFile {
   private readonly folder: string;
   private readonly onClosed: () => void;
   private descriptor = -1;
-  /** The creator, the readers and the operations in progress. A descriptor that is closed early could be reused. */
+  /**
+   * The reference count: the creator, the readers and the operations in progress. If the descriptor were closed
+   * earlier, an operation could reach another file that has reused its number.
+   */
   private users = 1;
 
   constructor(folder: string, onClosed: () => void) {

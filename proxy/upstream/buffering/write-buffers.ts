@@ -1,23 +1,23 @@
-// The memory in which one large body waits to be written to its file. It is used again after each write. A new buffer
-// for every read of the socket would cause a full garbage collection for every 20 MB.
+// The buffers in which one large body waits to be written to its file. The buffers are reused after each write, because
+// a new buffer for every read of the socket would cause a full garbage collection for every 20 MB.
 
 import { type BodyAccount, HeldBytes } from '#proxy/protocols/exchange/memory-budget.ts';
 
 const bufferBytes = 64 * 1024;
 
 export class WriteBuffers {
-  /** The buffers count in full, however little they contain. */
+  /** Charges the memory budget for the full size of each buffer, however little the buffer contains. */
   private readonly held: HeldBytes;
   private readonly spare: Buffer[] = [];
   private filled: Buffer[] = [];
-  /** Bytes in the last one of `filled`. */
+  /** The number of bytes used in the last buffer of `filled`. */
   private used = bufferBytes;
 
   constructor(account: BodyAccount | null) {
     this.held = new HeldBytes(account);
   }
 
-  /** Appends a copy of `data` to `queue`, which is emptied whenever handOver() is called. */
+  /** Appends a copy of `data` to `queue`. The caller must start a new queue whenever it calls handOver(). */
   add(queue: Buffer[], data: Buffer): void {
     for (let at = 0; at < data.length;) {
       const open = this.used < bufferBytes ? this.filled.at(-1) : undefined;
@@ -30,7 +30,10 @@ export class WriteBuffers {
     }
   }
 
-  /** The queue is being written. Returns the function to call once the write has succeeded. */
+  /**
+   * Must be called when the queue is about to be written. Returns a function that makes its buffers reusable once the
+   * write has succeeded.
+   */
   handOver(): () => void {
     const { filled } = this;
     this.filled = [];

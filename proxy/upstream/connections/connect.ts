@@ -80,7 +80,7 @@ export interface ConnectTarget {
 export interface ConnectDeps {
   readonly policy: ConnectPolicy;
   readonly deadlines: DeadlineQueue;
-  /** Default: the limits for the servers of a gateway. */
+  /** The HTTP/2 limits for this connection. The default is the gateway's limits for upstream servers. */
   readonly http2?: Http2Limits | undefined;
   readonly mesh?: { withContext(use: (context: SecureContext) => void): () => void } | undefined;
 }

@@ -1,5 +1,6 @@
-// Connections to one endpoint that name their client, by a PROXY header or by their source address. That applies to the
-// whole connection, so clients cannot share one. Each client has its own pool for as long as it has connections.
+// Connections to one endpoint that identify their client, by a PROXY header or by their source address. The identity
+// applies to the whole connection, so clients cannot share a connection. Each client has its own pool for as long as it
+// has connections.
 
 import type { ConnectDeps, ConnectTarget } from './connect.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';

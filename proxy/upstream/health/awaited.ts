@@ -29,12 +29,12 @@ export interface AwaitingCall {
   moveIfSafe(why: string): void;
 }
 
-/** Whether the machine behind `host:port` still answers. It never rejects. */
+/** Checks whether the machine at `host:port` still responds. The promise never rejects. */
 export type IsAlive = (endpoint: string) => Promise<boolean>;
 
 /** How long calls wait for a withdrawn endpoint. */
 export interface WithdrawalPolicy {
-  /** Null = forever. */
+  /** The queue for the timeouts of calls to withdrawn endpoints. Null if such calls wait without a limit. */
   readonly withdrawals: DeadlineQueue | null;
   /** If set, a call goes on waiting after the timeout for as long as its endpoint is alive. */
   readonly isAlive: IsAlive | undefined;

@@ -1,19 +1,26 @@
-// What OpenAPIValidator has found in `mode: log`. Data threads report it to the main thread, which adds it up for the
-// question `apiProblems`.
+// The problems that OpenAPIValidator has found in `mode: log`. Data threads report the problems to the main thread,
+// which adds them up and responds to the operator's question `apiProblems`.
 
 import { z } from 'zod';
 
 export const apiProblemLimits = { filters: 200, groupsOfFilter: 200 } as const;
 
-/** The problems of one operation in one place. `status` and `detail` describe the most recent one. */
+/**
+ * The problems in one part of the requests for one operation. `status` and `detail` describe the most recent problem.
+ */
 const problemGroup = z.object({
   /** Empty if the document has no operation for the request. */
   operation: z.string(),
-  /** Such as `body /price` or `query parameter page`, or the method and path of a request without an operation. */
+  /**
+   * The invalid part of the request, such as `body /price` or `query parameter page`. For a request without an
+   * operation, this is its method and path.
+   */
   place: z.string(),
   status: z.number(),
   detail: z.string(),
-  /** With `verifiedSchemes`, a request without an operation is refused even in this mode. */
+  /**
+   * True if the request was refused despite `mode: log`, as a request without an operation is with `verifiedSchemes`.
+   */
   isRefused: z.boolean(),
   count: z.number(),
 });

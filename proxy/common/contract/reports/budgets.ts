@@ -35,7 +35,7 @@ export const budgetUse = z.tuple([count, count, count, count]);
 export type BudgetUse = z.infer<typeof budgetUse>;
 export const noUse: BudgetUse = [0, 0, 0, 0];
 
-/** By budget: its use, and what running requests have reserved. */
+/** For each budget ID: the amount used, and the amount that running requests have reserved. */
 const entries = z.record(budgetIdShape, z.tuple([budgetUse, count]));
 export type BudgetEntries = z.infer<typeof entries>;
 
@@ -79,7 +79,7 @@ export function endOfMonth(time: number): number {
   return Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + 1);
 }
 
-/** Longest first. `index` is the position in an BudgetUse. */
+/** The longest period comes first. `index` is the period's position in a BudgetUse. */
 export const periods = [
   { name: 'month', index: 1, endOf: endOfMonth },
   { name: 'day', index: 2, endOf: endOfEvery(86_400_000) },

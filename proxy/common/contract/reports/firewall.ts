@@ -15,7 +15,7 @@ export const wafLimits = {
   queuedBytes: 64 * mebibyte,
   filtersWithHits: 200,
   groupsOfFilter: 250,
-  /** A request is large above this size, to which each of its values adds `bytesOfValue`. */
+  /** A request above this size counts as large. Each value in the request adds `bytesOfValue` to its size. */
   smallRequestBytes: 16 * 1024,
   bytesOfValue: 200,
 } as const;
@@ -59,7 +59,7 @@ const hitGroup = z.object({
   secRule: z.string(),
   /** Proxies before protocol 1.21 send none of the following fields. */
   path: z.string().optional(),
-  /** For an argument: the exclusion that frees it from all rules, in both forms. */
+  /** An exclusion that exempts the matched argument from all rules, as an entry for `exclusions` and in SecLang. */
   fieldExclusion: z.string().optional(),
   fieldSecRule: z.string().optional(),
 });

@@ -86,9 +86,15 @@ export interface FleetTopic {
   readonly forLeader?: true;
   /** Data threads get the result, and each other's parts. */
   readonly forThreads?: true;
-  /** Whether a report is passed on at once, instead of in the next round. Operators only do that for fast topics. */
+  /**
+   * Whether a report is sent at once instead of in the next round. Operators only forward it at once if the topic is
+   * `fast`.
+   */
   readonly isUrgent?: (values: FleetValues) => boolean;
-  /** Proxies add each result to what they know, so a new leader shares it without waiting for all reports. */
+  /**
+   * Proxies add each result to their earlier results, so a new leader may send a result before all proxies have
+   * reported.
+   */
   readonly isAdditive?: true;
   /** Debug pages leave the topic out. */
   readonly isHidden?: true;
@@ -107,7 +113,7 @@ export const fleetTopics = {
   functions: { merge: 'demand', maxKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
   /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
   cancels: { merge: 'max', maxKeys: 500, fast: true, forThreads: true },
-  /** See shared-data.ts. It has a debug page of its own. */
+  /** See shared-data.ts. The topic is hidden because shared data has its own debug page. */
   data: { merge: 'data', maxKeys: 1_000, fast: true, isHidden: true },
   /** See quic-ports.ts. */
   quic: {

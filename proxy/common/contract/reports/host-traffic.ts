@@ -1,23 +1,27 @@
-// The question `hostTraffic`, with which an operator follows the hosts of a change. The first question with a watch starts
-// it, and a proxy ends a watch that is no longer asked for. Each answer has only what was counted since the previous one.
+// The question `hostTraffic`, with which an operator watches the traffic of the hosts that a change affects. A proxy
+// starts a watch when a question first lists it, and ends the watch when questions no longer list it. Each response has
+// only the counts since the previous response.
 
 import { z } from 'zod';
 import { getOrInsert } from '../../primitives/collections.ts';
 import { hostMatch } from '../units/units.ts';
 
 export const hostTrafficQuestion = 'hostTraffic';
-/** The most frequent causes of errors that are kept for one watch. */
+/** A watch keeps this many causes of errors, the most frequent ones. */
 const maxCauses = 4;
 
 const watchedHost = z.object({
-  /** Unique among all operator replicas. */
+  /** The ID of the watch, which is unique among all operator replicas. */
   id: z.string(),
   /** How long ago the change was published. */
   ageMs: z.number().min(0),
   /** Null for a rule without hosts. */
   host: hostMatch.nullable(),
   listeners: z.array(z.string()),
-  /** A host that is not exact only covers the requests of these owners, because it may also match other tenants' hosts. */
+  /**
+   * If `host` is not an exact name, only the requests of these owners count, because the pattern may also match other
+   * tenants' hosts.
+   */
   owners: z.array(z.string()),
 });
 export type WatchedHost = z.infer<typeof watchedHost>;
@@ -33,7 +37,9 @@ const errorCause = z.object({
   status: z.number(),
   /** The gateway's error, such as `NoRoute`. Empty if a backend or a filter chose the status. */
   error: z.string(),
-  /** Names of units, or empty. With a filter, `pipeline` is the one that has the filter. */
+  /**
+   * `rule` and `pipeline` are names of units, or empty. If `filter` is set, `pipeline` is the pipeline of that filter.
+   */
   rule: z.string(),
   pipeline: z.string(),
   filter: z.string(),
@@ -48,12 +54,12 @@ const hostTraffic = z.object({
   /** A few seconds shortly before the change, which show whether the errors had already begun. */
   shortlyBefore: counts,
   after: counts,
-  /** Of the errors in `after`, most frequent first. */
+  /** The causes of the errors in `after`, most frequent first. */
   causes: z.array(errorCause),
 });
 export type HostTraffic = z.infer<typeof hostTraffic>;
 
-/** Watches without new counts are left out. `isPartial`: a data thread did not answer. */
+/** Watches without new counts are left out. `isPartial` is true if a data thread did not respond. */
 export const hostTrafficAnswer = z.object({ hosts: z.array(hostTraffic), isPartial: z.boolean() });
 export type HostTrafficAnswer = z.infer<typeof hostTrafficAnswer>;
 
@@ -87,7 +93,7 @@ export function mergeCauses(some: readonly ErrorCause[], others: readonly ErrorC
   return merged.toSorted((a, b) => b.count - a.count).slice(0, maxCauses);
 }
 
-/** Changes `causes`, which may take over the object `cause`. */
+/** Adds the count of `cause` to the equal entry in `causes`, or else appends the object itself if the list has room. */
 export function addCause(causes: ErrorCause[], cause: ErrorCause): void {
   const known = causes.find(
     ({ status, error, pipeline, filter }) =>

@@ -9,7 +9,7 @@ import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 
 export type QuicPorts = Readonly<Record<string, { readonly value: string | number; readonly ageMs: number }>>;
 
-/** A port that listens on all addresses reports only `:PORT`. This adds the address at which other proxies reach it. */
+/** A port that listens on all addresses reports only `:PORT`. Adds `host`, at which other proxies reach this proxy. */
 export function withOwnAddress(values: Readonly<Record<string, unknown>>, host: string): QuicPorts {
   // The topic's schema has validated the values.
   const entries = Object.entries(values as QuicPorts).map(([key, { value, ageMs }]) => {

@@ -46,7 +46,7 @@ const brokerService = z.strictObject({
   /** For a client with a token, the claim that replaces the user name. */
   usernameClaim: z.string().min(1).optional().meta({ since: 15, protects: true }),
   usernameFromCertificate: z.literal(true).optional().meta({ since: 21, protects: true }),
-  /** The texts of mosquitto's files (mosquitto-files.ts). */
+  /** The contents of a password file and an ACL file in the format of mosquitto (mosquitto-files.ts). */
   passwordFile: z.string().optional().meta({ since: 21, protects: true, secret: true }),
   aclFile: z.string().optional().meta({ since: 21, protects: true, secret: true }),
   /** A client cannot take the id of another user's session. */

@@ -1,5 +1,6 @@
-// `sessionPersistence` of a Gateway API route (GEP-1619), in the units. A token in a cookie or header names a backend of the
-// rule and one of its endpoints. The router keeps the session on that backend, and the upstream on that endpoint.
+// The form that `sessionPersistence` of a Gateway API route (GEP-1619) has in units. A token in a cookie or header
+// names a backend of the rule and one endpoint of that backend. The router keeps the session on that backend, and the
+// upstream keeps it on that endpoint.
 
 import { z } from 'zod';
 
@@ -12,7 +13,7 @@ const tokenPlace = {
 /** Identifies a backend among those of its rule. */
 const backendId = z.string().regex(/^[0-9a-f]{8}$/);
 
-/** For an upstream. */
+/** The session settings of an upstream. */
 export const persistenceContent = z.strictObject({
   ...tokenPlace,
   backend: backendId,
@@ -23,6 +24,9 @@ export const persistenceContent = z.strictObject({
 });
 export type PersistenceContent = z.infer<typeof persistenceContent>;
 
-/** For the `share` of a path. It takes all sessions of its own backend, and leaves those of `later` ones to their paths. */
+/**
+ * The session settings of one path in a weighted split. The path takes all sessions of the backend `own`, and leaves
+ * the sessions of the backends in `later` to the paths that follow.
+ */
 export const shareSessions = z.strictObject({ ...tokenPlace, own: backendId.nullable(), later: z.array(backendId) });
 export type ShareSessions = z.infer<typeof shareSessions>;

@@ -127,7 +127,7 @@ const ownerContent = z.strictObject({
   challenges: z.literal(true).optional(),
   /** As in nginx, a path that leads above the root is refused, and a rewrite starts from the normalised path. */
   normalizesPaths: z.literal(true).optional().meta({ since: 12, protects: true }),
-  /** A request whose PROXY header has this destination port came over HTTPS, which the load balancer has ended. */
+  /** Requests with this destination port in their PROXY header count as HTTPS: the load balancer terminates TLS. */
   relayedHttpsPort: z.number().int().min(1).max(65535).optional().meta({ since: 21 }),
   /** A redirect to https leads to the host in X-Forwarded-Host of a trusted peer. */
   usesForwardedHost: z.literal(true).optional().meta({ since: 21 }),
@@ -153,7 +153,7 @@ const ownerContent = z.strictObject({
     .strictObject({
       /** In order. null = requests get 503 (fail closed). */
       pipelines: z.array(unitName).nullable(),
-      /** Written like `serverNames`. The filters also run for these hosts if they have no route. */
+      /** The listener's hostnames, in the syntax of `serverNames`. The filters also run for hosts without a route. */
       hostnames: strings,
       exceptHostnames: strings,
     })
@@ -252,7 +252,7 @@ const ruleContent = z.strictObject({
   hosts: z.array(hostMatch),
   /** For merged owners: exact names and suffixes among `hosts` that the rule does not serve. */
   exceptHosts: z.array(hostMatch).optional().meta({ since: 14, protects: true }),
-  /** For merged owners: the owner whose `listenerFilters` a request must pass first. While it is missing, requests get 503. */
+  /** For merged owners: the owner whose `listenerFilters` run first. While that owner is missing, requests get 503. */
   listenerFilters: unitName.optional().meta({ since: 22, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   paths: z.array(pathContent),
@@ -398,7 +398,7 @@ export const upstreamContent = z.strictObject({
   sticky: stickyContent.optional().meta({ since: 12 }),
   /** Sessions stay with the server that issued their ID in this header. In lower case. */
   sessionHeader: z.string().optional().meta({ since: 20 }),
-  /** Replaces `sticky`. */
+  /** If set, `sticky` is ignored. */
   persistence: persistenceContent.optional().meta({ since: 21 }),
   slowStart: ms.min(1).optional().meta({ since: 12 }),
   outliers: outliersContent.optional().meta({ since: 12 }),

@@ -1,9 +1,11 @@
 // Guesses which segments of a path are IDs, so that reports can group the requests of one kind.
 
-/** Digits in a name such as `v1`, `v2beta1`, `oauth2` or `s3` do not make it an ID. */
+/** Names such as `v1`, `v2beta1`, `oauth2` or `s3` contain digits, but are not IDs. */
 const nameWithDigits = /^(?:v\d{1,2}(?:\.\d+)?(?:(?:alpha|beta)\d*)?|[a-z]+\d|[a-z]\d\d[a-z]|2fa|base64)$/;
 const id = /[\d@ ]|^[a-f]{8,}$|^[A-Z]{8,}$|[a-z][A-Z]{2,}[a-z]+[A-Z]/;
-/** By the convention of REST, the segment after a plural names one of its members, unless it is an action. */
+/**
+ * By the convention of REST, the segment after a plural such as `users` is an ID, unless that segment names an action.
+ */
 const plural = /^[a-z][a-z_-]+[^siu]s$/;
 const action =
   /^(?:add|admin|all|batch|bulk|create|delete|edit|export|import|list|login|logout|me|new|preview|save|search|update|upload)$/;

@@ -1,8 +1,8 @@
 // Skips printable ASCII eight bytes at a time, for the parser of heads and for the access log. A loop over single bytes
 // takes five times as many instructions, and most bytes of a request are in long values such as cookies.
 //
-// The arithmetic works on the four bytes of a word at once, and sets the highest bit of each byte that it looks for. A
-// carry can only start at such a byte, so the first marked byte is always right. Later marks are never used.
+// The arithmetic works on the four bytes of a word at once, and marks each matching byte by setting its highest bit. A
+// carry can only start at a matching byte, so the first mark is always right. Later marks are never used.
 
 const ones = 0x01010101;
 const spaces = 0x20202020;
@@ -14,7 +14,10 @@ const stepBytes = 8;
 
 const views = new WeakMap<ArrayBufferLike, DataView>();
 
-/** A view of all the memory that `bytes` is a part of. Read buffers are reused, and a new view costs 1,000 instructions. */
+/**
+ * Returns a view of the whole ArrayBuffer behind the bytes. Views are cached, because read buffers are reused and a new
+ * view costs 1,000 instructions.
+ */
 export function wholeView({ buffer }: Uint8Array): DataView {
   let view = views.get(buffer);
   if (view === undefined) views.set(buffer, (view = new DataView(buffer)));
@@ -45,7 +48,10 @@ export function skipLetters(view: DataView, from: number, end: number): number {
   return at;
 }
 
-/** Whether at least four bytes are all printable ASCII, without a quote or a backslash. */
+/**
+ * Whether all bytes in the range are printable ASCII other than a quote or a backslash. The range needs at least four
+ * bytes.
+ */
 export function needsNoEscapes(view: DataView, from: number, end: number): boolean {
   // The last word may overlap the one before it.
   let marks = markEscaped(view.getInt32(end - 4, true));
@@ -63,7 +69,10 @@ function markEscaped(word: number): number {
   return markUnprintable(word) | ((((word ^ quotes) - ones) | ((word ^ backslashes) - ones)) & highBits);
 }
 
-/** Hyphens are not marked. Each addition reaches 0x80 if the byte is at least `a`, above `z`, or no hyphen. */
+/**
+ * Marks the bytes that are neither letters nor hyphens. The three additions reach 0x80 if the byte is at least `a`, if
+ * it is above `z`, and if it is not a hyphen.
+ */
 function markNonLetters(word: number): number {
   const ascii = word & ~highBits;
   const lower = ascii | spaces;

@@ -1,6 +1,6 @@
-// A bounded cache by text for the request path, where a hit may cost no more than the lookup in a Map. A full cache
-// takes no new entries, so that more texts than it can hold do not cause constant rebuilding. It is cleared after many
-// misses, so that it follows the traffic.
+// A bounded cache with string keys for the request path, where a hit may cost no more than the lookup in a Map. A full
+// cache takes no new entries, because evicting would rebuild entries all the time if more keys are in use than fit. The
+// cache is cleared after many misses, so that its entries follow the current traffic.
 
 const maxMisses = 100_000;
 

@@ -9,7 +9,9 @@ import { exemplarBytes, ExemplarTable, type Exemplar } from './exemplars.ts';
 
 export const slotsPerPage = 256;
 const sinkSlot = 0;
-/** A claimed name counts in private cells until it has a slot. */
+/**
+ * Marks a handle whose name is waiting for a slot from the main thread. Until then, the handle counts in private cells.
+ */
 const awaitedSlot = -1;
 export const threadSlot = 1;
 export const errorSlot = 2;
@@ -162,7 +164,7 @@ export class SeriesPages {
     return this.handles.get(name) ?? this.sink;
   }
 
-  /** The handle of a name that appears with its first request. `wantSlot` is called if the name is new. */
+  /** Returns the handle for a name that is created by its first request. `wantSlot` is called if the name is new. */
   claim(name: string, wantSlot: (name: string) => void): ClaimedHandle {
     let handle = this.handles.get(name);
     if (handle === undefined) {

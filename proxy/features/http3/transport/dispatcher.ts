@@ -1,10 +1,11 @@
-// Brings each datagram of a port to the place that has its connection: this thread, another thread, or another proxy. If the
-// connection has ended, the client gets a stateless reset, so that it can repeat its request at once (RFC 9000 10.3).
+// Delivers each datagram of a port to the owner of its connection: this thread, another thread, or another proxy. If
+// the connection has ended, the client gets a stateless reset, so that it can repeat its request at once (RFC 9000
+// 10.3).
 //
-// Anyone who sees a packet can send a copy here, and a reset in response would let them end that connection (RFC 9000 21.11).
-// So a reset is only sent if the connection has certainly ended. A peer that does not respond is no proof of that. There are
-// three certain cases: the thread that issued the connection ID does not have the connection, that thread has closed the
-// port, or the proxy that issued the ID has released its secret.
+// Anyone who sees a packet can send a copy here, and could use a reset in response to end that connection (RFC 9000
+// 21.11). So a reset is only sent if the connection has certainly ended. The silence of another proxy does not prove
+// that. There are three certain cases: the thread that issued the connection ID does not have the connection, that
+// thread has closed the port, or the proxy that issued the ID has released its secret.
 
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
@@ -20,7 +21,10 @@ import { type Datagram, type RelayDeps, ThreadRelay } from './thread-relay.ts';
 
 export interface DispatcherDeps extends RelayDeps {
   readonly peers: QuicPeers;
-  /** The open dispatchers of this thread. A port that is removed and added again has two while its old connections drain. */
+  /**
+   * The open dispatchers of this thread. A port that is removed and added again has two dispatchers while its old
+   * connections drain.
+   */
   readonly open: Set<Dispatcher>;
 }
 
@@ -33,7 +37,10 @@ export interface PortParts {
   endpoint(): Endpoint | null;
 }
 
-/** What a thread has done with a port. A thread that has not opened it yet counts as `open`, which is the safe side. */
+/**
+ * The state of a port in one thread. A thread that has not opened the port yet counts as `open`, so that no reset is
+ * sent for it.
+ */
 const threadState = { open: 0, closed: 1, closedForGood: 2 } as const;
 const maxDatagramBytes = 1500;
 
@@ -42,7 +49,7 @@ export class Dispatcher {
   private readonly deps: DispatcherDeps;
   private readonly add: AddStat;
   private readonly keys: Buffer;
-  /** By thread, in shared memory. */
+  /** The `threadState` of this port in each thread, in shared memory. */
   private readonly states: Int32Array;
   private readonly peerRelay: PeerRelay;
   private threadRelay: ThreadRelay | null = null;
@@ -65,7 +72,7 @@ export class Dispatcher {
     return Atomics.load(this.states, this.deps.index) !== threadState.closedForGood;
   }
 
-  /** Call it before the port has an endpoint. */
+  /** Must be called before the port has an endpoint. */
   open(): void {
     const { deps, port } = this;
     Atomics.store(this.states, deps.index, threadState.open);
@@ -75,8 +82,8 @@ export class Dispatcher {
   }
 
   /**
-   * Call it after the last connection has ended. Returns true if the proxy is stopping and all its threads have closed the port,
-   * so that its secret protects nothing any more.
+   * Must be called after the port's last connection has ended. Returns true if the proxy is stopping and all its
+   * threads have closed the port. The port's secret then protects no connection, and can be released.
    */
   close(isProxyStopping: boolean): boolean {
     const { deps, states } = this;
@@ -91,7 +98,10 @@ export class Dispatcher {
     return threads.every((state) => state === threadState.closedForGood);
   }
 
-  /** Lets the other proxies reset the port's connections. The operator would take seconds, so they are notified directly. */
+  /**
+   * Sends the port's secret to the other proxies, so that they can reset its former connections. The secret goes to
+   * them directly, because a report through the operator would take seconds.
+   */
   async releaseSecret(): Promise<void> {
     const { peers } = this.deps;
     const notice = releaseNotice(this.port.secret);
@@ -108,7 +118,7 @@ export class Dispatcher {
     else if (!isAlias(from.host)) this.onPacket(data, from, socket);
   }
 
-  /** Sends `data` in datagrams of `segment` bytes, and does not keep it. */
+  /** Sends `data` in datagrams of `segment` bytes. The caller may reuse `data` afterwards. */
   send(socket: number, data: Buffer, segment: number, to: Destination): void {
     const isSent = isAlias(to.address)
       ? this.peerRelay.reply(to.address, data, segment)
@@ -116,7 +126,9 @@ export class Dispatcher {
     if (!isSent) this.add('dropped_total', Math.ceil(data.length / segment));
   }
 
-  /** The client behind an address that QUIC has validated. */
+  /**
+   * Returns the client's real address for an address that QUIC has validated, which may be the alias of a relayed path.
+   */
   clientAt(address: Address): Address | undefined {
     return isAlias(address.host) ? this.peerRelay.clientOf(address.host) : address;
   }
@@ -150,14 +162,17 @@ export class Dispatcher {
     this.send(socket, reply.packet, reply.packet.length, { address: client.host, port: client.port });
   }
 
-  /** Anyone can send such a datagram, so only the secret of a known port is taken. */
+  /** Anyone can send a release notice, so a secret is only accepted if it belongs to a known port. */
   private onReleased(datagram: Buffer): void {
     const { peers } = this.deps;
     const secret = releasedSecret(datagram);
     if (secret !== null && peers.named(nameOfKeys(sharedKeysOf(secret))) !== undefined) peers.release(secret);
   }
 
-  /** Gives a packet to QUIC, and resets its connection if that has ended. Returns a thread to ask, or one of `reception`. */
+  /**
+   * Passes a packet to QUIC, and sends a stateless reset if its connection has ended. Returns the index of the thread
+   * to forward the packet to, or a value of `reception`.
+   */
   private offer(packet: Buffer, from: Address, socket: number): number {
     if (packet.length > maxDatagramBytes) return reception.taken;
     const result = this.port.endpoint()?.receive(packet, from, socket) ?? reception.taken;
@@ -191,7 +206,7 @@ export class Dispatcher {
     this.send(socket, reset, reset.length, { address: to.host, port: to.port });
   }
 
-  /** The other dispatchers of this port in this thread. They have the same secret. */
+  /** The other dispatchers of this port in this thread. They share this dispatcher's secret. */
   private twins(): Dispatcher[] {
     return [...this.deps.open].filter((other) => other !== this && other.port.name === this.port.name);
   }

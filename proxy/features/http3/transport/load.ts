@@ -17,9 +17,11 @@ export type LoadContext = Pick<ThreadContext, 'index' | 'group' | 'shared' | 'st
 
 export interface Http3 {
   open(owner: TransportOwner): Transport;
-  /** The proxy is stopping. From now on, a port that closes hands its secret to the other proxies. */
+  /**
+   * Called when the proxy begins to stop. From then on, each port that closes sends its secret to the other proxies.
+   */
   stop(): void;
-  /** Resolves when those secrets are sent. */
+  /** Resolves when the closed ports have sent their secrets. */
   close(): Promise<void>;
 }
 
@@ -77,7 +79,10 @@ async function storedSecret({ stateDir, log }: LoadContext): Promise<string | nu
   return secret.length >= 64 ? secret : null;
 }
 
-/** A released secret must never serve again. Returns false if the next start would still find it. */
+/**
+ * Deletes the stored secret, because a released secret must never be used again. Returns false if the file could not be
+ * deleted.
+ */
 async function forgetSecret({ stateDir, log }: LoadContext): Promise<boolean> {
   try {
     if (stateDir !== '') await rm(path.join(stateDir, secretFile), { force: true });

@@ -4,7 +4,8 @@
 //   toOwner, toClient:  mark · kind · owner (8) · signature (16) · relay port · client port · client host · local host · packet
 //   released:           mark · kind · secret (32)
 //
-// The owner is the port that has the connection, and its key signs both directions. Each host follows a byte with its length.
+// The owner is the port that has the connection, and its key signs both directions. Each host is prefixed with a length
+// byte.
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
@@ -33,7 +34,7 @@ export function kindOf(datagram: Buffer): number {
   return isMarked ? datagram.readUInt8(kindAt) : 0;
 }
 
-/** The public name of the port that has these shared keys. */
+/** The public name of a port, which is a digest of its shared keys. */
 export function nameOfKeys(keys: Buffer): string {
   return sha256(keys).toString('hex', 0, signatureAt - ownerAt);
 }
@@ -70,7 +71,10 @@ export function unwrap(datagram: Buffer, keys: Buffer): { readonly path: ClientP
   return { path: { client, localHost, relayPort: datagram.readUInt16BE(pathAt) }, packet: datagram.subarray(packetAt) };
 }
 
-/** Needs no signature and no encryption: the secret proves itself, and it protects no connection any more. */
+/**
+ * The notice needs no signature, because the receiver checks the secret against the port's known keys. It needs no
+ * encryption, because the secret no longer protects any connection.
+ */
 export function releaseNotice(secret: Buffer): Buffer {
   return Buffer.concat([mark, Buffer.of(kinds.released), secret]);
 }

@@ -2,9 +2,9 @@
 //
 //   client ◀──▶ relay (any proxy) ◀──▶ owner (the proxy that has the connection)
 //
-// Replies take the same way back, since only the relay's packets pass the address translation of the flow. The relay keeps no
-// state. The owner shows each relayed path to QUIC as an address of its own, so QUIC changes to it only for an authentic
-// packet, and validates it like any new path (RFC 9000 9).
+// Replies return through the relay, because only the relay's packets pass the address translation of the flow. The
+// relay keeps no state. The owner presents each relayed path to QUIC as a made-up address, called an alias. QUIC
+// therefore switches to that path only for an authentic packet, and validates it like any new path (RFC 9000 9).
 
 import { createSocket, type Socket } from 'node:dgram';
 import { createHmac } from 'node:crypto';
@@ -14,9 +14,12 @@ import { maxQueuedBytes, noLookup } from '#proxy/listeners/udp/udp-sockets.ts';
 import type { AddStat } from '../stats.ts';
 import { type ClientPath, kinds, wrap } from './peer-packets.ts';
 
-/** The relayed paths that one port remembers in a thread. A forgotten one comes back with its client's next packet. */
+/**
+ * The number of relayed paths that a port remembers in each thread. A forgotten path is learned again from its client's
+ * next packet.
+ */
 export const maxRelayedPaths = 16_384;
-/** No real packet comes from this prefix (RFC 6666). */
+/** Aliases use the discard prefix of IPv6 (RFC 6666), from which no real packet comes. */
 const aliasPrefix = '100::';
 
 export function isAlias(host: string): boolean {
@@ -27,9 +30,12 @@ export class PeerRelay {
   private readonly host: string;
   private readonly keys: Buffer;
   private readonly add: AddStat;
-  /** By alias, the most recently used last. */
+  /** The relayed paths by their alias. The most recently used path is last. */
   private readonly paths = new Map<string, { readonly path: ClientPath; readonly relay: Address }>();
-  /** The port's own sockets forbid fragmentation, which a wrapped packet of full size needs. */
+  /**
+   * The relay has separate sockets, because the port's sockets forbid fragmentation, and a wrapped packet of full size
+   * needs it.
+   */
   private readonly sockets = new Map<'udp4' | 'udp6', Socket>();
 
   /** `host` is where the port listens, and `keys` are its shared keys. */
@@ -45,7 +51,7 @@ export class PeerRelay {
     const digest = createHmac('sha256', this.keys)
       .update(JSON.stringify([path, relayHost]))
       .digest();
-    // With the high bit set, no group has leading zeros, so the module writes the address in the same way.
+    // With the high bit set, no group has leading zeros, so the QUIC module formats the address as the same text.
     const host = aliasPrefix + [0, 2, 4, 6].map((at) => (digest.readUInt16BE(at) | 0x8000).toString(16)).join(':');
     this.paths.delete(host);
     this.paths.set(host, { path, relay });
@@ -57,7 +63,10 @@ export class PeerRelay {
     return this.paths.get(alias)?.path.client;
   }
 
-  /** Sends `data` in packets of `segment` bytes, and does not keep it. Returns false if the path is forgotten. */
+  /**
+   * Sends `data` to the client behind `alias`, in packets of `segment` bytes. The caller may reuse `data` afterwards.
+   * Returns false if the path has been forgotten.
+   */
   reply(alias: string, data: Buffer, segment: number): boolean {
     const known = this.paths.get(alias);
     if (known === undefined) return false;
@@ -86,7 +95,10 @@ export class PeerRelay {
     this.paths.clear();
   }
 
-  /** The owner replies to the source address, so a port with one address must send from that address. */
+  /**
+   * The owner replies to the source address of a datagram, so a port that listens on a single address must send from
+   * that address.
+   */
   private open(type: 'udp4' | 'udp6'): Socket {
     const anyAddress = type === 'udp6' ? '::' : '0.0.0.0';
     const address = this.host.includes(':') === (type === 'udp6') ? this.host : anyAddress;

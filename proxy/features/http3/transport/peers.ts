@@ -1,8 +1,8 @@
 // One thread's list of the other HTTP/3 ports of its fleet, which it learns from the fleet topic `quic`.
 //
-// Only its own proxy knows the secret from which a port's stateless resets derive, so no other proxy can be tricked into ending a
-// live connection. A stopping proxy releases the secret after its last connection has closed. Every proxy then repeats it for a
-// while, so that proxies which start later learn it too.
+// The stateless resets of a port are derived from a secret that only the port's own proxy knows, so no other proxy can
+// be tricked into ending a live connection. A stopping proxy releases the secret after its last connection has closed.
+// Every proxy then includes the secret in its reports for a while, so that proxies which start later learn it too.
 
 import { isIP } from 'node:net';
 import type { QuicPorts } from '#proxy/common/contract/reports/quic-ports.ts';
@@ -28,13 +28,16 @@ export const maxPeers = fleetTopics.quic.maxKeys;
 
 export class QuicPeers {
   private readonly thread: DataThread;
-  /** By nameOfKeys(). */
+  /** The other ports, by the name that nameOfKeys() gives them. */
   private readonly byName = new Map<string, Peer>();
   /** The addresses of this proxy's ports, by their shared keys in base64url. */
   private readonly own = new Map<string, string>();
   private search: { readonly peers: readonly Peer[]; readonly idKeys: Buffer } | null = null;
   private hasReported = false;
-  /** When the operator last listed a port of another proxy. Ports age relative to this time, so an outage expires none. */
+  /**
+   * When a result last listed a port of another proxy. Serving ports expire relative to this time, so that none expires
+   * during an outage of the operator.
+   */
   private receivedAt = Number.NEGATIVE_INFINITY;
 
   constructor(thread: DataThread) {
@@ -44,7 +47,7 @@ export class QuicPeers {
     this.schedule();
   }
 
-  /** The addresses of the other ports that serve. */
+  /** The addresses of the other ports that are still serving. */
   get addresses(): Address[] {
     return [...this.byName.values()].flatMap(({ address }) => address ?? []);
   }
@@ -53,7 +56,10 @@ export class QuicPeers {
     return this.byName.get(name);
   }
 
-  /** `findKey` gets the keys for connection IDs of all peers in a row, and returns the index of one, or -1. */
+  /**
+   * Finds the peer that issued a connection ID. `findKey` gets the concatenated ID keys of all peers, and returns the
+   * index of the matching key, or -1.
+   */
   find(findKey: (idKeys: Buffer) => number): Peer | undefined {
     if (this.byName.size === 0) return undefined;
     if (this.search === null) {
@@ -98,7 +104,10 @@ export class QuicPeers {
     return this.take({ keys: sharedKeysOf(secret), address: null, secret, at });
   }
 
-  /** Returns false if the port is known to have ended, which is final, or if the list is full. */
+  /**
+   * Adds or updates a peer. Returns false if the peer is already known to have ended, which is final, or if the list is
+   * full.
+   */
   private take(peer: Peer): boolean {
     const name = nameOfKeys(peer.keys);
     const known = this.byName.get(name);
@@ -119,7 +128,10 @@ export class QuicPeers {
     });
   }
 
-  /** All threads have the same ports, so only the first one reports them. */
+  /**
+   * All threads have the same ports, so only the first thread reports the ports. Every thread reports the released
+   * secrets.
+   */
   private report(): void {
     const { index, now, report } = this.thread.deps;
     const values: Record<string, QuicPorts[string]> = {};

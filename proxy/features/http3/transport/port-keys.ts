@@ -1,5 +1,5 @@
-// The keys that derive from the secret of one HTTP/3 port. `init` in quic/src/lib.rs derives the same ones for connection IDs
-// and resets.
+// The keys that are derived from the secret of one HTTP/3 port. `init` in quic/src/lib.rs derives the same keys for
+// connection IDs and resets.
 
 import { createHmac, randomBytes } from 'node:crypto';
 
@@ -16,8 +16,8 @@ const minResetBytes = 21;
 const maxResetBytes = 43;
 
 /**
- * What other proxies get of a port that serves: the key that recognises its connection IDs, then the key that signs relayed
- * packets. Neither yields a reset token.
+ * The keys that a serving port shares with other proxies: first the key that recognises its connection IDs, then the
+ * key that signs relayed packets. A reset token cannot be computed from either key.
  */
 export function sharedKeysOf(secret: Buffer): Buffer {
   return Buffer.concat([
@@ -27,9 +27,9 @@ export function sharedKeysOf(secret: Buffer): Buffer {
 }
 
 /**
- * The stateless reset that answers a packet with a short header. Whoever sees it can end that connection, so the caller must
- * know that the connection has ended (RFC 9000 21.11). It is shorter than the packet, so that it can neither amplify an
- * attack nor loop between two servers. Returns null if the packet is too short for that.
+ * Builds the stateless reset for a packet with a short header. Whoever sees the reset can end that connection, so the
+ * caller must know that the connection has ended (RFC 9000 21.11). The reset is shorter than the packet, so that it can
+ * neither amplify an attack nor loop between two servers. Returns null if the packet is too short for that.
  */
 export function statelessReset(packet: Buffer, secret: Buffer): Buffer | null {
   const size = Math.min(packet.length - 1, maxResetBytes);

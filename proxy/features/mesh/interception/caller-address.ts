@@ -1,6 +1,7 @@
-// Connects to the application so that it sees the address of its caller. Binding a socket to another machine's address
-// needs NET_ADMIN, which the sidecar lacks. So the sidecar connects the other way round, on a socket that it has marked, and
-// the rules of the init container (netfilter.ts) swap the two addresses. The packets never leave the Pod.
+// Connects to the application so that the application sees the address of the original caller. Binding a socket to
+// another machine's address needs NET_ADMIN, which the sidecar lacks. So the sidecar dials the caller's address on a
+// marked socket, and the rules of the init container (netfilter.ts) swap source and destination. The packets never
+// leave the Pod.
 //
 //   the sidecar dials:      Pod ─▶ caller:port
 //   the application sees:   caller ─▶ Pod:port
@@ -18,18 +19,25 @@ export type OpenAs = (caller: string) => OpenSocket;
 
 const [SOL_IP, SOL_SOCKET] = [0, 1];
 const SO_PRIORITY = 12;
-/** Lets connect() choose the port. Otherwise all callers together could only have one range of ephemeral ports. */
+/**
+ * Lets connect() choose the source port instead of bind(). Otherwise all callers would share one range of ephemeral
+ * ports.
+ */
 const IP_BIND_ADDRESS_NO_PORT = 24;
 const socketOptions = [
   [SOL_SOCKET, SO_PRIORITY, swapPriority],
   [SOL_IP, IP_BIND_ADDRESS_NO_PORT, 1],
 ] as const;
-/** No machine has these addresses: the dummy address of IPv4, and one of the discard prefix of IPv6. */
+/**
+ * Shown in place of a caller's address that cannot be used. No machine has these addresses: the first is the dummy
+ * address of IPv4, and the second is in the discard prefix of IPv6.
+ */
 const unknownCallers = { 4: '192.0.0.8', 6: '100::1' };
 
 /**
- * Null if the Pod lacks the rules, because its annotation asks for the Pod's own address. This is tested on loopback
- * rather than configured, because a marked connection without the rules would really go to the caller.
+ * Returns null if the Pod lacks the rules that swap addresses, because its annotation asks for the Pod's own address. A
+ * connection on loopback tests for the rules. A setting could be wrong, and without the rules a marked connection would
+ * really go to the caller.
  */
 export async function keepCallerAddresses(system: SystemCalls): Promise<OpenAs | null> {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
@@ -49,7 +57,10 @@ export async function keepCallerAddresses(system: SystemCalls): Promise<OpenAs |
   }
 }
 
-/** The address that the application at `own` sees. It is neither `own` nor loopback if the caller's cannot be used. */
+/**
+ * The client address to show to the application, which listens at `own`. If the caller's address cannot be used, the
+ * result is a dummy address, and never `own` or loopback.
+ */
 export function shownAddress(caller: string, own: string): string {
   const version = ipVersion(own) === 6 ? 6 : 4;
   const isUsable = ipVersion(caller) === version && !isLoopback(caller) && !caller.includes('%');

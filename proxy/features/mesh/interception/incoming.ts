@@ -29,7 +29,10 @@ const ownPorts: ReadonlySet<number> = new Set([
 ]);
 const closedPort: PortPolicy = { protocol: 'tcp', strict: true, tcpCallers: [], limited: false };
 
-/** For the upstreams that lead to the application. Each caller has its own connections, to the address that it dialled. */
+/**
+ * Settings for the upstreams that lead to the application. Each caller gets separate connections, which go to the
+ * address that the caller dialled.
+ */
 export function connectionsByCaller(openAs: OpenAs): ClientTargets {
   return {
     keyOf: (client) => `${client?.peerAddress} ${client?.localAddress}`,
@@ -55,7 +58,7 @@ export class IncomingInterceptor {
     };
   }
 
-  accept(pending: PendingConnection, taker: ConnectionHandlers, to: Address): void {
+  accept(pending: PendingConnection, handlers: ConnectionHandlers, to: Address): void {
     const { socket } = pending;
     const { destinations, tally } = this.deps;
     // Packets that a neighbour routes through this Pod are redirected too. They must not be relayed.
@@ -67,12 +70,12 @@ export class IncomingInterceptor {
       const { protocol, strict, limited } = this.policyOf(to.port);
       if (found === 'meshHttp' || found === 'meshTcp') {
         if (found === 'meshTcp' || protocol === 'tcp')
-          taker.willTerminate(socket, this.relayTo(to, found === 'meshTcp'));
-        return taker.onTls(pending, first);
+          handlers.willTerminate(socket, this.relayTo(to, found === 'meshTcp'));
+        return handlers.onTls(pending, first);
       }
       if (!strict) socket.once('close', tally.open('incoming', 'self', 'cleartext'));
-      if (found !== 'opaque' && limited && !strict) taker.onStarted(pending, found, first);
-      else taker.onStream(pending, this.relayTo(to, false, first), null);
+      if (found !== 'opaque' && limited && !strict) handlers.onStarted(pending, found, first);
+      else handlers.onStream(pending, this.relayTo(to, false, first), null);
     });
   }
 
@@ -122,8 +125,9 @@ export class IncomingInterceptor {
   }
 
   /**
-   * The application behind a strict HTTP port may trust the headers that name its caller. So no member may send it requests
-   * that the sidecar has not parsed. Many ports that are named `http` serve TLS, which still passes.
+   * The application behind a strict HTTP port may trust the headers that name its caller. So no member of the mesh may
+   * send requests to that port as opaque TCP, which the sidecar does not parse. TLS still passes, because many ports
+   * that are named `http` serve TLS.
    */
   private refusalOfTunnel(first: Buffer, { localPort: port, tls }: Peer): ProxyError | null {
     const { strict, protocol } = this.policyOf(port);

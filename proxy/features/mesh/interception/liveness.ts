@@ -1,5 +1,6 @@
-// Distinguishes a Pod that has only left its Service from one that is gone. A change of a selector or a failing readiness probe
-// withdraws a Pod that still works on its requests, and without a sidecar their responses would arrive.
+// Distinguishes a Pod that has only left its Service from a Pod that is gone. A changed selector or a failing readiness
+// probe withdraws a Pod that is still working on requests. Without a sidecar its responses would arrive, so the sidecar
+// waits for them too.
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -17,12 +18,15 @@ export function livenessCheck(): IsAlive {
     getOrInsert(running, endpoint, () => isReachable(endpoint).finally(() => running.delete(endpoint)));
 }
 
-/** A Pod that refuses the connection is alive too. Its kernel resets the open connections if their process ends. */
+/**
+ * A Pod that refuses the connection counts as alive, because its kernel will reset the open connections if their
+ * process ends.
+ */
 async function isReachable(endpoint: string): Promise<boolean> {
   const socket = connect(splitHostPort(endpoint));
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(timeoutMs) });
-    // After a reset, the sidecar of that Pod does not pass the connection on to its application.
+    // A reset keeps the sidecar of that Pod from passing this test connection on to its application.
     socket.resetAndDestroy();
     return true;
   } catch (error) {

@@ -82,7 +82,10 @@ function chainsOf(redirection: Redirection): nft.NatChain[] {
   ];
 }
 
-/** A family without networks is intercepted whole. Otherwise a forgotten IPv6 network would bypass the mesh. */
+/**
+ * Matches the destinations to intercept. If an IP version has no configured network, all its addresses are intercepted.
+ * Otherwise a forgotten IPv6 network would bypass the mesh.
+ */
 function intercepted(networks: readonly string[]): nft.Rule[] {
   return ipVersions.flatMap((version) => {
     const own = networks.filter((network) => networkBounds(network).version === version);

@@ -16,7 +16,7 @@ export interface NatChain {
 const IPPROTO_TCP = 6;
 const types = { begin: 0x10, end: 0x11, newTable: 0xa00, deleteTable: 0xa02, newChain: 0xa03, newRule: 0xa06 };
 const flags = { request: 0x1, ack: 0x4, create: 0x400, append: 0x800 };
-/** With the priorities that nft calls `dstnat` and `srcnat`. */
+/** The IDs of the netfilter hooks, with the priorities that nft calls `dstnat` and `srcnat`. */
 const hooks = {
   prerouting: { id: 0, priority: -100 },
   output: { id: 3, priority: -100 },
@@ -38,7 +38,7 @@ export function replaceTable(name: string, chains: readonly NatChain[]): Buffer 
   const table = text(1, name);
   return Buffer.concat([
     message(types.begin, 0),
-    // Only a table that exists can be deleted.
+    // Deleting a table that does not exist would fail the transaction, so the table is created first.
     message(types.newTable, flags.create, table),
     message(types.deleteTable, 0, table),
     message(types.newTable, flags.create | flags.ack, table),
@@ -169,7 +169,7 @@ function number(type: number, value: number): Buffer {
   return attribute(type, bytes);
 }
 
-/** Padded to four bytes. */
+/** Encodes a netlink attribute, padded to a multiple of four bytes. */
 function attribute(type: number, value: Buffer): Buffer {
   const bytes = Buffer.alloc(4 + Math.ceil(value.length / 4) * 4);
   bytes.writeUInt16LE(4 + value.length, 0);

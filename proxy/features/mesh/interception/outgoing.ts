@@ -25,7 +25,7 @@ const maxAttempts = 3;
 
 interface Dialling {
   readonly pending: PendingConnection;
-  readonly taker: ConnectionHandlers;
+  readonly handlers: ConnectionHandlers;
   readonly to: Address;
 }
 
@@ -36,9 +36,9 @@ export class OutgoingInterceptor {
     this.deps = deps;
   }
 
-  accept(pending: PendingConnection, taker: ConnectionHandlers, to: Address): void {
+  accept(pending: PendingConnection, handlers: ConnectionHandlers, to: Address): void {
     const { destinations } = this.deps;
-    const dialling = { pending, taker, to };
+    const dialling = { pending, handlers, to };
     // Relaying a connection that dialled the sidecar's own port, and so was not redirected, would cause a loop.
     const isOwn = isLoopback(to.host) || destinations.pod?.addresses.includes(to.host) === true;
     if (isOwn || !isLoopback(pending.socket.localAddress ?? '')) return pending.destroy();
@@ -78,11 +78,11 @@ export class OutgoingInterceptor {
   }
 
   private callService(dialling: Dialling, { service, ports }: MeshPart<'serviceAddress'>): void {
-    const { pending, taker, to } = dialling;
+    const { pending, handlers, to } = dialling;
     const port = ports[to.port];
     if (port === undefined) return this.pass(dialling);
     detectHttp(pending, port.protocol, (http, first) => {
-      if (http !== null) taker.onStarted(pending, http, first);
+      if (http !== null) handlers.onStarted(pending, http, first);
       else
         this.relay(dialling, first, { ...this.planFor(service, this.pick(port.endpoints)), endpoints: port.endpoints });
     });
@@ -151,8 +151,8 @@ export class OutgoingInterceptor {
     this.relay(dialling, null, { targets: () => new ProxyError('RouteUnavailable', reason) });
   }
 
-  private relay({ pending, taker }: Dialling, first: Buffer | null, plan: RelayPlan): void {
-    taker.onStream(pending, new Relay(this.deps, { ...plan, first }), null);
+  private relay({ pending, handlers }: Dialling, first: Buffer | null, plan: RelayPlan): void {
+    handlers.onStream(pending, new Relay(this.deps, { ...plan, first }), null);
   }
 }
 

@@ -22,7 +22,9 @@ interface ProbeContext {
   readonly host: string;
   readonly userAgent: string;
   readonly signal: AbortSignal;
-  /** Connects to the application so that it sees the kubelet's address, if the Pod keeps the addresses of callers. */
+  /**
+   * Connects to the application. If the Pod keeps the addresses of callers, the application sees the kubelet's address.
+   */
   readonly open: OpenSocket;
 }
 
@@ -86,11 +88,11 @@ async function run(probe: ForwardedProbe, context: ProbeContext): Promise<number
 async function dial(port: number, { host, open, signal }: ProbeContext): Promise<Socket> {
   const socket = open({ host, port, signal });
   await once(socket, 'connect');
-  // Later errors reach the request on this socket, or come after the result of the probe.
+  // A later error either reaches the request that uses this socket, or comes after the probe has its result.
   return socket.on('error', () => {});
 }
 
-/** The kubelet verifies no certificates. */
+/** Does not verify the server's certificate, because the kubelet does not either. */
 async function dialUrl(url: URL, protocol: 'http/1.1' | 'h2', context: ProbeContext, authority = ''): Promise<Socket> {
   const isSecure = url.protocol === 'https:';
   const socket = await dial(Number(url.port || (isSecure ? 443 : 80)), context);

@@ -35,7 +35,10 @@ export interface RelayPlan {
   readonly isDialled?: boolean;
   /** The client is a sidecar that waits for `tunnelAccepted`. */
   readonly confirms?: boolean;
-  /** Why the client is refused after all, judged by the first data that it sends once it is connected; or null. */
+  /**
+   * Checks the first data that the client sends after it is connected. Returns the reason to refuse the client, or
+   * null.
+   */
   refusalOf?(first: Buffer, peer: Peer): ProxyError | null;
   /** Called once a target is connected. Returns a function to call when the connection has ended. */
   connected?(connection: StreamConnection, target: RelayTarget): () => void;

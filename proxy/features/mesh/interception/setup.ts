@@ -1,5 +1,5 @@
-// `easegress sidecar --intercept setup`, which the init container runs. Every Pod waits for it, so it imports neither the
-// proxy nor its settings.
+// Implements `easegress sidecar --intercept setup`, which the init container runs. Every Pod waits for this command, so
+// this file imports neither the proxy nor the proxy's settings, which take time to load.
 
 import { z } from 'zod';
 import { listField, networksField } from '#proxy/common/process/list-flags.ts';
@@ -32,7 +32,10 @@ export const setupFlags = {
 
 const setupSchema = z.object({ ...setupFlags, intercept: z.string(), service: z.string().optional() });
 
-/** Returns false, and does nothing, if the command line has flags that only the whole sidecar can check. */
+/**
+ * Runs the setup and returns true. Returns false without doing anything if the command is not the setup, or has flags
+ * that only the full sidecar can check.
+ */
 export function trySetup(argv: readonly string[], env: Environment): boolean {
   const known = Object.keys(setupSchema.shape).map((key) => `${flagOf(key)}=`);
   if (!argv.every((argument) => known.some((flag) => argument.startsWith(flag)))) return false;

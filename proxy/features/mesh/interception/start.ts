@@ -79,11 +79,11 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
           http2: sidecarHttp2Limits,
           isAlive: livenessCheck(),
           clientTargetsOf: (upstream) => (upstream.startsWith(applicationUpstreams) ? byCaller : null),
-          interceptOf: (listener) => (pending, taker) => {
+          interceptOf: (listener) => (pending, handlers) => {
             const [side, dialled] = [sides.get(listener), originalDestination(system, pending.socket)];
             if (side === undefined || dialled === null) return pending.destroy();
             setDialled(pending.socket, dialled);
-            side.accept(pending, taker, dialled);
+            side.accept(pending, handlers, dialled);
           },
           around: (listener, next) => sides.get(listener)?.around(next) ?? next,
           failuresOf: (listener) =>

@@ -17,12 +17,12 @@ const unknown = { namespace: '', name: 'unknown' };
 const other = { namespace: '', name: 'other' };
 const bounds = [...durationBuckets.map(String), '+Inf'];
 const grpcStep = 1000;
-/** UNKNOWN stands for the codes that gRPC does not define, which a server could use to create any number of series. */
+/** Codes that gRPC does not define are counted as UNKNOWN. Otherwise a server could create any number of series. */
 const [unknownGrpcStatus, lastGrpcStatus] = [2, 16];
 
 class Calls {
   readonly labels: string;
-  /** The key is the HTTP status. For a gRPC call, `grpcStep` times its status plus one is added. */
+  /** The number of calls by status. The key is the HTTP status, plus `grpcStep * (1 + gRPC status)` for a gRPC call. */
   readonly byStatus = new Map<number, number>();
   readonly buckets = new Float64Array(bounds.length);
   seconds = 0;

@@ -51,7 +51,7 @@ function outgoingText(own: MeshServiceName, failure: OwnFailure, uncertified: st
     return `The sidecar of ${own.namespace}/${own.name} cannot call ${called}: ${uncertified}.`;
   }
   if (isUnreachable) {
-    // No sidecar is called if the Pod has none, or if a Pod calls its own Service.
+    // The endpoint need not be a sidecar: the called Pod may have none, or a Pod may be calling its own Service.
     return `Service ${called} at ${endpoint} cannot be reached (${cause}). Check that its application listens at this address, that any sidecar runs, and that no NetworkPolicy or firewall blocks its port.`;
   }
   if (code === 'TlsFailed') {

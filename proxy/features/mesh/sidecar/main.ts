@@ -245,7 +245,10 @@ function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
   };
 }
 
-/** Removes the service header. If an application passes on all headers, a client of the gateway could otherwise redirect its calls. */
+/**
+ * Marks a request as bound for the application, and removes the service header. If the application passes all headers
+ * on, a client of the gateway could otherwise redirect the application's calls.
+ */
 function forApplication(next: ExchangeHandler): ExchangeHandler {
   return (exchange) => {
     exchange.head.headers.delete(serviceHeader);

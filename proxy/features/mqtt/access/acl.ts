@@ -1,5 +1,5 @@
-// Decides by an ACL file which topics a client may read and write, in the order in which mosquitto 2.0 does: first the rules of
-// the client's user, then the patterns. Within each, `deny` wins. What no rule allows is forbidden.
+// Decides by an ACL file which topics a client may read and write. As in mosquitto 2.0, the rules of the client's user
+// are checked first, and then the patterns. Within each group, `deny` wins. Access that no rule allows is forbidden.
 
 import type { AclFile, TopicAccess, TopicRule } from '#proxy/common/contract/mosquitto-files.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -14,7 +14,10 @@ const bridgeState = /^\$SYS\/broker\/connection\/[^/]*\/state$/;
 
 export class Acl {
   private readonly file: AclFile;
-  /** The rules of the users who have been checked. A user may have thousands. */
+  /**
+   * Caches the rules of each user as a tree, which is built at the user's first check. A user may have thousands of
+   * rules.
+   */
   private readonly trees = new Map<readonly TopicRule[], FilterTree<TopicAccess[]>>();
 
   constructor(file: AclFile) {
@@ -33,7 +36,10 @@ export class Acl {
     return (ofUser && verdictOf(ofUser, wanted)) ?? verdictOf(this.ofPatterns(client, topic), wanted) ?? false;
   }
 
-  /** Checks messages and wills before their pipeline. A subscription is always granted, and each delivery is checked instead. */
+  /**
+   * Returns hooks that check messages and wills before their pipeline runs. Subscriptions are always granted, and each
+   * delivery is checked instead.
+   */
   guard(hooks: PacketHooks): PacketHooks {
     return {
       ...hooks,
@@ -69,7 +75,10 @@ function treeOf(rules: readonly TopicRule[]): FilterTree<TopicAccess[]> {
   return tree;
 }
 
-/** MQTT 5.0, 4.7. Patterns differ for each client, so a tree of them would cost more than it saves. */
+/**
+ * Matches a topic against a filter (MQTT 5.0, 4.7). Patterns expand differently for each client, so building a tree of
+ * them would cost more than it saves.
+ */
 function matches(filter: readonly string[], topic: readonly string[]): boolean {
   if (topic[0]?.startsWith('$') === true && filter[0] !== topic[0]) return false;
   for (const [at, level] of filter.entries()) {

@@ -5,14 +5,15 @@ import { argon2, createHash, pbkdf2, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { PasswordFile, PasswordHash } from '#proxy/common/contract/mosquitto-files.ts';
 
-/** Clients that may wait for their check, at all brokers of a proxy. */
+/** The maximum number of clients that wait for a password check, over all brokers of a proxy. */
 export const maxWaitingChecks = 10_000;
 
 let waiting = 0;
 let turn: Promise<unknown> = Promise.resolve();
 
 /**
- * Resolves to the user's entry if the password is right. `connection` may close while the check waits, which then costs nothing.
+ * Resolves to the user's entry if the password is right. If `connection` closes while the check is queued, no hash is
+ * computed.
  */
 export async function checkPassword(
   users: PasswordFile['users'],
@@ -20,7 +21,8 @@ export async function checkPassword(
   connection: { readonly closed: boolean },
 ): Promise<PasswordHash | 'wrong' | 'busy'> {
   const entry = users.get(username);
-  // An unknown name takes as long as a known one, so that the time of a refusal does not reveal the users.
+  // An unknown user is checked against another user's hash, so that the time of a refusal does not reveal which users
+  // exist.
   const compared = entry ?? users.values().next().value;
   if (compared === undefined || password === undefined) return 'wrong';
   if (waiting >= maxWaitingChecks) return 'busy';

@@ -32,12 +32,14 @@ export interface Admitted {
   readonly login: Login;
 }
 
-/** What the password file knows a client by. */
+/**
+ * How a client has authenticated. It is kept so that the client can be checked again when the password file changes.
+ */
 export interface Login {
   readonly username: string | undefined;
-  /** The stored hash that its password has matched. */
+  /** The stored hash that the client's password has matched. */
   readonly hash: string | undefined;
-  /** Its certificate names the user. */
+  /** True if the user name comes from the client's certificate. */
   readonly isCertified: boolean;
 }
 
@@ -120,7 +122,7 @@ export async function admit(
   return settle(outcome);
 }
 
-/** Whether the password file of these settings admits the client, or there is none. */
+/** Whether the current password file admits the client. True if there is no password file. */
 export function isCurrent({ username, hash, isCertified }: Login, { passwords, anonymous }: BrokerSettings): boolean {
   if (passwords === undefined || isCertified) return true;
   return username === undefined ? anonymous : hash !== undefined && passwords.get(username)?.hash === hash;

@@ -209,8 +209,9 @@ export interface StoreOptions {
   /** The queue of this session is full, so a message was refused for all subscribers, or this session has missed it. */
   readonly onFullQueue?: ((clientId: string, outcome: 'refused' | 'missed') => void) | undefined;
   /**
-   * Asked right before each delivery, because the answer may have changed while the message waited. A forbidden message counts as
-   * delivered. The memory store also asks when it routes a message, so that forbidden ones take no room in a queue.
+   * Called right before each delivery, because the client's rights may have changed while the message waited. A
+   * forbidden message counts as delivered. The memory store also calls this function when it routes a message, so that
+   * forbidden messages take no room in a queue.
    */
   readonly mayRead?: ((client: Reader, topic: string) => boolean) | undefined;
 }

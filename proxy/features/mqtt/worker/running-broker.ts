@@ -27,7 +27,7 @@ export interface RunningDeps {
   readonly slot: (pipeline: string) => PipelineSlot<PipelineInstance>;
 }
 
-/** A service whose files are parsed. */
+/** A broker's settings, with its password file and ACL file parsed. */
 export interface PreparedService extends BrokerService {
   readonly passwords: PasswordFile['users'] | undefined;
   readonly acl: Acl | undefined;
@@ -38,7 +38,7 @@ type OpenStore = (options: StoreOptions) => Store & { readonly fault?: string | 
 /** Minimum interval between log lines about errors, which clients may be able to repeat. */
 const quietMs = 10_000;
 
-/** Throws if the ACL has a fault, so that the previous version of the broker stays. */
+/** Throws if the ACL file has a fault, so that the previous version of the broker keeps running. */
 export function prepareService(service: BrokerService): PreparedService {
   const { passwordFile, aclFile } = service;
   const rules = aclFile === undefined ? undefined : readAclFile(aclFile);
@@ -85,7 +85,7 @@ export class RunningBroker {
   private readonly deps: RunningDeps;
   private readonly redis: BrokerService['redis'];
   private readonly sqlite: BrokerService['sqlite'];
-  /** It also applies while the broker is suspended. */
+  /** The ACL also applies while the broker is suspended. */
   private acl: Acl | undefined;
   private loggedAt = Number.NEGATIVE_INFINITY;
 

@@ -40,7 +40,8 @@ export function providerError(body: unknown, status?: number): ApiError {
   const { type, code } = extraFields;
   const text =
     (reasonIn(error) || reasonIn(outer) || otherTextIn(error)).slice(0, maxReasonLength) || 'the provider failed';
-  // Other fields than the message name parts of the request, by which a client could get a provider marked as failing.
+  // Only the type, code and message are matched. Other fields can quote the request, so a client could use them to get
+  // a provider marked as failing.
   const summary = `${textOf(type)} ${textOf(code)} ${textOf(message).slice(0, maxReasonLength)}`;
   const [, fault, usualStatus] = knownErrors.find(([pattern]) => pattern.test(summary)) ?? [];
   const isStatus = typeof code === 'number' && Number.isInteger(code) && code >= 400 && code < 600;
@@ -72,7 +73,7 @@ function reasonIn(value: unknown, depth = 0): string {
   return reason !== '' && place.length > 0 ? `${place.join('.')}: ${reason}` : reason;
 }
 
-/** For an error without any of the usual fields: all of its texts, each with its name. */
+/** Describes an error that has none of the usual fields, by listing all its string fields with their names. */
 function otherTextIn(error: unknown): string {
   return Object.entries(mappingOf(error))
     .flatMap(([name, member]) => (textOf(member) === '' || echoFields.has(name) ? [] : [`${name}: ${textOf(member)}`]))

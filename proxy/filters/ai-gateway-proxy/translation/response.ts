@@ -6,7 +6,10 @@ import { ApiError } from '../formats/apis.ts';
 import { finishError } from '../formats/provider-error.ts';
 import type { Tokens } from '../formats/tokens.ts';
 
-/** Clients only send reasoning back if it has a signature. Ours records in which field the provider sent it. */
+/**
+ * Clients only send reasoning back if it has a signature. The gateway's signature records in which field the provider
+ * sent the reasoning.
+ */
 export const ownSignatures = { reasoning_content: 'easegress', reasoning: 'easegress-reasoning' };
 const extraMark = '__extra_';
 const encodedMark = 'encoded__';
@@ -100,7 +103,8 @@ export function stopReasonOf(finish: unknown, hasCalls: boolean): string {
   if (error !== null) throw error;
   if (finish === 'length' || finish === 'model_length') return 'max_tokens';
   if (finish === 'content_filter') return 'refusal';
-  // A stop sequence gives `end_turn` too, because OpenAI's chat does not say whether one ended the answer, or which.
+  // A stop sequence also gives `end_turn`, because OpenAI's chat API does not say whether a stop sequence ended the
+  // response.
   return hasCalls ? 'tool_use' : 'end_turn';
 }
 

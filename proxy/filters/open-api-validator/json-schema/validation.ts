@@ -32,7 +32,10 @@ type Covered = Set<string | number> | null;
 /** The last serial number given to a value in this thread. The numbers serve to detect reference cycles. */
 let values = 0;
 
-/** Its methods throw StepLimitExceeded, and EffortError for patterns. */
+/**
+ * The methods of this class throw StepLimitExceeded if the budget is used up, and EffortError if a pattern takes too
+ * much work.
+ */
 export class Validation {
   private readonly schemas: Schemas;
   private steps: number;

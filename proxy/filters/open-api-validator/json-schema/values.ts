@@ -25,7 +25,10 @@ export function numberFault(rules: SchemaRules, exact: number | bigint): string 
   return format === undefined || fitsFormat(exact, format) ? '' : `must fit into ${format}`;
 }
 
-/** The lowest integer of each format, and the one above its highest. Generators for .NET write `byte` for a number. */
+/**
+ * The range of each integer format, with an exclusive upper bound. Generators for .NET use the format `byte` for
+ * numbers.
+ */
 const integerRanges: Partial<Record<CheckedFormat, readonly [number, number]>> = {
   byte: [-128, 256],
   int32: [-(2 ** 31), 2 ** 31],
@@ -113,7 +116,10 @@ export const strictFormats: TextFormats = {
   uuid: short(formats.isUuid),
 };
 
-/** Completes a time without a zone to one of RFC 3339. Java and HTML forms also leave out its seconds. */
+/**
+ * Adds a zone to a time that has none, so that it conforms to RFC 3339. Missing seconds are added too, because Java and
+ * HTML forms leave them out.
+ */
 const withZone = (text: string): string =>
   text.replace(
     /(?<=^|T)(\d\d:\d\d)(:\d\d(?:\.\d+)?)?$/i,
@@ -125,7 +131,7 @@ const durationParts = (units: string): string =>
 /** Unlike RFC 3339, ISO 8601 has fractions and lets any unit be absent. Java and Python add signs. */
 const isoDuration = new RegExp(`^-?P(?!$)${durationParts('YMWD')}(?:T(?!$)${durationParts('HMS')})?$`);
 
-/** Times and durations may also be as Django, Pydantic and Java write them. */
+/** These formats also accept times and durations in the forms that Django, Pydantic and Java write. */
 export const usualFormats: TextFormats = {
   ...strictFormats,
   'date-time': short((text) => strictFormats['date-time'](text) || strictFormats['date-time'](withZone(text))),

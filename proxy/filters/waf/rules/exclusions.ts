@@ -1,6 +1,9 @@
-// Exclusions for false alarms: those to propose for a hit, and their form in SecLang.
+// Exclusions for false positives: proposes an exclusion for a hit, and translates exclusions to SecLang.
 
-/** The IDs of each family of the Core Rule Set. `all` also has the user's rules, and ends below the gateway's own. */
+/**
+ * The range of rule IDs for each family of the Core Rule Set. `all` also covers the user's rules, but not the gateway's
+ * own rules, which have higher IDs.
+ */
 export const ruleFamilies = {
   all: '1-2099999999',
   protocol: '920000-922999',
@@ -17,12 +20,12 @@ export const ruleFamilies = {
 export type RuleFamily = keyof typeof ruleFamilies;
 
 /**
- * These core rules inspect the raw body of a form beside its arguments, so they would find an excluded field there. They
- * still see all other fields as arguments.
+ * These core rules inspect the raw body of a form as well as its arguments, so they would still find an excluded field
+ * in the body. An exclusion therefore hides the raw body from them. They still see all other fields as arguments.
  */
 const rawBodyRules = { protocol: ['920272-920273', '921110'], java: [ruleFamilies.java] } as const;
 
-/** It has either `rule` or `rules`. */
+/** An exclusion has either `rule` or `rules`. */
 export interface Exclusion {
   readonly rule?: number | undefined;
   readonly rules?: RuleFamily | undefined;
@@ -38,7 +41,10 @@ export function generalise(name: string): string {
   return plain.length > 120 ? `${plain.slice(0, 120)}*` : plain;
 }
 
-/** Whether a variable names an argument, header or cookie by more than wildcards. */
+/**
+ * Whether a variable names a specific argument, header or cookie. A name that consists only of wildcards does not
+ * count.
+ */
 export function namesField(variable: string): boolean {
   const [, name = ''] = /^(?:ARGS(?:_GET|_POST)?|REQUEST_COOKIES|REQUEST_HEADERS):(.*)$/s.exec(variable) ?? [];
   return /[\p{L}\p{N}]/u.test(name.replace(/^json\b/i, ''));
@@ -50,7 +56,10 @@ export function proposeExclusion(rule: number, variable: string, path: string): 
   return { rule, ...(isValue && { variable }), path };
 }
 
-/** Free text matches other rules each time, so an argument can also be freed from all of them. Null for other variables. */
+/**
+ * Proposes to exempt an argument from all rules, because free text matches different rules each time. Returns null for
+ * variables that are not arguments.
+ */
 export function proposeFieldExclusion(variable: string, path: string): Exclusion | null {
   const argument = variable.replace(/^ARGS_(?:GET|POST):/, 'ARGS:');
   return argument.startsWith('ARGS:') && namesField(argument) ? { rules: 'all', variable: argument, path } : null;
@@ -72,7 +81,10 @@ export function exclusionRule(exclusion: Exclusion, id: number): string {
   return `${condition} "${head},chain"\nSecRule REQUEST_FILENAME "!@contains .." "t:none,${action}"`;
 }
 
-/** Neither `..` nor `..;x`, and without a backslash, because some servers would leave the folder for these. */
+/**
+ * The pattern for `{id}`: one path segment. It excludes `..`, `..;x` and backslashes, which some servers resolve to a
+ * path outside the folder.
+ */
 const oneSegment = String.raw`[.]*[^/\x5c;.][^/\x5c]*`;
 
 function removalsOf({ rule, rules, variable = '' }: Exclusion): string[] {

@@ -1,6 +1,8 @@
-// Renders `easegress_backend_*`: what each backend of each route answered, under the names that users wrote.
+// Renders the metrics `easegress_backend_*`, which count the responses of each backend of each route under the names
+// that users wrote.
 //
-// No label is called `namespace` or `service`, because Prometheus gives those names to the scraped proxy's own.
+// No label is called `namespace` or `service`, because Prometheus uses those labels for the namespace and Service of
+// the scraped proxy.
 
 import { countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { familyHead, type Format } from '#proxy/common/process/metrics/exposition.ts';
@@ -34,7 +36,8 @@ export function* backendText(slots: BackendSlots, format: Format, isCompact: boo
   yield familyHead(durations, 'histogram', format);
   for (const { labels, series } of slots.all()) {
     const sum = summed(series);
-    // histogramText() reads the cells in which the slots of units keep their durations.
+    // histogramText() expects the cell layout of a unit's slot, so `value` translates those indexes to the layout of a
+    // backend's slot.
     const value = (index: number): number =>
       sum(callSeconds.first + (index === cell.durationSum ? callSeconds.bounds.length + 1 : index - cell.bucket));
     const row = { labelValue: labels, value, exemplar: () => null };

@@ -1,5 +1,6 @@
-// The metrics of ingress-nginx, under its names and labels (--nginx-metrics), so that its dashboards, its alerts and the
-// built-in checks of Flagger keep working. Those of requests are another rendering of the series of backends.
+// The metrics of ingress-nginx, under its names and labels (--nginx-metrics), so that its dashboards, its alerts and
+// the built-in checks of Flagger keep working. The request metrics are rendered from the same series as
+// `easegress_backend_*`.
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
@@ -13,7 +14,7 @@ import { type BackendSlots, type Series, summed } from './backend-slots.ts';
 import { nextToExpire } from './runtime-metrics.ts';
 
 const prefix = 'nginx_ingress_controller';
-/** Queries that select the class of a default installation of ingress-nginx go on matching. */
+/** The class of a default installation of ingress-nginx, so that queries which select that class still match. */
 const controllerClass = 'k8s.io/ingress-nginx';
 
 const { callSeconds, requestSeconds, requestBytes, responseBytes } = backendHistograms;
@@ -42,7 +43,7 @@ export function registerNginxMetrics(
   metrics.gauge({ name: `${prefix}_ssl_expire_time_seconds`, help: 'When the certificate expires.' }, () =>
     expiries(runtime),
   );
-  // The published dashboard fills its lists of namespaces, classes and Pods from this gauge.
+  // The published dashboard of ingress-nginx fills its lists of namespaces, classes and Pods from this gauge.
   gauge('config_hash', 'Hash of the configuration.', () => sha256(runtime.units.version).readUInt32BE());
   gauge('config_last_reload_successful', '1 if the proxy has applied the whole configuration.', () =>
     runtime.units.rejected.size === 0 ? 1 : 0,
