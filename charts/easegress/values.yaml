@@ -160,8 +160,8 @@ gatewayAPI:
   createClasses: auto
   # Also serve the GatewayClasses of Easegress's own controller, megaease.com/gateway-controller. Stop that controller first.
   easegressClasses: false
-  # An ExternalAuth filter without allowedResponseHeaders copies all headers of the server's response, as Gateway API did
-  # before 1.7.1. false: with newer CRDs, such a filter copies none.
+  # Let an ExternalAuth filter without allowedResponseHeaders copy all headers of the auth server's response, as the Gateway
+  # API specified before 1.7.1. If this is false and the CRDs are 1.7.1 or newer, such a filter copies no header.
   copyAllAuthHeaders: false
   separate:
     # Offer the class <className>-separate, whose Gateways each get a Service in front of the release's proxies. The operator
@@ -577,7 +577,7 @@ proxy:
   # Size of the volume for the last good configuration. A restarted container serves it if no operator responds.
   stateSizeLimit: 128Mi
   # Disk space of each proxy for buffered request bodies, in MiB: an emptyDir on the node. One client may use a quarter
-  # of it, and one namespace half. Keep it within the Pod's ephemeral storage, if that is limited.
+  # of this space, and one namespace half. If the Pod has a limit for ephemeral storage, keep this size below that limit.
   bodyBufferSize: 8192
   # Additional flags for `easegress proxy`.
   extraArgs: []

@@ -1,5 +1,6 @@
 // esbuild lets an entry point import every chunk that it depends on, even indirectly. That makes ten thousand redundant
-// imports, which Node resolves at each start and keeps in memory. This file removes them, and applies bundle-constants.ts.
+// imports, which Node resolves at each start and keeps in memory. This file removes them, rewrites the chunks of the request
+// path with bundle-constants.ts, and adjusts the source maps to both changes.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -45,7 +46,10 @@ export function pruneChunks({ outputs }: Metafile, root: string): void {
   }
 }
 
-/** Rewrites the chunks that have a source for which `isHot` is true. Libraries may rely on `var`, so their chunks stay. */
+/**
+ * Applies bundle-constants.ts to each chunk with a source file for which `isHot` is true. Chunks with code of libraries are
+ * not rewritten, because that code may rely on the hoisting of `var`.
+ */
 export function foldConstants({ outputs }: Metafile, root: string, isHot: (source: string) => boolean): void {
   const chunks = new Map(
     Object.entries(outputs).flatMap(([name, { inputs }]) => {
@@ -73,7 +77,7 @@ function editMap(file: string, edit: (map: SourceMap) => SourceMap): void {
   writeFileSync(file, JSON.stringify(edit(JSON.parse(readFileSync(file, 'utf8')) as SourceMap)));
 }
 
-/** Follows code in `line` that has moved by `columns` to the right. */
+/** Adjusts a source map after the code in `line` has moved to the right by `columns`, or to the left if that is negative. */
 function moveLine(map: SourceMap, line: number, columns: number): SourceMap {
   // The first number of a line is the column of its first segment. All later columns are relative to that one.
   const lines = map.mappings
@@ -82,8 +86,8 @@ function moveLine(map: SourceMap, line: number, columns: number): SourceMap {
   return { ...map, mappings: lines.join(';') };
 }
 
-// Source maps write a number in digits of five bits, the lowest first, with the sign in the lowest bit. The upper half of
-// this alphabet marks a digit that another one follows.
+// Source maps encode numbers as Base64 VLQ: digits of five bits, the lowest first, with the sign in the lowest bit. A
+// character from the upper half of this alphabet means that another digit follows.
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const firstNumber = /^[g-z\d+/]*[A-Za-f]/;
 

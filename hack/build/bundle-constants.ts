@@ -5,7 +5,7 @@
 //   import{a}from"./a.js";var b=a+1;export{b};
 //   import{a as a$}from"./a.js";var b$;{const a=a$;let b=a+1;b$=b}export{b$ as b};
 //
-// The code in the block keeps its length, so the source map only has to follow the start of the block.
+// The code in the block keeps its length, so the source map only has to be shifted by the text before the block.
 
 import { parse } from '@babel/parser';
 
@@ -41,7 +41,7 @@ export function withConstants(
   { code, imports, body, exports }: ConstantChunk,
   isConstant: (importPath: string) => boolean,
 ): { code: string; shift: number } {
-  // The rewritten names end with this text, which the chunk does not contain.
+  // New names get this suffix. It grows until no name in the chunk contains it, so that names cannot collide.
   let mark = '$';
   while (new RegExp(`\\w[$]{${mark.length}}`).test(code)) mark += '$';
   const copies: string[] = [];
@@ -81,7 +81,7 @@ const targets: Readonly<Record<string, string>> = {
   ForOfStatement: 'left',
 };
 
-/** Ignores scopes, so it may list too many names, but never too few. */
+/** Yields the names that are assigned below `node`. Scopes are ignored, so there may be too many names, but never too few. */
 function* assignedNames(node: unknown, isTarget = false): Generator<string> {
   if (typeof node !== 'object' || node === null) return;
   const { type = '', name = '' } = node as { type?: string; name?: string };

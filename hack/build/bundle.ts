@@ -40,7 +40,7 @@ import { foldConstants, pruneChunks, requireBanner } from './bundle-chunks.ts';
 const root = path.join(import.meta.dirname, '../..');
 const modules = ['proxy/features/http3/quic/quic.wasm', 'proxy/filters/waf/coraza/coraza.wasm.br'];
 
-/** The code that runs for every request. Other code gains nothing from constants, and would only load more slowly. */
+/** Matches the sources that run for every request. Other chunks gain nothing from foldConstants(), and would load more slowly. */
 const requestPath =
   /^proxy\/(protocols|router|pipeline|upstream|telemetry|runtime\/request|common\/(process\/metrics|primitives\/(net|paths|text\/(char-code|printable-bytes))))/;
 
@@ -57,8 +57,8 @@ import('./cli.js');
 const options = {
   absWorkingDir: root,
   entryPoints: ['operator/cli.ts'],
-  // A chunk's name covers the paths in its source map, which are relative to this folder. With the real folder, the same
-  // sources would give different bundles.
+  // The hash in a chunk's name includes the paths in its source map, which are relative to `outdir`. With the real output
+  // folder here, the same sources would give different bundles in different places.
   outdir: '.',
   write: false,
   chunkNames: 'chunks/[name]-[hash]',

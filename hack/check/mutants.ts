@@ -42,7 +42,7 @@ interface Run {
 }
 
 const root = path.join(import.meta.dirname, '../..');
-/** Other projects would run their setup, such as starting an API server, although no mutant's test is theirs. */
+/** The vitest projects that have the mutants' tests. Other projects would run their setup in vain, such as an API server. */
 const projects = ['unit', 'integration', 'isolated', 'slow', 'slow-isolated'];
 /** More than the number of cores, because tests mostly wait. */
 const lanes = 4;

@@ -107,7 +107,8 @@ function commandsFor({ helm, installed, platform, architectures }: Cluster, flag
     throw new Error(
       `--registry: ${JSON.stringify(registry)} is invalid; expected a form such as registry.example.com/team`,
     );
-  // The project's own cluster has no network, so the machine's usual Docker could not fetch a base image there.
+  // The project's test cluster has no network, so Docker could not fetch a base image. There, Docker is only used if
+  // DOCKER_HOST names a prepared daemon.
   const hasDocker = (platform !== ownPlatform || 'DOCKER_HOST' in process.env) && succeeds(['docker', 'info']);
   const native = process.platform === 'linux' ? process.arch.replace('x64', 'amd64') : null;
   const plan = { platform, architectures, registry, hasDocker, native, folder };

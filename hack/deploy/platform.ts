@@ -1,5 +1,5 @@
-// Recognises the platform of a cluster by its nodes and Services, and says how an image gets there, which values fit and
-// which CPU architectures the image needs. Pure.
+// Recognises the platform of a cluster by its nodes and Services, and decides how an image reaches the nodes, which chart
+// values fit, and which CPU architectures the image needs. These functions run no commands.
 
 import type { V1Node, V1Service } from '@kubernetes/client-node';
 
@@ -9,7 +9,7 @@ export interface Platform {
   readonly name: string;
   /** Flags of helm for a first installation. */
   readonly values: readonly string[];
-  /** The commands that load an archive with the named image into the nodes. Absent if it must go through a registry. */
+  /** The commands that load an archive with the named image into the nodes. Absent if the nodes need a registry. */
   readonly load?: (archive: string, image: string) => Command[];
 }
 
@@ -20,7 +20,7 @@ export const ownPlatform: Platform = {
   load: (archive) => [['ctr', '--namespace', 'k8s.io', 'images', 'import', archive]],
 };
 
-/** Distributions such as RKE2, and operators of bare metal or vSphere, also set `providerID` but have no load balancers. */
+/** Matches the `providerID` of a cloud. The excluded distributions and platforms also set that field, but have no load balancers. */
 const cloudProviders = /^(?!(?:rke2|k3s|k0s|talos|metal3|baremetalhost|vsphere|proxmox|nutanix|docker):)./;
 const hostPorts = ['--set', 'proxy.hostPort.enabled=true'];
 const valuesFile = (name: string): string[] => ['--values', `charts/easegress/platforms/${name}.yaml`];
@@ -46,7 +46,7 @@ export function platformOf({ metadata, spec, status }: V1Node, services: readonl
       load: (archive) => [['minikube', 'image', 'load', archive, '--profile', profile]],
     };
 
-  // The cluster of the type kubeadm runs the images of the Docker engine, and has load balancers on localhost.
+  // Docker Desktop's kubeadm cluster shares the images of the Docker engine, and publishes load balancers on localhost.
   if (name === 'docker-desktop')
     return { name: 'Docker Desktop', values: [], load: (archive) => [['docker', 'load', '--input', archive]] };
 
@@ -80,13 +80,13 @@ export function platformOf({ metadata, spec, status }: V1Node, services: readonl
   return { name: 'Kubernetes', values };
 }
 
-/** These taints end by themselves, or mark the only nodes of a small cluster. */
+/** Taints that do not count as a reservation: they are temporary, or mark control plane nodes, the only nodes of a small cluster. */
 const ordinaryTaint = /^(?:node\.|node-role\.)(?:\w+\.)?kubernetes\.io\//;
 
 /**
  * The architectures for which to build: those of all nodes, because sidecars run everywhere, and those of the installed
- * image, because a node pool may have no node at the moment. Throws if no node would accept the gateway's Pods: an
- * autoscaler then adds one, whose architecture the reserved nodes do not reveal.
+ * image, because a node pool may have no node at the moment. Throws at a first installation if all nodes are
+ * reserved by taints. An autoscaler then adds a node for the gateway, and the architecture of that node is unknown.
  */
 export function architecturesOf(nodes: readonly V1Node[], installed: readonly string[] | null): string[] {
   const isOpen = ({ spec }: V1Node): boolean =>

@@ -14,10 +14,10 @@ export const targets: readonly Variable[] = [
 /** The namespace of users' objects. The variable `namespace` is that of the gateway's Pods. */
 export const routeNamespace: Variable = { name: 'route_namespace' };
 
-/** Pipelines and pools that were generated for a route have its kind before its namespace. */
+/** Matches the names of pipelines and pools in the chosen namespaces. A name that was generated for a route starts with its kind. */
 const ofPipeline = '([A-Z][A-Za-z]*/)?($route_namespace)/.*';
 
-/** Where the labels of each family have the namespace. */
+/** For each family of metrics, the label matcher that selects the namespaces in the variable `route_namespace`. */
 const namespaceMatchers = [
   [/^easegress_backend_/, 'route_namespace=~"$route_namespace"'],
   [/^easegress_route_/, 'route=~"[^/]+/($route_namespace)/.*"'],

@@ -68,7 +68,7 @@ export function structuralSchema(schema: z.ZodType, path: string, filterFields =
 
 function convert(node: Structural, path: string): Structural {
   if (node['x-kubernetes-int-or-string'] === true) return intOrString(node);
-  // A string or a mapping, or a flag or a list: no structural type allows both.
+  // These fields take either a string or a mapping, or either a boolean or a list. No structural type allows such a choice.
   if ([sourcedFormat, openFormat, flagOrListFormat].includes(String(node['format']))) {
     return { description: node['description'], [keep]: true };
   }
@@ -181,8 +181,9 @@ function filterFields(path: string): Record<string, Structural> {
 }
 
 /**
- * The CRD was full with version 1.20 of the push protocol. Later fields are stored as unknown fields, except the protecting
- * ones of 1.21. The API server keeps `null` in an unknown field, and compile refuses it if the field protects.
+ * Leaves out the fields that were added after version 1.20 of the push protocol, when the CRD reached its size limit. They
+ * are stored as unknown fields. Fields of 1.21 that restrict access stay in the CRD, because the API server keeps a `null`
+ * in an unknown field, and the compiler refuses `null` in such a field.
  */
 function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.ZodType>>): Structural {
   const late = Object.entries(fields).flatMap(([name, field]) =>

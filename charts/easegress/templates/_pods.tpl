@@ -55,7 +55,8 @@ topologySpreadConstraints:
 {{- merge (dict) (.nodeSelector | default dict) (dict "kubernetes.io/os" "linux") | toYaml -}}
 {{- end -}}
 
-{{- /* Takes (list root affinity), and adds image.architectures. A node only has to meet one term, so each term gets them. */ -}}
+{{- /* Takes (list root affinity), and restricts the affinity to the nodes of image.architectures. A node only has to match
+one of the nodeSelectorTerms, so the restriction is added to every term. */ -}}
 {{- define "easegress.affinity" -}}
 {{- $affinity := deepCopy (index . 1) -}}
 {{- with (index . 0).Values.image.architectures -}}

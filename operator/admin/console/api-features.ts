@@ -56,9 +56,9 @@ export interface BrokerRow {
   readonly listeners: readonly string[];
   /** False if no proxy reports the broker. */
   readonly isRunning: boolean;
-  /** Its degraded states. */
+  /** The degraded live states of the broker. */
   readonly states: readonly StateRow[];
-  /** The newest point of its history. Null if there is none, and after the first 20 brokers of a page. */
+  /** The newest point of the broker's history. Null without a history, and for all but the first 20 brokers of a page. */
   readonly latest: BrokerHistory['points'][number] | null;
 }
 
@@ -82,7 +82,7 @@ export type FirewallRow = HitGroup & { readonly object: ObjectRef | null };
 
 export interface FirewallListing extends Listing<FirewallRow> {
   readonly coverage: Coverage;
-  /** The requests that the rules have judged, and those that got no verdict. Null if a proxy is too old to count them. */
+  /** How many requests the firewalls have inspected and skipped. Null if a proxy is too old to report these counts. */
   readonly requests: { readonly inspected: number; readonly skipped: number } | null;
   /** Which firewalls have recently skipped requests, parts of requests or rules, and why. */
   readonly gaps: Listing<Trouble>;

@@ -64,11 +64,11 @@ export interface Trouble {
   readonly object: ObjectRef | null;
 }
 
-/** What only a running proxy knows, such as an open circuit breaker or an ejected server. */
+/** A live state, which only a running proxy knows, such as an open circuit breaker or an ejected server. */
 export interface StateRow {
   /** Such as `server 10.0.0.3:80`. */
   readonly subject: string;
-  /** The label of the subject's pool, or empty. */
+  /** The label of the pool that the subject belongs to. Empty if the subject belongs to no pool. */
   readonly pool: string;
   /** A word or two, such as `ejected`. */
   readonly state: string;

@@ -160,7 +160,7 @@ export interface GraphNode {
   readonly object: ObjectRef | null;
   /** A server that had requests in the window, but is no longer in its pool. */
   readonly isRemoved?: true;
-  /** A pipeline that runs before or after the own pipeline of a route. */
+  /** The node is a pipeline that runs before or after a route's main pipeline, such as that of a GlobalFilter. */
   readonly isAttached?: true;
   /** Null without requests in the window. */
   readonly traffic: Traffic | null;
@@ -169,7 +169,10 @@ export interface GraphNode {
 export interface GraphEdge {
   readonly from: string;
   readonly to: string;
-  /** Null without requests, and between a route and its pipelines if it has several: proxies do not count those pairs. */
+  /**
+   * Null without requests. Also null for the edges from a route that has several pipelines, because proxies do not count
+   * requests for each pair of route and pipeline.
+   */
   readonly traffic: Traffic | null;
 }
 
@@ -198,7 +201,10 @@ export interface NodeStats {
   readonly errors: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** Response counts by status code for the last one to two minutes. An attached pipeline also has `passed`. */
+  /**
+   * Response counts by status code for the last one to two minutes. For an attached pipeline, the key `passed` counts the
+   * requests that the pipeline let through.
+   */
   readonly codes: Readonly<Record<string, number>>;
   /** Oldest first, at equal intervals. */
   readonly history: readonly HistoryPoint[];
@@ -234,7 +240,7 @@ export interface RouteRow {
   readonly object: ObjectRef | null;
   /** Null without requests in the last minute. */
   readonly traffic: Traffic | null;
-  /** What is wrong although its requests may succeed, such as a failing branch. Empty if nothing is known to be. */
+  /** A problem that the route has although its requests may succeed, such as a failing branch. Empty if none is known. */
   readonly caveat: string;
 }
 
@@ -249,7 +255,7 @@ export interface RouteListing extends Listing<RouteRow> {
 
 export interface ObjectRow extends ObjectRef {
   readonly health: Health;
-  /** Replaces "OK" for an object that has no fault, but is not known to be served. */
+  /** The page shows this label instead of "OK" if the object has no fault, but is not known to be served. */
   readonly label?: 'Not ours' | 'Unused' | 'Accepted';
   /** The most important finding or condition. Empty if all is well. */
   readonly summary: string;
@@ -274,7 +280,7 @@ export interface ObjectDetail extends ObjectRef, Pick<ObjectRow, 'health' | 'lab
   readonly findings: readonly Finding[];
   /** Degraded states come first. */
   readonly states: readonly StateRow[];
-  /** The pools of this object to which BackendPolicies apply or, for a BackendPolicy, the pools that it applies to. */
+  /** The object's pools to which a BackendPolicy applies. If the object is a BackendPolicy, these are the pools it affects. */
   readonly backends: Listing<BackendSettings>;
   /** YAML, with secrets redacted. */
   readonly manifest: string;
@@ -291,7 +297,7 @@ export interface BackendSettings {
   readonly pools: readonly GraphNode[];
   readonly morePools: number;
   readonly settings: readonly { readonly field: string; readonly value: string; readonly from: ObjectRef }[];
-  /** Settings from objects that the user may not read. */
+  /** The number of settings that are left out, because they come from objects that the user may not read. */
   readonly hiddenSettings: number;
 }
 

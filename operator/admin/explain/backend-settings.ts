@@ -21,7 +21,7 @@ export function effectiveSettings(units: ReadonlyMap<string, CompiledUnit>, upst
     .toSorted((a, b) => (a.field < b.field ? -1 : 1));
 }
 
-/** The request of a health check may carry credentials. */
+/** These fields of a health check are redacted, because they may contain credentials. */
 const hiddenFields: ReadonlySet<string | undefined> = new Set(['headers', 'body', 'password']);
 
 function valueText({ path, value }: ConfiguredField): string {

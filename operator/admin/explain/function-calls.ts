@@ -24,7 +24,7 @@ export function callsOf(pipeline: AnyUnit | undefined): FunctionCall[] {
   return pipeline.content.filters.flatMap(({ kind, spec, upstreams }) => {
     if (kind !== expandedFunctionSchema.kind) return [];
     const call = expandedFunctionSchema.spec.parse(spec);
-    // Without a running operator, every revision that `traffic` names would look lost.
+    // Only a running operator knows the revisions. In a folder, all revisions in `traffic` are marked as lost, so none is listed.
     const known = call.revisions.every(({ lost }) => lost === true) ? [] : call.revisions;
     const revisions = known.map(({ name, percent, tags, lost }) => ({
       name,

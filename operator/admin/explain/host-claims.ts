@@ -35,8 +35,10 @@ export function claimsByObject(host: string, { objects, compiler, units, statuse
   const why = whyNotOurs(objects, compiler);
   const served = listenersByOrigin(units);
   const asked = hostName(host);
-  const stating = objects.filter((object) => hostsOf(object, compiler.kinds).some((claimed) => covers(claimed, asked)));
-  return stating.slice(0, max).map((object) => {
+  const claimants = objects.filter((object) =>
+    hostsOf(object, compiler.kinds).some((claimed) => covers(claimed, asked)),
+  );
+  return claimants.slice(0, max).map((object) => {
     const reason = why(object);
     if (reason !== null) return { object, reason: `not served here: ${reason}` };
     // A refused object may still hold its hosts, which respond with 503.

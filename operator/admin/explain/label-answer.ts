@@ -7,7 +7,10 @@ import type { ListenerAnswer } from './request.ts';
 
 type Labelled = ListenerAnswer & { readonly live?: StatesPage };
 
-/** Unit names stay, because findings and metrics refer to them, except the generated name of a `backendPool`. */
+/**
+ * Replaces the titles of pools and the generated name of a `backendPool` with labels. Other unit names are kept, because
+ * findings and metrics refer to them.
+ */
 export function withConsoleLabels<Answer extends Labelled>(
   answer: Answer,
   units: ReadonlyMap<string, AnyUnit>,

@@ -24,7 +24,7 @@ export function stepsOf(answer: ListenerAnswer, units: Units): WhyStep[] {
   });
 }
 
-/** One step for each object that gives settings to a pool, because a viewer may be allowed to see only some of them. */
+/** Each object that gives settings to a pool gets a separate step, because a viewer may only be allowed to see some objects. */
 function settingSteps({ unit, objects }: WhyStep, units: Units): WhyStep[] {
   const byObject = Map.groupBy(effectiveSettings(units, unit), ({ from }) => keyOf(from));
   return [...byObject.values()].flatMap((settings) => {

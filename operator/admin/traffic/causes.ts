@@ -33,7 +33,8 @@ const namedServers = 3;
 export function causeOf(kind: Problem['kind'], path: RoutePath): Cause {
   const all = { ...path, pipelines: pipelinesOfRoute(path.units, path.route) };
   if (kind === 'slow' || kind === 'slower') return causeOfDelay(all);
-  // The statistics of an attached pipeline include the requests of other routes, so the route's own comes first.
+  // The statistics of an attached pipeline include the requests of other routes, so the route's main pipeline is
+  // examined first.
   const own = { ...all, pipelines: all.pipelines.filter(({ name }) => name === path.route.row.pipeline) };
   if (kind === 'refusing') return clientsLeave(path.route) ? null : (causeOfRefusals(own) ?? causeOfRefusals(all));
   const window = kind === 'recovered' ? 'm15' : failureWindow(path.route);

@@ -46,7 +46,7 @@ export function withConsoleLabels(page: TopPage, units: Units): TopPage {
   };
 }
 
-/** The name of a pool can contain `#`, but a part cannot. */
+/** Splits an ID of the form `UNIT#PART` at the last `#`, because the unit name of a pool can contain `#` too. */
 function splitId(id: string): { readonly unit: string; readonly part: string } {
   const at = id.lastIndexOf('#');
   return at < 0 ? { unit: id, part: '' } : { unit: id.slice(0, at), part: id.slice(at + 1) };

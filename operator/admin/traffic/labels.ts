@@ -14,7 +14,7 @@ interface Units {
   usersOf(unit: string): readonly Unit[];
 }
 
-/** For callers that have no index of the units. */
+/** Builds the lookups for labels from a list of units. The console does not need this, because its catalogue has them. */
 export function indexPools(all: Iterable<AnyUnit>): Units {
   const pools = new Map<string, Unit<'upstream'>>();
   const users = new Map<string, Unit>();
@@ -44,7 +44,10 @@ export function poolLabel(units: Units, pool: Unit<'upstream'>): string {
   return name;
 }
 
-/** Replaces the titles of these pipelines and their pools in a sentence that JSON output has too. */
+/**
+ * Replaces the titles of these pipelines and their pools in `text` with labels. The text is first written with titles,
+ * because JSON output must keep them.
+ */
 export function withLabels(units: Units, pipelines: readonly Unit<'pipeline'>[], text: string): string {
   const names = pipelines.flatMap(({ content }) =>
     content.filters.flatMap(({ upstreams }) => Object.values(upstreams)),

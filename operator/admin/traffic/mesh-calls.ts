@@ -15,8 +15,8 @@ import type { MeshCall } from './page.ts';
 import { readStats } from './read-stats.ts';
 
 /**
- * One entry for each pair of `services`, failing ones first. Besides them, a caller may be `gateway`, which uses some of
- * `pipelines`, or `outside`.
+ * Returns one entry for each pair of caller and called service, with failing pairs first. A caller is one of `services`,
+ * `outside` for clients without a sidecar, or `gateway`. The gateway's calls come from the statistics of `pipelines`.
  */
 export async function readCalls(
   askFleet: AskFleet,

@@ -26,7 +26,7 @@ export function objectOf(units: Units, unit: string | null): Origin | null {
   return units.get(unit ?? '')?.unit.origins[0] ?? null;
 }
 
-/** The pipelines that the requests of a route pass: its own, attached ones, and those of a GlobalFilter. */
+/** The pipelines that run for a route: its main pipeline, the attached pipelines, and those of a GlobalFilter. */
 export function pipelinesOfRoute(
   units: Units,
   route: Pick<TrafficStats, 'unit' | 'part'> & Partial<TrafficStats>,

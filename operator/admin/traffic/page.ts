@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { reportedState, statesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { maxRows, type StatsKind } from '#proxy/common/contract/reports/traffic.ts';
 
-/** In the order in which a request passes them. `calls` are those between the services of the mesh. */
+/** The tables of `top`, in the order in which a request passes their subjects. `calls` lists the calls within the mesh. */
 export const viewNames = ['listeners', 'hosts', 'routes', 'pipelines', 'filters', 'pools', 'servers', 'calls'] as const;
 export type View = (typeof viewNames)[number];
 
@@ -29,7 +29,7 @@ export const topQuery = z.object({
   kind: z.string().default(''),
   namespace: z.string().default(''),
   name: z.string().default(''),
-  /** `labels` names pipelines and pools as the console does. `titles` are their names in logs and metrics. */
+  /** With `labels`, pipelines and pools are named as in the console. With `titles`, they are named as in logs and metrics. */
   names: z.enum(['titles', 'labels']).default('titles'),
 });
 export type TopQuery = z.infer<typeof topQuery>;
@@ -43,7 +43,7 @@ const rate = z.object({
 });
 const ms = z.number();
 
-/** The fields mean the same as those of `Figures` in operator/admin/traffic. */
+/** The fields mean the same as those of `TrafficStats`. */
 const traffic = z.object({
   rates: z.object({ now: rate, m1: rate, m5: rate, m15: rate }),
   latency: z
@@ -106,13 +106,13 @@ const meshService = z.object({
 });
 export type MeshService = z.infer<typeof meshService>;
 
-/** The last minute of the calls from one service to another. Without requests, there were only TCP connections. */
+/** The calls from one service to another in the last minute. If `requests` is 0, the caller only opened TCP connections. */
 const meshCall = rate.extend({
   /** `namespace/name`, `gateway` or `outside`. */
   from: z.string(),
   to: z.string(),
   isCleartext: z.boolean(),
-  /** Of the slowest caller. Null for older sidecars. */
+  /** The highest P99 that any calling instance has reported. Null if the sidecars are too old to report it. */
   p99Ms: ms.nullable(),
 });
 export type MeshCall = z.infer<typeof meshCall>;
@@ -133,8 +133,8 @@ export const topPage = z.object({
   /** The verdicts on changes whose errors have not stopped, newest first. An older operator sends none. */
   badChanges: z.array(z.object({ object: objectKey, text: z.string() })).default([]),
   /**
-   * The routes with requests in the last 15 minutes, which `problems` is about. `many`: only the busiest and slowest were
-   * compared with their history. An older operator omits this field.
+   * How many routes had requests in the last 15 minutes. `problems` only covers such routes. With `many`, only the busiest
+   * and slowest routes were compared with their history. An older operator omits this field.
    */
   activeRoutes: z.enum(['none', 'few', 'many']).default('few'),
   /** Degraded live states. */
@@ -153,7 +153,7 @@ export const topPage = z.object({
       troubledCount: z.number(),
       /** Sorted and limited like `rows`. An older operator sends none. */
       calls: z.array(meshCall).default([]),
-      /** The number of all pairs of services with calls, and of those with failures. */
+      /** `callCount` counts all pairs of services with calls, and `failingCount` counts the pairs with failed calls. */
       callCount: z.number().default(0),
       failingCount: z.number().default(0),
     })

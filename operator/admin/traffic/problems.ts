@@ -109,7 +109,10 @@ export function readListeners(askFleet: AskFleet): Promise<FleetStats> {
   return readStats(askFleet, { kinds: ['listener'], limit: maxRows, history: true });
 }
 
-/** One question for each route, so that a large pool cannot displace the servers of another. */
+/**
+ * Reads the statistics of the routes' filters, pools and servers. Each route gets a separate query, so that the servers
+ * of a large pool cannot displace those of another route.
+ */
 async function readBelow({ askFleet, units }: ProblemSources, suspects: readonly Suspect[]): Promise<TrafficStats[]> {
   const parts = await Promise.all(
     suspects.map(async ({ kind, route }) => {

@@ -92,7 +92,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
   return query.names === 'labels' ? withConsoleLabels(page, units) : page;
 }
 
-/** A change matches by its own objects, and by those that route its failing host. */
+/** A change is listed if `matches` accepts one of its edited objects, or an object that routes the failing host. */
 function badChangesOf({ history }: TopSources, matches: ((object: Origin) => boolean) | null): TopPage['badChanges'] {
   return history.list().flatMap((change) => {
     const { isProblem, blame, edits } = change;
@@ -121,7 +121,8 @@ async function readTopMesh(askFleet: AskFleet, units: Units, query: TopQuery): P
   const services = mesh.services.filter(({ object }) => matches(object));
   if (services.length === 0) return null;
   const troubled = services.filter(({ fault, instances }) => fault !== '' || instances === 0);
-  // The gateway calls a service as a whole. The pipelines of single ports only run in sidecars.
+  // The gateway's calls pass through the `/outgoing` pipeline of a service. The pipelines for single ports of a service
+  // only run in sidecars, which report their calls themselves.
   const all = await readCalls(
     askFleet,
     mesh,

@@ -46,7 +46,7 @@ export function scopeOf(units: Units, matches: (object: Origin) => boolean): Sco
 
   const ownPipelines = leadsTo('pipeline', leadsTo('upstream', select('endpoints', isOwn)));
   const ownRules = select('rule', isOwn);
-  // The pipelines of a GlobalFilter run for all rules of an owner.
+  // A GlobalFilter's pipelines are attached to an owner unit, so all rules of that owner are in their scope.
   const covered = new Set(
     referredBy(
       select('owner', (owner) => unitReferences(owner).some((name) => ownPipelines.has(name))),

@@ -10,10 +10,10 @@ import { policyTargetsOf } from '#operator/resources/backend-policy.ts';
 import { targetsOf } from '#operator/resources/pipeline/read-pipeline.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 
-/** What a route lacks for a setting. `carried` means that the converted objects have the same setting. */
+/** What happens to a setting of an Ingress in the conversion. `carried` means that the converted objects have the same setting. */
 type Loss = 'carried' | { readonly obstacle: string } | { readonly difference: string };
 
-/** The type requires every setting, so a new annotation does not compile until `convert` has a verdict on it. */
+/** The type requires every setting, so adding an annotation causes a type error until it has an entry here. */
 const losses: { readonly [Name in keyof IngressSettings]-?: Loss } = {
   rewriteTarget: 'carried',
   loadBalance: 'carried',
@@ -65,7 +65,10 @@ export function lostGlobalFilters({ raw }: ReadIngress, { globalFilters }: Surve
   });
 }
 
-/** Policies of the Ingress and its class do not reach routes. They protect nothing, so that is only a difference. */
+/**
+ * BackendPolicies that target the Ingress or its class do not apply to the converted routes. Such policies do not restrict
+ * access, so their loss is a difference and not an obstacle.
+ */
 export function lostBackendPolicies({ raw }: ReadIngress, { backendPolicies }: Survey): string[] {
   const className = ingressClassNameOf(raw);
   return backendPolicies.flatMap(({ namespace, name, spec }) => {

@@ -150,7 +150,7 @@ export class RuleWriter {
     const { scheme, protocol } = port === undefined ? { scheme: 'http' } : spokenOf(port);
     const number = typeof backend.port === 'number' ? backend.port : port?.port;
     const { serverMaxBodySize } = spec.settings;
-    // Any field that the settings give to a pool, beyond the defaults, needs a Pipeline.
+    // A plain backendRef has no pool settings, so the backend needs a Pipeline if annotations change any default of the pool.
     const defaults = { loadBalance: { policy: 'roundRobin' }, serverMaxBodySize };
     const isPlain =
       spec.nginx === null && serverMaxBodySize < 0 && sameValue({ ...defaults, ...withSettings({}, spec) }, defaults);

@@ -1,5 +1,5 @@
-// Judges the edits of ServiceMeshes field by field. Comparing the ports of sidecars is not enough, because files have
-// no Pods, so that the sidecars which intercept are missing.
+// Judges the edits of ServiceMeshes field by field. Comparing the ports of sidecars is not enough, because manifests
+// have no Pods, and the ports of an intercepting sidecar are only compiled for its Pod.
 
 import { meshServiceAccess, serviceMeshAccess } from '#operator/features/mesh/resources/access.ts';
 import { readServiceMesh } from '#operator/features/mesh/resources/read-service-mesh.ts';
@@ -57,9 +57,9 @@ function meshDifferences(before: ServiceMeshSpec | undefined, after: ServiceMesh
   ];
 }
 
-/** A service that is not listed has the defaults, if its Pods are intercepted. */
+/** If only one state lists the service, it is compared with the defaults, which an unlisted service with intercepted Pods has. */
 function serviceDifferences(name: string, before?: MeshService, after?: MeshService): Difference[] {
-  // The accounts of a new service are its identity, and widen nothing that existed.
+  // `serviceAccounts` only defines the identity of an added or removed service, so both sides get the same value.
   const old = before ?? { ...unlistedService(name), serviceAccounts: after?.serviceAccounts };
   const now = after ?? { ...unlistedService(name), serviceAccounts: before?.serviceAccounts };
   const isListedInBoth = before !== undefined && after !== undefined;
@@ -68,7 +68,10 @@ function serviceDifferences(name: string, before?: MeshService, after?: MeshServ
   );
 }
 
-/** `isAgainstDefaults`: the defaults may never have applied, so a weaker value is not certainly a loss. */
+/**
+ * `isAgainstDefaults` means that one side of the comparison is only the defaults. These may never have been in effect, so a
+ * weaker value is not reported as a lost protection.
+ */
 function judged({ path, direction }: FieldChange, title: string, isAgainstDefaults: boolean): Difference {
   if (direction === 'unknown' || isAgainstDefaults)
     return { kind: 'other-protection', text: `${title} has another ${path}` };

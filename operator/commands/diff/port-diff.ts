@@ -111,7 +111,7 @@ export class PortDiff {
     });
   }
 
-  /** Hosts that the new certificate does not cover get a change each, so that the report names them. */
+  /** Each host that the new certificate does not cover becomes a separate change, so that the report names the host. */
   private certificateChanges(probe: Probe): Change[] {
     const [old, now] = [this.before.certificateFor(probe.host), this.after.certificateFor(probe.host)];
     const differences = settingDifferences(old.settings, now.settings);
@@ -153,7 +153,7 @@ export class PortDiff {
   }
 
   private serverDifferences(old: Outcome, { treatment }: Outcome): Difference[] {
-    // The end of an address list or of a redirect is already reported as a loss.
+    // If an address list or a redirect stopped the request before, routeDifferences() already reports that lost protection.
     if (treatment === null || old.stoppedBy !== undefined || isSidecar([this.listener.audience])) return [];
     return this.comparison.servers.differences(old.treatment, treatment);
   }
@@ -211,7 +211,7 @@ export class PortDiff {
     const matchers = rules.flatMap(({ owner, content }) =>
       content.paths.flatMap((path) => matchersOf(path, owner.content.semantics === 'radix')),
     );
-    // The paths of a sidecar's incoming port come from `allow`, which mesh-edits.ts judges.
+    // A sidecar's incoming port is skipped, because its paths come from the ServiceMesh's `allow`, which mesh-edits.ts compares.
     if (this.listener.meshTls === undefined && matchers.some(usesExpression)) {
       const changed = changedAmong(entriesOf(this.before, old), entriesOf(this.after, now));
       for (const doubt of pathDoubts(changed, matchers)) this.undecided.add(`${place}: ${doubt}`);

@@ -82,8 +82,8 @@ export async function readCluster(
 }
 
 /**
- * For a command that leaves out the operator's `namespace`: notes about the GlobalFilters and BackendPolicies there that
- * cover Ingresses.
+ * Returns a note for each GlobalFilter and BackendPolicy in the operator's `namespace` that covers an IngressClass. A command
+ * that does not read this namespace prints the notes, because its result lacks these objects.
  */
 export async function unreadClassFilters(client: ApiClient, namespace: string): Promise<string[]> {
   const notes = [globalFilterKind, backendPolicyKind].map(async (kind) => {

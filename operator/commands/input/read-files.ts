@@ -94,7 +94,7 @@ async function eventsOf(
     const at = path.join(place, where);
     read.push({ type: 'diagnostics', place: at, diagnostics: [aboutFile(at, problem)] });
   }
-  if (read.length === 0) return mayBeEmpty || states(table, place) ? [] : emptyInputError(place);
+  if (read.length === 0) return mayBeEmpty || hasObjects(table, place) ? [] : emptyInputError(place);
   return [...read, ...(await readNamedFiles(read, place === '-' ? '.' : place, { kinds, portable }))];
 }
 
@@ -115,7 +115,7 @@ function withoutUsedFiles(skipped: readonly Skipped[], events: readonly ObjectEv
 }
 
 /** Whether any file at or below `place` defines objects, including files that were read through another path. */
-function states(table: FileTable, place: string): boolean {
+function hasObjects(table: FileTable, place: string): boolean {
   const below = path.join(place, '-').slice(0, -1);
   return [...table.places].some((file) => (file === place || file.startsWith(below)) && table.definesObjects(file));
 }

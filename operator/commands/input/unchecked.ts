@@ -1,4 +1,4 @@
-// What `validate` cannot check. It is printed beside the verdict, so that "0 errors" is not taken for more than it says.
+// Notes about what `validate` could not check. They are printed with the result, so that users do not rely too much on "0 errors".
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
@@ -14,7 +14,7 @@ export function uncheckedNotes(input: Input, result: CheckResult, notOurs: numbe
   return [...leftToProxies(input, result), ...uncompiledPolicies(input)];
 }
 
-/** With a cluster it is no error that `opa` cannot run here, because the operator compiles the policies. */
+/** With a cluster, a missing `opa` on this machine only causes a note, because the cluster's operator compiles the policies. */
 function uncompiledPolicies({ objects, keys, checked }: Input): string[] {
   const index = new PolicyIndex();
   index.apply(objects.map((object) => ({ type: 'upsert', object })));

@@ -1,5 +1,6 @@
-// What will differ from ingress-nginx although no annotation is at fault, and what to check around the Ingresses. The
-// compiler reports neither, because both are true of valid Ingresses. docs/reference/nginx-differences.md has the details.
+// Two lists for `migrate nginx`: behaviour that differs from ingress-nginx even if all annotations are supported, and things
+// to check outside the Ingresses, such as dashboards. The compiler reports neither, because they concern valid Ingresses.
+// docs/reference/nginx-differences.md has the details.
 
 import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import type { Annotations } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
@@ -11,17 +12,17 @@ export interface Remark {
   /** A stable name, for scripts. */
   readonly topic: string;
   readonly message: string;
-  /** `namespace/name` of the Ingresses concerned. Absent if it concerns all. */
+  /** `namespace/name` of the Ingresses concerned. Absent if the remark concerns all Ingresses. */
   readonly ingresses?: readonly string[];
 }
 
 interface IngressFacts {
-  /** An annotation of ingress-nginx, or else the global option of that name. `` if neither is set. */
+  /** Returns the value of an ingress-nginx annotation, or else of the global option with that name. Empty if neither is set. */
   readonly option: (name: string) => string;
   readonly annotations: Annotations;
   readonly paths: readonly Mapping[];
   readonly hasTls: boolean;
-  /** One of its hosts has the path `/` in no Ingress. */
+  /** The Ingress has no default backend, and one of its hosts has no path `/` in any Ingress. */
   readonly lacksRoot: boolean;
 }
 

@@ -97,7 +97,7 @@ async function printIngresses(found: ControllerConfig, asked: Asked, terminal: T
   return movable > 0 && movable === ingresses.length && unread + errors.length === 0 ? 0 : 1;
 }
 
-/** Options that lose a protection are errors instead. */
+/** One remark on the global options that differ or are unsupported. configErrors() reports those that lose a protection. */
 function differingOptions({ options }: ChartValues): Remark[] {
   const names = options
     .filter(
@@ -108,7 +108,7 @@ function differingOptions({ options }: ChartValues): Remark[] {
   return names.length === 0 ? [] : [{ topic: 'global-options', message }];
 }
 
-/** What could change the verdict, and was not examined. The notes say how to include each part. */
+/** Lists the inputs that were not examined, but could change the verdict. The report's notes say how to include them. */
 function uncheckedParts(
   input: Input,
   found: ControllerConfig,

@@ -1,4 +1,4 @@
-// The paths of an HTTPServer that send each operation to the pipeline with its login.
+// The paths of an HTTPServer that send each operation of an OpenAPI document to the pipeline that has its authentication.
 
 import { regexpBounds } from '#operator/resources/validation/regexp-bounds.ts';
 import { compareRanks, type OperationRules, ranksOf, templateParts } from '#proxy/common/contract/api-rules.ts';
@@ -20,7 +20,7 @@ interface RankedRoute extends Route {
 
 type PathEntry = { path?: string; pathRegexp?: string; methods?: readonly string[]; backend: string };
 
-/** Short enough for the field `pathRegexp`, and to be read. */
+/** A joined regular expression of this length still fits into `pathRegexp`, and stays readable. */
 const maxJoinedLength = 500;
 
 /** The route for an entry of `passPaths`. */
@@ -87,7 +87,10 @@ function byPrecedence(a: RankedRoute, b: RankedRoute): number {
   );
 }
 
-/** Joins the regular expressions of neighbours with the same methods and pipeline, because an object may only have so many. */
+/**
+ * Joins the regular expressions of adjacent paths that have the same methods and pipeline, because the number of regular
+ * expressions in an object is limited.
+ */
 function withJoinedPatterns(paths: readonly PathEntry[]): PathEntry[] {
   const joined: PathEntry[] = [];
   for (const entry of paths) {

@@ -1,5 +1,5 @@
-// Compiles the manifests that were made for a document as `easegress validate` does. A document within its own limits can
-// still exceed those of routes and pipelines.
+// Validates the manifests that were generated from an OpenAPI document, as `easegress validate` does. A document can be
+// within the limits for documents, and still produce more routes or pipelines than an object may have.
 
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { readInput } from '../input/read-input.ts';
 import { findingLines } from '../print.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Rejects with the errors. */
+/** If the manifests have errors, rejects with a message that lists the first five. */
 export async function checkManifests(text: string, terminal: Terminal): Promise<void> {
   using folder = mkdtempDisposableSync(path.join(tmpdir(), 'easegress-convert-'));
   const file = path.join(folder.path, 'api.yaml');

@@ -1,5 +1,5 @@
-// Makes one OpenAPI 3 document of one that is split into files, or is Swagger 2. The libraries get no access of their own
-// to files or the network: they only see what FolderReader reads.
+// Converts a document that is split into several files, or is written in Swagger 2, into a single OpenAPI 3 document. The
+// libraries that do this cannot access files or the network: they only see what FolderReader reads.
 
 import { readFile, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -14,7 +14,10 @@ import { isMapping, type Mapping, mappingOf, memberOf, textOf } from '#proxy/com
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { quoted, sizeText } from '#proxy/common/primitives/text/wording.ts';
 
-/** Places that requests do not depend on, so their references need not lead anywhere. A property may have such a name too. */
+/**
+ * Matches the parts of a document that the validation of requests does not use, so that broken references there are ignored.
+ * The lookbehind excludes properties, schemas and parameters that happen to have the same name, such as `description`.
+ */
 const unusedPlace =
   /(?<!\/(?:properties|schemas|definitions|parameters|requestBodies|securitySchemes|securityDefinitions))\/(?:responses|callbacks|webhooks|examples?|description|tags|x-(?:code-?[sS]amples|examples?))$/;
 
@@ -55,7 +58,7 @@ class FolderReader {
   private readonly folder: string;
   private bytes = 0;
 
-  /** `folder` has no symbolic links. */
+  /** `folder` must be a real path without symbolic links, because the real paths of files are compared with it. */
   constructor(folder: string) {
     this.folder = folder;
   }
@@ -90,9 +93,9 @@ class FolderReader {
 }
 
 /**
- * Joining puts the content of a file where it is first used, and refers to that place. The upgrade from Swagger 2 moves
- * and renumbers parameters, but only adapts references to the lists `definitions` and `parameters`. So each other target
- * is copied into one of these lists.
+ * Joining inlines a file where it is first used, and points later references to that place. The upgrade from Swagger 2
+ * moves and renumbers parameters, but only updates references into `definitions` and `parameters`. So the targets of
+ * references into `paths`, or into a part of a parameter, are copied to one of these two sections first.
  */
 function withStableReferences(root: Mapping): Mapping {
   const targets = new Map<string, { list: string; name: string; target: Mapping }>();

@@ -1,6 +1,6 @@
 // The filters for the security schemes of a document. API keys belong to Consumers. For other schemes the document lacks
 // what a safe filter needs, such as the audience of tokens, so their operations stay closed until the user adds it.
-// A framework's session cookie is described as an API key too, but only the server knows its values.
+// Documents also describe a framework's session cookie as an API key, but only the server can verify such a cookie.
 
 import type { OperationRules } from '#proxy/common/contract/api-rules.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -31,7 +31,7 @@ export interface LoginOptions {
 
 export const openLogin: Login = { schemes: [], filters: [], verified: [], missing: [], sessions: [] };
 
-/** The default names in Django, Java, PHP, ASP.NET, Flask, Laravel, CodeIgniter, Rails, Express and Auth.js. */
+/** The default names of session cookies in Django, Java, PHP, ASP.NET, Flask, Laravel, CodeIgniter, Rails, Express and Auth.js. */
 const sessionCookie =
   /^(?:__(?:host|secure)-)?(?:(?:j|asp\.net_)?sessionid|phpsessid|\.aspnet.*|(?:laravel[_-]|ci_|_\w+_)?session|connect\.sid|(?:next-auth|authjs)\.session-token)$/i;
 
@@ -101,10 +101,10 @@ function isSessionCookie({ type, name, in: place }: Mapping): boolean {
   return type === 'apiKey' && place === 'cookie' && sessionCookie.test(textOf(name));
 }
 
-function keyPlaceOf(configured: Mapping): Mapping | null {
-  const { type, scheme, bearerFormat, name, description, in: place } = configured;
-  if (isSessionCookie(configured)) return null;
-  // drf-spectacular names the word before the key only in the description.
+function keyPlaceOf(definition: Mapping): Mapping | null {
+  const { type, scheme, bearerFormat, name, description, in: place } = definition;
+  if (isSessionCookie(definition)) return null;
+  // For a header such as `Authorization: Token KEY`, drf-spectacular mentions the prefix `Token` only in the description.
   const prefix = /required prefix "([\w-]{1,64})"/.exec(textOf(description))?.[1];
   if (type === 'apiKey' && place === 'header' && prefix !== undefined) return { header: textOf(name), scheme: prefix };
   if (type === 'http' && /^(?:token|api-?key)$/i.test(textOf(scheme))) return { header: 'Authorization', scheme };

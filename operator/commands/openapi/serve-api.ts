@@ -110,7 +110,7 @@ function compactText({ document }: Api, options: ApiOptions): string {
   const rules = pruned(document);
   const asYaml = writeYaml(rules);
   const text = asYaml.length > maxAppliedBytes ? JSON.stringify(rules) : asYaml;
-  // Pruning drops `true` and `false` where only a reference makes them schemas.
+  // Pruning can drop a `true` or `false` that a `$ref` uses as a schema. If that breaks the document, all of it is kept.
   return 'fault' in readApi(text, options) ? JSON.stringify(document.root) : text;
 }
 
@@ -123,9 +123,9 @@ function checkServerSchemes({ document }: Api, { serverSchemes = [] }: Site): vo
     );
 }
 
-/** Frameworks serve more paths than their documents show. */
+/** Hints at the flags for requests that the document does not describe, because frameworks often serve such paths. */
 function pathHints({ rules }: Api, { passPaths }: Site): string[] {
-  // FastAPI describes `{file_path:path}` as an ordinary parameter, so the name is the only sign.
+  // FastAPI describes `{file_path:path}` as an ordinary parameter, so only its name suggests that it holds slashes.
   const names = new Set(
     rules.operations.flatMap(({ paths: [first = ''], multiSegment }) =>
       multiSegment === undefined ? (/\{(\w*path)\}$/i.exec(first)?.[1] ?? []) : [],

@@ -1,5 +1,5 @@
-// Calls the console's API from a command: with a link of a gateway that runs from a folder, or with the token of the
-// kubeconfig, whose rights the console checks.
+// Lets a command call the console's API. For a gateway that runs from a folder, the command signs in with a one-time link
+// from the debug port. In a cluster it sends the kubeconfig's token, and the console checks that token's rights.
 
 import { z } from 'zod';
 import { relayTo } from '#operator/admin/console/relay.ts';

@@ -1,5 +1,5 @@
 // The flags of the operator for a bug report. Some flags hold credentials, such as the headers for a collector, so a value
-// is only shown if its flag or its form is known to be harmless.
+// is only shown if the flag is known to be harmless, or the value matches `harmlessValue`.
 
 import { redactedText } from '#proxy/common/primitives/schema/redact.ts';
 import { callPort } from '../call-port.ts';
@@ -11,7 +11,7 @@ import type { Terminal } from '../terminal.ts';
 
 /** A switch, a level, a format, a number with a unit, or a port. */
 const harmlessValue = /^(?:true|false|error|warn|info|debug|json|text|:?-?\d{1,6}(?:\.\d+)?[a-z]{0,3})$/i;
-/** This flag affects compiling, but may hold snippets with credentials. */
+/** The values of `takenFlags` are shown, except for this flag, which may hold nginx snippets with credentials. */
 const freeText = '--nginx-config';
 
 export async function readGatewayFlags(settings: ConsoleSettings, terminal: Terminal): Promise<string[]> {
@@ -31,7 +31,7 @@ export async function readGatewayFlags(settings: ConsoleSettings, terminal: Term
 
 export function redactedFlags(args: readonly string[]): string[] {
   return args.map((arg) => {
-    // A word that is no flag may be the value of the flag before it.
+    // An argument that is not a flag may be the value of the preceding flag, so it is redacted like a value.
     const [, flag, value] = /^(--[a-z][a-z\d-]*|operator)(?:=(.*))?$/s.exec(arg) ?? [];
     if (flag === undefined) return harmlessValue.test(arg) ? arg : redactedText;
     const isShown =

@@ -1,5 +1,6 @@
-// `easegress report`: one file for a bug report. It reads through `status` and the console's API, so it gets what the
-// caller may see there, already redacted. A part that cannot be read is named with the reason, and the others are still written.
+// `easegress report`: one file for a bug report. The data comes from `easegress status` and the console's API, so it is
+// limited to what the user may see, and secrets are already redacted. If a part cannot be read, the report names the part
+// and the reason, and still has the other parts.
 
 import { writeFile } from 'node:fs/promises';
 import { arch, platform, release } from 'node:os';

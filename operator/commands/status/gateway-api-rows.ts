@@ -53,6 +53,7 @@ function worstOf(all: readonly ConditionRow[]): ConditionRow[] {
   const unused = all.find(({ type }) => type === inUseType);
   return ['Accepted', 'ResolvedRefs', 'Programmed'].flatMap((type) => {
     const some = all.filter((condition) => condition.type === type);
+    // A route that its parent does not use has no condition Programmed, so the condition InUse is shown in its place.
     const fallback = type === 'Programmed' && unused !== undefined ? { ...unused, type } : [];
     return some.find(({ status }) => status !== 'True') ?? some[0] ?? fallback;
   });

@@ -82,7 +82,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   return unread > 0 || objects.some(isWrong) || proxies.some(isBehind) ? 1 : 0;
 }
 
-/** What the exit code and the table say nothing about. `proxies` is null if no operator was asked. */
+/** Notes about what `status` has not checked, and what its exit code therefore ignores. `proxies` is null without --debug. */
 function uncheckedNotes(fromFiles: boolean, proxies: readonly ProxyRow[] | null, live: StatesPage | null): string[] {
   if (fromFiles) return ['only files were read, so nothing is known about what proxies run'];
   const liveStates = 'live states, such as open circuit breakers or a firewall that skips requests,';

@@ -176,7 +176,7 @@ export class TestGateway implements AsyncDisposable {
     );
     const env = { EASEGRESS_RUNNER_STAND_INS: String(port) };
     const list = extensions.map((each) => (each === functions ? each : { ...each, start: () => Promise.resolve({}) }));
-    // Cron triggers do not get the proxy's address, so they call nothing.
+    // With an empty `functionGateway`, cron triggers have no address to call, so they cannot disturb a test.
     const context = { settings: { ...settings, functionGateway: '' }, env, cluster: null, proxy: null };
     const { start: extend } = new RunningExtensions(list, { ...context, leadership: soleLeadership });
     const fixed: ObjectSource = {

@@ -73,9 +73,9 @@ function replaceTcp(network: Network): void {
       const options = isMapping(first) ? first : { port: first, host: second };
       const done = values.at(-1);
       if (typeof done === 'function') this.once('connect', done as () => void);
-      const configured = textOf(mappingOf(options)['path']) === '' ? Number(options['port']) : 0;
-      const server = network.serverAt(textOf(options['host']) || loopback, configured);
-      (configured > 0 ? network.redirect(server) : Promise.resolve(0))
+      const wantedPort = textOf(mappingOf(options)['path']) === '' ? Number(options['port']) : 0;
+      const server = network.serverAt(textOf(options['host']) || loopback, wantedPort);
+      (wantedPort > 0 ? network.redirect(server) : Promise.resolve(0))
         .then((port) => {
           if (port === 0) throw Object.assign(new Error(`connect ECONNREFUSED ${server}`), { code: 'ECONNREFUSED' });
           return this.destroyed || connect.call(this, { host: loopback, port });

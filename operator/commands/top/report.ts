@@ -82,7 +82,10 @@ export function problemLines(page: TopPage, now: number): Line[] {
   ];
 }
 
-/** Says only what was examined, and is green only if no other line reports a fault or a gap. */
+/**
+ * The line that replaces an empty list of problems. It only claims what was examined, and is only green if no other line
+ * reports a fault or missing statistics.
+ */
 function noProblemsLine({ activeRoutes, missing, isPartial, live, broken, mesh }: TopPage): Line {
   const where =
     missing.length > 0 ? ' on the proxies that answered' : isPartial ? ' in the requests that were counted' : '';

@@ -35,7 +35,7 @@ const callColumns: readonly Column<MeshCall>[] = [
   { title: 'ENCRYPTED', cell: ({ isCleartext }) => (isCleartext ? 'no' : 'yes'), isText: true, needs: 80 },
 ];
 
-/** The first line has the column titles, followed by one line per row. The calls of the mesh follow the routes. */
+/** The first line has the column titles, followed by one line per row. The view `routes` also lists the mesh's calls. */
 export function tableLines({ rows, mesh }: TopPage, query: TopQuery, { isWide, width }: TableLayout): Line[] {
   const calls = mesh?.calls ?? [];
   const callLines = linesOf(callColumns, calls, { width, fails: ({ failures }) => failures > 0 });
@@ -115,7 +115,7 @@ function wideColumns(): Column[] {
   ];
 }
 
-/** A single failure is never rounded away. */
+/** The share of successful calls. If any call has failed, the share is never rounded up to 100 %. */
 function successOf({ requests, failures }: MeshCall): string {
   if (requests === 0) return '-';
   const share = percent(requests - failures, requests);

@@ -1,7 +1,7 @@
 {{- if and .Values.operator.flowSchema (not .Values.watchNamespaces) -}}
 {{- $of := dict "root" . "component" "operator" -}}
 {{- $namespace := include "easegress.namespace" . -}}
-{{- /* Unlike the names of roles, this name may not have colons. */ -}}
+{{- /* The parts of the name are joined by dots, because a FlowSchema's name may not have colons, unlike that of a role. */ -}}
 {{- $name := printf "%s.%s.leader" $namespace (include "easegress.fullname" .) -}}
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema

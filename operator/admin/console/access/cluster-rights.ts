@@ -147,6 +147,6 @@ export class ClusterRights {
   }
 }
 
-function lists(grantTexts: readonly string[], wanted: readonly string[]): boolean {
-  return grantTexts.some((one) => one === '*' || wanted.includes(one));
+function lists(allowed: readonly string[], wanted: readonly string[]): boolean {
+  return allowed.some((one) => one === '*' || wanted.includes(one));
 }

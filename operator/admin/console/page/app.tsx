@@ -1,4 +1,4 @@
-// The frame of the page: the sidebar, and the view that the address names.
+// The frame of the page: the sidebar, and the view that the URL selects.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Empty, Heading } from './parts/basics.tsx';

@@ -77,7 +77,7 @@ export function day(ms: number): string {
   return new Date(ms).toISOString().slice(0, 10);
 }
 
-/** The rest of a sentence that begins with the kind and name of its object, for places that show the object anyway. */
+/** Removes the object's kind and name from the start of a message, for places that already show the object. */
 export function afterObject(text: string, object: ObjectRef): string {
   const prefix = `${object.kind} ${qualifiedName(object)}`;
   const [, pool, rest] =

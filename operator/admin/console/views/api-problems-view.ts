@@ -1,4 +1,5 @@
-// What OpenAPIValidators in `mode: log` would have refused, for those who may get the object whose pipeline has the filter.
+// Lists the requests that OpenAPIValidators in `mode: log` would have refused. A viewer only sees the results of a filter
+// if they may read the object that defines the filter's pipeline.
 
 import type { z } from 'zod';
 import { readAnswers } from '#operator/fleet/publish/ask-fleet.ts';

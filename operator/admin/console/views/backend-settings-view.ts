@@ -15,7 +15,7 @@ const maxExamined = 500;
 const maxGroups = 10;
 const maxPoolsOfGroup = 5;
 
-/** The pools that the object defines or that it gives settings to, if a BackendPolicy applies to them. */
+/** The pools that have a BackendPolicy, and that `object` either defines or, as a policy, applies to. */
 export function poolsWithPolicies({ control, rights }: ViewContext, object: ObjectRef): Unit<'upstream'>[] {
   const key = keyOf(object);
   const pools: Unit<'upstream'>[] = [];
@@ -26,7 +26,7 @@ export function poolsWithPolicies({ control, rights }: ViewContext, object: Obje
   return pools;
 }
 
-/** `total` counts the pools, and `rows` groups the first of them by their settings. */
+/** Groups the first `maxExamined` pools by their effective settings. In the result, `total` counts all pools, not groups. */
 export async function backendSettings(
   { catalogue, control, rights }: ViewContext,
   pools: readonly Unit<'upstream'>[],

@@ -53,7 +53,7 @@ export class ConsoleCatalogue {
       }
       for (const name of unitReferences(unit)) append(this.referrers, name, unit);
     }
-    // The objects of a change may have been deleted.
+    // The change history also names deleted objects, and the viewer's rights must be checked for those too.
     for (const { edits, watches } of control.history.list()) {
       for (const edit of edits.values()) addScope(edit);
       for (const { effect } of watches.values()) effect.routedBy.forEach(addScope);

@@ -56,7 +56,7 @@ export async function showGraph(context: ViewContext, query: z.infer<typeof grap
   const wholeListeners = seesListeners(context, visible);
   const shape = shapeOf(context, routes);
   if (wholeListeners && focus === '' && query.q === '') {
-    // The MQTT view has the statistics of a broker's ports, which would always look idle here.
+    // MQTT listeners are left out, because they have no HTTP requests and would always look idle. The MQTT view shows them.
     const listeners = context.catalogue.all('listener').filter(({ content }) => content.mqtt === undefined);
     for (const { name } of listeners.slice(0, limit)) shape.add(null, nodeOf(context, name));
   }
@@ -102,7 +102,10 @@ function routesAround(context: ViewContext, routes: readonly Route[], focus: str
   );
 }
 
-/** Orders routes: failing, without a backend, mostly refused, busy, idle. Folds the idle ones only if the stats are complete. */
+/**
+ * Sorts routes in this order: failing, without a backend, mostly refused, busy, idle. With `idle: 'folded'`, idle routes
+ * are left out, but only if the statistics are complete and some route has requests.
+ */
 export async function byActivity(
   { control, catalogue }: ViewContext,
   routes: readonly Route[],

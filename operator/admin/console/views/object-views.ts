@@ -69,7 +69,7 @@ export async function showObject(context: ViewContext, ref: ObjectRef): Promise<
   const units = catalogue.unitsOf(ref).filter((unit) => maySee(rights, unit));
   const pipelines = units.flatMap((unit) => (unit.kind === 'pipeline' ? [unit] : [])).slice(0, maxFlows);
   const pools = poolsWithPolicies(context, ref);
-  // A policy has no pipeline, so its routes are those that lead to its pools.
+  // A BackendPolicy has no pipeline, so its page lists the routes that lead to the pools it applies to.
   const callers = [...units.filter(({ kind }) => kind === 'upstream'), ...pools].flatMap(({ name }) =>
     catalogue.usersOf(name),
   );
@@ -164,7 +164,7 @@ async function statesOf(context: ViewContext, units: readonly AnyUnit[]): Promis
   const page = await askStates(control.askFleet);
   const names = new Set(units.map(({ name }) => name));
   const own = page.states.filter(({ unit }) => names.has(unit)).toSorted((a, b) => +b.degraded - +a.degraded);
-  // The MQTT view has the numbers of a running broker.
+  // The state of a healthy broker is left out, because it only repeats the numbers of the MQTT view.
   return own
     .filter(({ kind, degraded }) => degraded || kind !== 'broker')
     .map((state) => {

@@ -18,7 +18,7 @@ import type { ViewContext } from './view-context.ts';
 
 type Query = z.infer<typeof listQuery>;
 
-/** The numbers of each broker take one question to the proxies. */
+/** Only this many brokers of a page get their latest numbers, because each broker needs a separate query to the proxies. */
 const maxCounted = 20;
 
 export async function listMesh({ control, rights }: ViewContext, query: Query): Promise<MeshListing> {

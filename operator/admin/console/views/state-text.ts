@@ -28,7 +28,7 @@ export function stateRow({ rights }: Viewing, live: ReportedState, total: number
   };
 }
 
-/** The subject of a broker names the host of its proxy. */
+/** The subject of a broker's state contains the proxy's hostname, so it is hidden from viewers who may not see proxies. */
 function subjectOf(rights: Viewing['rights'], { kind, subject }: ReportedState): string {
   return kind === 'broker' && !rights.proxies ? 'broker' : subject;
 }

@@ -103,7 +103,10 @@ export async function routesWithTraffic(
   };
 }
 
-/** A degraded state of the route's pipelines or pools, or which of its objects is served from an older version. */
+/**
+ * Describes a degraded state of the route's pipelines or pools. Without such a state, names an object of the route whose
+ * previous version is still served. Empty if there is neither.
+ */
 function caveatOf({ catalogue, control, rights }: ViewContext, route: Route, troubles: readonly UnitTrouble[]): string {
   const pipelines = route.pipelines
     .flatMap((name) => catalogue.unit(name) ?? [])
@@ -118,7 +121,7 @@ function caveatOf({ catalogue, control, rights }: ViewContext, route: Route, tro
   return stale ? `The previous version of ${titleOf(stale)} is served.` : '';
 }
 
-/** The reasons of the condition Programmed with which an older version of the object keeps serving. */
+/** These reasons of the condition Programmed mean that a previous version of the object is still served. */
 const staleReasons: ReadonlySet<string> = new Set<DiagnosticCode>([
   'EarlierVersionServed',
   'BuildFailed',

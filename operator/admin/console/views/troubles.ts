@@ -1,5 +1,5 @@
-// Degraded live states, such as an ejected server or a firewall that skips requests. Statistics do not show them, so every
-// view that calls something healthy consults them first.
+// Degraded live states, such as an ejected server or a firewall that skips requests. Traffic statistics do not show these
+// states, so a view must read them before it reports an object or a route as healthy.
 
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
 import type { Listing, Trouble } from '../api.ts';
@@ -9,11 +9,11 @@ import type { ViewContext } from './view-context.ts';
 
 export interface UnitTrouble extends Trouble {
   readonly unit: string;
-  /** As in LiveState. */
+  /** The `kind` of the LiveState that the proxy has reported. */
   readonly kind: string;
 }
 
-/** Only the states of units that the viewer may see. */
+/** Returns the degraded states of the units that the viewer may see. */
 export async function readTroubles({ catalogue, control, now, rights }: ViewContext): Promise<UnitTrouble[]> {
   const page = await askStates(control.askFleet);
   return page.states.flatMap((state) => {

@@ -15,7 +15,7 @@ import {
 import type { Field } from './field.ts';
 import { type Part, rewriter, type Scope, type Section, type Step } from './sections.ts';
 
-/** Both sides of the proxy always send TCP keep-alive probes, at fixed intervals. */
+/** An empty `tcpKeepalive` needs no conversion, because proxies always send keep-alive probes to clients and to servers. */
 export const keepAliveSection: Section = { path: 'tcpKeepalive', convert: (field) => (field.accept({}), {}) };
 
 export const backendTrafficSections: readonly Section[] = [
@@ -87,7 +87,7 @@ function rateLimit(rule: Field, { name, isGlobal }: { name: string; isGlobal: bo
   return [{ ...select, skips: 'next' }, limit];
 }
 
-/** `key` is the `limitBy` of a match that counts each value apart. */
+/** Converts a client selector to conditions. A match of type `Distinct` also has `key`, the `limitBy` of the RateLimiter. */
 function matchesOf(selector: Field, scope: Scope): { condition: Mapping; key?: Mapping | undefined }[] {
   const [source, path, methods] = [selector.at('sourceCIDR'), selector.at('path'), selector.at('methods').items()];
   const headers = selector.at('headers').items();
@@ -178,7 +178,7 @@ function retry(field: Field, { spec }: Scope): Part {
       backOffPolicy: 'exponential',
     },
     timeout: field.at('perRetry.timeout').text(),
-    // An empty list would mean all statuses from 500.
+    // An empty `failureCodes` would retry every status of 500 or above, so the list gets a status that no server sends.
     failureCodes: codes.length === 0 ? [unassignedStatus] : [...new Set(codes)],
   };
   const hasOutliers = spec.at('healthCheck.passive').isSet;
@@ -204,7 +204,7 @@ function balancing(field: Field): Part {
     ...named('cookie', [hash.at('cookie')]),
     ...named('query', hash.at('queryParams').items()),
   ];
-  // With a lifetime, Envoy sets the cookie itself.
+  // If the cookie has a `ttl`, Envoy sets the cookie itself, which corresponds to our sticky sessions.
   const lbCookieExpire = hash.at('cookie.ttl').text();
   const affinity =
     lbCookieExpire === undefined

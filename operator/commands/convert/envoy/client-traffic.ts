@@ -1,4 +1,4 @@
-// The sections of a ClientTrafficPolicy. Most are settings of ports, which the chart's values give to all Gateways.
+// The sections of a ClientTrafficPolicy. Most of them become port settings in the chart's values, which apply to all Gateways.
 
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { keepAliveSection } from './backend-traffic.ts';
@@ -26,12 +26,12 @@ export const clientTrafficSections: readonly Section[] = [
     convert: (field) => ({ port: { maxConnections: field.at('connectionLimit.value').number() } }),
   },
   { path: 'http3', convert: (field) => (field.accept({}) ? { proxy: { http3: true } } : {}) },
-  // A malformed HTTP/2 request always ends only its stream.
+  // `TerminateStream` needs no conversion, because our proxies only reset the stream of a malformed HTTP/2 request.
   { path: 'http2.onInvalidMessage', convert: (field) => (field.accept('TerminateStream'), {}) },
   keepAliveSection,
 ];
 
-/** Whether the policy finds the addresses of clients in a way that was not carried over. */
+/** Whether the conversion has lost any of the policy's settings that determine the client's address. */
 export function losesAddresses(spec: Field): boolean {
   return ['clientIPDetection', 'proxyProtocol', 'enableProxyProtocol']
     .flatMap((name) => spec.at(name).leaves())
@@ -84,14 +84,14 @@ function proxyProtocol(field: Field): Part {
 
 function tls(field: Field): Part {
   field.at('alpnProtocols').accept(['h2', 'http/1.1']);
-  // The gateway's default is also 1.2 to 1.3.
+  // Our proxies accept TLS 1.2 to 1.3 by default, so only a narrower range needs a setting.
   const minVersion = field.at('minVersion').choice({ Auto: undefined, '1.2': undefined, '1.3': 'TLSv1.3' });
   const maxVersion = field.at('maxVersion').choice({ Auto: undefined, '1.2': 'TLSv1.2', '1.3': undefined });
   return (minVersion ?? maxVersion) === undefined ? {} : { port: { tls: { minVersion, maxVersion } } };
 }
 
 function timeouts(field: Field): Part {
-  // Only pauses of an upload are limited, never its whole duration.
+  // Our proxies never limit the total duration of an upload, so only `0s`, which means no limit, can be carried over.
   field.at('requestReceivedTimeout').accept('0s');
   const headerTimeout = field.at('requestHeadersReceivedTimeout').text();
   const limits = headerTimeout === undefined ? undefined : { headerTimeout };

@@ -25,7 +25,7 @@ export const envoyFields = {
   values: offFlag.describe('for envoy-gateway: print the values of the chart instead of objects'),
 };
 
-/** An EnvoyExtensionPolicy runs code that may restrict access, so it closes its routes. */
+/** An EnvoyExtensionPolicy cannot be converted. Its code may restrict access, so the converted routes respond with 503. */
 const extensionSections: readonly Section[] = [{ path: '', protects: true, convert: () => ({}) }];
 
 export async function convertEnvoyGateway(argv: readonly string[], terminal: Terminal): Promise<number> {
@@ -39,7 +39,7 @@ export async function convertEnvoyGateway(argv: readonly string[], terminal: Ter
   const all = [...policies, ...backends];
   for (const converted of all) reportFields(converted, report);
   if (input.skipped?.some(({ reason }) => reason === 'kustomization')) {
-    // Filters name routes with their namespace, so a wrong namespace would protect nothing.
+    // The generated filters identify routes by namespace and name. If a kustomization changes the namespace, they protect nothing.
     for (const { object } of all.filter((one) => one.object.namespace === 'default' && one.object.location !== ''))
       report(
         'error',
@@ -69,7 +69,7 @@ function withEnvoyKinds(asked: CommandArguments): CommandArguments {
   return { ...asked, adopt };
 }
 
-/** A policy in a template or patch would lose its effect without any other message. */
+/** Returns an error for each skipped template or patch that contains a policy. Nothing else would report the lost policy. */
 function skippedPolicies({ skipped = [] }: Input): string[] {
   return skipped
     .filter(
@@ -141,7 +141,7 @@ function writeObjects(
     if (gateway.kind !== 'Gateway') return false;
     const name = textOf(gateway.spec['gatewayClassName']);
     const controller = objects.find((one) => keyOf(one) === `GatewayClass//${name}`)?.spec['controllerName'];
-    // Without its GatewayClass, the usual names of classes and the policies show which Gateways are meant.
+    // If the GatewayClass is not in the input, its name is the only hint. A Gateway that a policy targets is always converted.
     const isEnvoy = controller === undefined ? /envoy|^eg$/.test(name) : textOf(controller).startsWith(envoyGroup);
     const isMeant = isEnvoy || hasOurClass(gateway, className) || all.some(({ found }) => found === gateway);
     if (!isMeant)

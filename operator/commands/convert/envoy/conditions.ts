@@ -22,7 +22,7 @@ export function headerVariableOf(name: Field): string {
   return headerVariable(name.text());
 }
 
-/** The pattern for exactly one of the values of the field. */
+/** Returns a regular expression that matches exactly the strings in `values`. */
 export function oneOf(field: Field, values = field.list() ?? []): string {
   // Escaping would keep Flux from filling the variable in, and a rule that denies would then never match.
   if (hasVariable(values)) field.refuse('it has a variable; substitute the variables first');
@@ -30,7 +30,7 @@ export function oneOf(field: Field, values = field.list() ?? []): string {
 }
 
 export function addressCondition(field: Field, within: readonly unknown[], { losesAddresses }: Scope): Mapping {
-  // The address of a load balancer is often in the very network that a rule admits.
+  // Without that detection, the rule would test the load balancer's address, which is often inside the admitted network.
   if (losesAddresses) field.refuse('a ClientTrafficPolicy finds client addresses in a way that is not carried over');
   return { value: '$remote_addr', within };
 }

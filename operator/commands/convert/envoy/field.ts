@@ -6,7 +6,10 @@ import { type FieldPath, formatPath } from '#operator/resources/validation/findi
 import { isMapping, listOf, mappingOf, memberOf } from '#proxy/common/primitives/mapping.ts';
 
 export interface Outcome {
-  /** `skipped`: the field is lost, but no further request is admitted without it. `refused`: its loss may admit requests. */
+  /**
+   * `carried`: the field is converted. `skipped`: the field is lost, but that admits no additional request. `refused`: the
+   * field is lost, and that may admit requests which Envoy would have refused.
+   */
   readonly state: 'carried' | 'skipped' | 'refused';
   readonly reason: string;
 }
@@ -16,7 +19,7 @@ const unread: Outcome = { state: 'refused', reason: 'it has no counterpart' };
 export class Field {
   readonly value: unknown;
   private readonly keys: FieldPath;
-  /** By path. All fields of an object share the map. */
+  /** The outcome of each field, by its path. All fields of an object share this map. */
   private readonly outcomes: Map<string, Outcome>;
 
   constructor(value: unknown, keys: FieldPath = ['spec'], outcomes = new Map<string, Outcome>()) {
@@ -74,7 +77,7 @@ export class Field {
     return Array.isArray(value) && value.every(isScalar) ? this.carry(value.map(String)) : undefined;
   }
 
-  /** Whether the field has one of these values. Any other value stays unread. */
+  /** Returns whether the field has one of these values, and marks it as carried over if so. Any other value stays unread. */
   accept(...values: readonly unknown[]): boolean {
     return values.some((value) => isDeepStrictEqual(value, this.value)) && this.carry(true);
   }
@@ -93,7 +96,7 @@ export class Field {
     for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state: 'refused', reason });
   }
 
-  /** The fields that are counted: scalars, lists of scalars, and empty mappings. */
+  /** The innermost fields, which the report counts and names: scalars, lists of scalars, and empty mappings. */
   leaves(): Field[] {
     const { value } = this;
     if (isMapping(value) && Object.keys(value).length > 0) return this.members().flatMap((field) => field.leaves());

@@ -39,11 +39,11 @@ function listenerChanges(gateway: RawObject, { attachments, objects, report }: P
         );
   const isUnfiltered = (listener: Mapping): boolean =>
     /^(?:TCP|TLS)$/.test(textOf(listener['protocol'])) && policiesOf(listener).some(restrictsConnections);
-  // The Gateway keeps its own `frontend`, which may come from an earlier conversion.
+  // An existing `tls.frontend` of the Gateway is never replaced. It may be the result of an earlier conversion.
   const ownFrontend = memberOf(gateway.spec['tls'], 'frontend');
   const all = mappingsIn(gateway.spec['listeners']);
   const listeners = all.filter((listener) => {
-    // Client certificates are verified for a whole port.
+    // The Gateway API sets the validation of client certificates per port, so all listeners on a port must agree on it.
     const [validation] = validationsOf(listener);
     const agrees = (other: Mapping): boolean =>
       other['port'] !== listener['port'] || isDeepStrictEqual(validationsOf(other), [validation]);
@@ -55,7 +55,7 @@ function listenerChanges(gateway: RawObject, { attachments, objects, report }: P
     report('error', gateway, `listener ${textOf(listener['name'])} is left out, because ${reason}`);
     return false;
   });
-  // The default also covers ListenerSets, and listeners that are added later.
+  // The validation for the whole Gateway becomes `frontend.default`, which also covers ListenerSets and future listeners.
   const [usual] = validationsOf({});
   const others = listeners.filter(
     (one) => one['protocol'] !== 'HTTP' && !isDeepStrictEqual(validationsOf(one)[0], usual),

@@ -4,7 +4,8 @@
 //   policy on a route     Pipeline, which each rule names in an ExtensionRef
 //   settings of backends  BackendPolicy
 //
-// Where a protection cannot be attached, its target is closed by these objects, not by the original policy.
+// If a protection cannot be attached, the written objects make its target refuse all traffic. The target then stays
+// closed even after the user has deleted the original policy.
 
 import { isDeepStrictEqual } from 'node:util';
 import { ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
@@ -25,7 +26,7 @@ export class ObjectWriter {
   private readonly names: Names;
   private readonly own: Mapping[] = [];
   private readonly pipelines = new Map<Converted, string>();
-  /** Conditions for the requests that no attached filter can refuse. */
+  /** Conditions that select the routes and ListenerSets to close. A GlobalFilter on each Gateway refuses their requests. */
   private readonly closures: Mapping[] = [];
 
   constructor(plan: Plan) {
@@ -40,7 +41,7 @@ export class ObjectWriter {
     for (const attachment of attachments) this.attach(attachment);
     const routes = objects.filter(({ kind }) => kind.endsWith('Route')).flatMap((route) => this.route(route));
     if (this.closures.length > 0) {
-      // A proxy of an older version has no value for the variable, and then refuses all requests.
+      // In older proxies `$easegress_route` is empty. The last condition makes them refuse all requests instead of none.
       const all = [...this.closures, { value: '$easegress_route', not: true }].map((condition) => [condition]);
       for (const gateway of gateways)
         this.globalFilter({ ...gateway, name: `closed-${gateway.name}` }, gateway, '', [refusal('closed', all)]);
@@ -79,7 +80,7 @@ export class ObjectWriter {
     }
   }
 
-  /** Returns whether the target is closed. route() and gatewayChanges() close TCP and TLS traffic. */
+  /** Makes the target refuse all requests, and returns whether that works. route() and gatewayChanges() close TCP and TLS. */
   private close({ policy, target, section, found }: Attachment): boolean {
     if (target.kind === 'Gateway') {
       this.globalFilter({ ...sourceOf(policy.object), namespace: target.namespace }, target, section, [closedStep]);
@@ -169,7 +170,7 @@ export class ObjectWriter {
     return isChanged ? [this.changed(route, { rules })] : [];
   }
 
-  /** What a grant allowed the policies, it must allow the objects that replace them. */
+  /** For a ReferenceGrant to Envoy Gateway's policies, returns a second grant to the objects that replace these policies. */
   private grant(grant: RawObject): Mapping[] {
     const successors: Readonly<Record<string, readonly Mapping[]>> = {
       SecurityPolicy: ['Pipeline', 'GlobalFilter'].map((kind) => ({ group: ownGroup, kind })),
@@ -185,7 +186,10 @@ export class ObjectWriter {
     ];
   }
 
-  /** A copy of a Gateway or route. Its annotation `ignore` keeps the original policies from closing it. */
+  /**
+   * Returns a copy of a Gateway or route with these changes. The annotation `ignore` names the converted policies, because
+   * the operator would otherwise close the object for as long as these policies exist.
+   */
   private changed(object: RawObject, changes: Mapping): Mapping {
     const { kind, name, namespace, labels, spec } = object;
     const key = `${ingressPrefix}ignore`;

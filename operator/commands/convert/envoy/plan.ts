@@ -1,4 +1,4 @@
-// What a conversion has decided before it writes objects.
+// The plan of `convert envoy-gateway`: the Gateways to move, and the converted policies and Backends. objects.ts writes it out.
 
 import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
 import type { Converted } from './sections.ts';

@@ -1,5 +1,6 @@
-// Converts one object of Envoy Gateway by a table of its sections. A section that protects is converted whole or not at
-// all. If it is not, the result starts with a filter that refuses every request, which outlives the original policy.
+// Converts one object of Envoy Gateway by a table of its sections. A section that restricts access is converted completely
+// or not at all. If such a section cannot be converted, the result starts with a filter that refuses every request. That
+// filter keeps the routes closed even after the user has deleted the original policy.
 
 import { noMetadata, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
@@ -10,11 +11,11 @@ import { Field } from './field.ts';
 
 export interface Step {
   readonly filter: Mapping & { readonly name: string; readonly kind: string };
-  /** The results of the filter that skip the next step, or all remaining steps. */
+  /** If the filter ends with `result0`, the pipeline skips the next step, or all remaining steps. */
   readonly skips?: 'next' | 'all';
 }
 
-/** What a section becomes. */
+/** The result of converting one section. */
 export interface Part {
   readonly steps?: readonly Step[];
   /** Fields of a BackendPolicy. */
@@ -25,7 +26,7 @@ export interface Part {
   readonly port?: Mapping;
   /** The `validation` of client certificates in a Gateway. */
   readonly clientValidation?: Mapping;
-  /** How the result behaves differently. */
+  /** A warning for the user about how the result behaves differently from Envoy. */
   readonly difference?: string | undefined;
 }
 
@@ -34,12 +35,12 @@ export interface Scope {
   readonly spec: Field;
   /** All objects of the input. */
   readonly objects: readonly RawObject[];
-  /** A ClientTrafficPolicy finds the client's address in a way that was not carried over. */
+  /** The conversion has lost a setting of a ClientTrafficPolicy that determines the client's address. */
   readonly losesAddresses: boolean;
 }
 
 export interface Section {
-  /** Below `spec`. The empty path stands for the whole object. */
+  /** The path of the section below `spec`. The empty path stands for the whole object. */
   readonly path: string;
   readonly protects?: true;
   readonly convert: (field: Field, scope: Scope) => Part;
@@ -65,7 +66,7 @@ export function convertSections(
   const spec = new Field(fields);
   spec.accept({});
   const parts: Part[] = [];
-  // The paths of the fields that an earlier section has settled.
+  // The paths of the fields that earlier sections have handled. A later section that fails does not change their outcomes.
   const done = new Set<string>();
   let [protects, isClosed] = [false, false];
   for (const section of sections) {
@@ -86,7 +87,7 @@ export function convertSections(
   return { object, spec, parts, steps, protects, isClosed };
 }
 
-/** Why our own schemas reject the part. Variables that Flux fills in later are no fault. */
+/** Returns why our schemas reject the converted part, or null if it is valid. Variables that Flux fills in later are accepted. */
 function faultOf({ steps = [], settings }: Part, { namespace, name, location }: RawObject): string | null {
   const targetRefs = [{ kind: 'Gateway', name: 'any' }];
   const objects = [

@@ -27,7 +27,10 @@ export const securitySections: readonly Section[] = [
   { path: '', protects: true, convert: remainder },
 ];
 
-/** Any other section, such as `csrf` or one of a later version, stays unread and closes the route. */
+/**
+ * Covers the whole policy, after all other sections. A field that none of them has read, such as `csrf` or a field of a
+ * later version, then closes the route. Unread fields of `cors` are only skipped.
+ */
 function remainder(spec: Field, { object, objects }: Scope): Part {
   for (const leaf of spec.at('cors').leaves()) if (leaf.outcome.state === 'refused') leaf.skip(leaf.outcome.reason);
   if (!spec.at('mergeType').accept('StrategicMerge', 'JSONMerge')) return {};
@@ -189,7 +192,8 @@ function authorization(field: Field, scope: Scope): Part {
   field.accept({});
   const usual = field.at('defaultAction').choice(actions, 'Deny');
   const rules = field.at('rules').items();
-  // A Validator can require claims, but a Rewriter cannot test them. So only the sole rule that admits may have claims.
+  // A Validator can require claims, but a Rewriter cannot test them. So claims can only be converted if the policy denies
+  // by default and has a single rule, which allows.
   const hasClaims = rules.length === 1 && rules[0]?.at('action').value === 'Allow' && usual === actions.Deny;
   const claims = hasClaims ? rules.flatMap((rule) => claimChecks(rule.at('principal.jwt'), scope)) : [];
   const steps = rules.map((rule) => {
@@ -229,7 +233,7 @@ function claimChecks(principal: Field, { spec }: Scope): Step[] {
   }));
 }
 
-/** An empty value removes the header. Without a header, there is no step. */
+/** Returns a step that sets a request header, or removes it if `value` is empty. Returns no step if `header` is undefined. */
 function setHeader(name: string, header: string | undefined, value: string): Step[] {
   return header === undefined ? [] : [rewriter(name, [{ do: [{ requestHeader: { name: header, value } }] }])];
 }

@@ -42,7 +42,10 @@ export function attachmentsOf(policy: Converted, objects: readonly RawObject[]):
   return [...new Map(all.map((one) => [`${keyOf(one.target)} ${one.section}`, one])).values()];
 }
 
-/** Of several policies on one target, the oldest wins. Files have no ages, so all of their policies apply. */
+/**
+ * Finds an older policy of the same kind on the same target, which overrides this one. Objects from files have no creation
+ * time, so none of them is overridden.
+ */
 export function olderRival(one: Attachment, all: readonly Attachment[]): Attachment | undefined {
   return sameKind(one, all).find(
     ({ policy: { object }, target, section }) =>
@@ -66,13 +69,13 @@ export function rulesOf({ spec }: RawObject): readonly Mapping[] {
 export interface Replacements {
   /** Names of listeners of the Gateway. */
   readonly listeners: readonly string[];
-  /** Object keys. */
+  /** The object keys of the routes in which every rule has a more specific policy. */
   readonly routes: readonly string[];
   /** The routes in which only some rules have a policy of their own. */
   readonly partly: readonly string[];
 }
 
-/** Where more specific policies replace one that is attached to a Gateway. */
+/** For a policy on a Gateway, finds the listeners and routes on which more specific policies replace it. */
 export function replacementsOf(one: Attachment, all: readonly Attachment[]): Replacements {
   // A policy from another namespace is not applied, so it must not lift the Gateway's policy either.
   const rivals = sameKind(one, all).filter(

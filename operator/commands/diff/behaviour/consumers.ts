@@ -1,5 +1,5 @@
-// Compares the Consumers and Plans that a filter applies, one by one. A new customer is routine, so it has a kind of its
-// own, unless it takes over a key or identity that another Consumer had.
+// Compares the Consumers and Plans that a filter applies, one by one. Adding a Consumer is routine, so it is reported as
+// `new-consumer`. If the new Consumer takes over another one's key or identity, it is reported as `other-protection`.
 
 import type { AccessFields } from '#proxy/common/contract/access.ts';
 import {

@@ -1,5 +1,5 @@
-// Finds a new route that leaves a server open which all of its former routes protect. No request loses a protection by
-// such a route, so comparing requests does not show it.
+// Finds a new unprotected route to a server that could only be reached through protected routes before. Such a route
+// takes no protection away from any existing request, so the comparison of requests does not show it.
 
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -10,23 +10,23 @@ import type { Treatment } from './treatment.ts';
 
 /** What a request must pass on one route to one server. */
 interface Checks {
-  /** A login, an address list or a client certificate decides who the client may be. */
+  /** The route restricts who may call it: by authentication, an address list or a client certificate. */
   readonly identifies: boolean;
-  /** The kinds of its other guards, by a text that is equal for guards with the same job. */
+  /** The kinds of the filters that can refuse a request. The key is the same for filters that make the same check. */
   readonly guards: ReadonlyMap<string, string>;
 }
 
 export class ProtectedServers {
   private readonly ports: readonly Port[];
-  /** The checks of each route, by server. It is only built if a request reaches another server than before. */
+  /** The checks of each old route, by server. The map is only built if a request reaches another server than before. */
   private routes: Map<string, Checks[]> | null = null;
 
-  /** `ports`: those of the old state. */
+  /** `ports` are the ports of the old state. */
   constructor(ports: readonly Port[]) {
     this.ports = ports;
   }
 
-  /** For requests that now get the treatment `after`. `before` is null if they were refused. */
+  /** Compares the old and the new treatment of the same requests. `before` is null if these requests were refused. */
   differences(before: Treatment | null, after: Treatment): Difference[] {
     const reached = new Set(before?.servers.map(({ name }) => name));
     return after.servers.flatMap(({ name, filters }): Difference[] => {
@@ -60,7 +60,7 @@ function checksOf({ checksClients }: Treatment, filters: readonly RouteFilter[])
   const guards = filters.filter((filter) => filter.exposure === 0 && coversAllPaths(filter));
   return {
     identifies: checksClients || guards.some(({ schema }) => schema.identifies === true),
-    // A filter that is no guard by its role has many jobs, so each of its refusing parts counts by itself.
+    // A filter without the role `guard` can make many unrelated checks, so each of its parts that refuses gets its own key.
     guards: new Map(
       guards.flatMap(({ schema: { kind, role, refusals }, spec }) =>
         (role === 'guard' ? [null] : (refusals?.(spec) ?? [])).map(

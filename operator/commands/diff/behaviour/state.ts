@@ -92,15 +92,15 @@ export class State {
     if (content === null) return { identity: null, title: 'an invalid backend' };
     const [, namespace = '', name = '', port] = (endpoints ?? '').split('/');
     const { selector, ports } = this.objects.get(keyOf({ kind: 'Service', namespace, name }))?.spec ?? {};
-    const configured = mappingsIn(ports).find((one) => one['name'] === port || one['port'] === Number(port));
+    const servicePort = mappingsIn(ports).find((one) => one['name'] === port || one['port'] === Number(port));
     const pods =
-      selector === undefined ? null : [namespace, selector, configured?.['targetPort'] ?? configured?.['port']];
+      selector === undefined ? null : [namespace, selector, servicePort?.['targetPort'] ?? servicePort?.['port']];
     const addresses = content.addresses.map(canonicalJson).toSorted();
     const discovered = content.discovery?.map(({ registry, service }) => `${service} of ${registry}`).join(', ');
     return {
       identity: [
         { ...content, addresses },
-        pods ?? (addresses.length === 0 ? [namespace, name, configured?.['port']] : null),
+        pods ?? (addresses.length === 0 ? [namespace, name, servicePort?.['port']] : null),
       ],
       title: discovered ?? `${namespace}/${name}:${port}`,
     };

@@ -30,13 +30,13 @@ export class Treatment {
   readonly weaknesses = new Set<string>();
   /** Headers with an identity that the route sets, so that clients cannot. */
   readonly overwritten = new Set<string>();
-  /** Each server that gets the requests, with the filters of its backend. */
+  /** Each server that gets the requests, with the filters that run for the requests to that server. */
   readonly servers: { readonly name: string; readonly filters: readonly RouteFilter[] }[] = [];
-  /** The units of its pipelines. */
+  /** The unit names of the pipelines that the requests pass through. */
   readonly pipelines: string[] = [];
   /** The route admits only listed addresses, or only clients with a certificate. */
   checksClients = false;
-  /** Changes whenever one of its Consumers does. */
+  /** A fingerprint of the Consumers and Plans that the filters apply. */
   consumersVersion = '';
   private readonly state: State;
   private readonly counts = new Map<string, number>();
@@ -132,8 +132,8 @@ export class Treatment {
 
   /** Replaces references to Secrets, ConfigMaps and files by a digest of their values. */
   private resolved(filter: PipelineContent['filters'][number]): [string, Filter][] {
-    const configured = filterSchemas.get(filter.kind);
-    const schema = configured?.expandsTo ?? configured;
+    const ofKind = filterSchemas.get(filter.kind);
+    const schema = ofKind?.expandsTo ?? ofKind;
     if (schema === undefined) return [];
     const uses = sourcesIn(schema.spec, filter.spec);
     const spec = uses.length === 0 ? filter.spec : structuredClone(filter.spec);

@@ -17,10 +17,13 @@ export function withAssumedObjects(input: Input): Input {
   return { ...input, objects: [...objects, ...assumed], assumed };
 }
 
-/** How every finding about a missing object begins. A class is not covered, because it decides who serves a route. */
+/**
+ * Matches the message of a finding about a missing object. A missing class has no namespace and does not match. That is
+ * intended, because the class decides which controller serves a route.
+ */
 const missingObject = /\b([A-Z]\w+) ([^\s/]+)\/([^\s,;:]+) does not exist/;
 
-/** Takes out the findings about missing objects that may exist, whichever field or annotation names them. */
+/** Removes the findings about missing objects that a skipped file may define, and returns those objects as `assumed`. */
 export function withoutAssumed<F extends Diagnostic>(findings: readonly F[], input: Input) {
   const mayExist = mayExistIn(input);
   const assumed = new Map<string, ObjectKey>(input.assumed?.map((object) => [keyOf(object), object]));
@@ -33,7 +36,7 @@ export function withoutAssumed<F extends Diagnostic>(findings: readonly F[], inp
   return { findings: left.filter((one) => !lacksItsCause(one, left)), assumed: [...assumed.values()] };
 }
 
-/** A listener without a usable CA has an error of its own, which only points to the findings about the CAs. */
+/** Whether a listener's error only refers to findings about missing CAs, all of which have been removed. */
 function lacksItsCause({ code, message, object }: Diagnostic, findings: readonly Diagnostic[]): boolean {
   const field = 'spec.tls.frontend';
   if (code !== 'ListenerNotAccepted' || !message.includes(field)) return false;

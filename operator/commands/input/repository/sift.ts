@@ -111,13 +111,17 @@ export class Sifter {
     return { reason: hasVariable(names) || names.join().includes('{{') ? 'template' : null };
   }
 
-  /** Environments and overlays repeat an object in different files. In a folder for `easegress run`, that is a mistake. */
+  /**
+   * Whether the object repeats one from another file on purpose, as environments and overlays do. In a folder for
+   * `easegress run`, a repeated object is a mistake instead.
+   */
   private isVariant(object: RawObject, file: string): boolean {
     const first = getOrInsert(this.definedIn, keyOf(object), () => file);
     const isForCluster = this.resources.size > 0 || this.hasWorkloads || this.charts.length > 0;
     if (!isForCluster || object.imported || first === file) return false;
     if (path.dirname(first) !== path.dirname(file)) return true;
-    // Within one folder, a kustomization chooses among alternatives. Without one, only objects that route are examined.
+    // Two files in one folder are alternatives unless its kustomization lists both. Without a kustomization, only core
+    // objects and those of other controllers may be repeated.
     const listed = this.resources.get(path.dirname(file));
     if (listed !== undefined) return !listed.has(first) || !listed.has(file);
     const { group, foreign } = kinds.get(object.kind) ?? {};

@@ -31,7 +31,7 @@ const rowHeight = 48;
 const nodeHeight = 40;
 const headHeight = 24;
 const gap = 40;
-/** A narrower graph is shown as an outline, in which each node stands below the first node that leads to it. */
+/** With less width than this, the graph becomes an indented list without edges, in which each node follows its first parent. */
 const minWidth = 900;
 /** How the columns share the width that the gaps leave. */
 const shares = [0.16, 0.28, 0.2, 0.17, 0.19];
@@ -148,7 +148,7 @@ function middleOf(row: number): number {
   return headHeight + row * rowHeight + nodeHeight / 2;
 }
 
-/** The edges from a busy route to its several pipelines have no statistics, so each takes the color of its pipeline. */
+/** If a route has several pipelines, the edges to them have no statistics. Such an edge gets the color of its pipeline. */
 function edgeTone({ edge, from, to }: PlacedEdge): Tone {
   const isUncounted = from.node.kind === 'route' && from.node.traffic !== null;
   return toneOf(edge.traffic ?? (isUncounted ? to.node.traffic : null));

@@ -11,7 +11,7 @@ export interface PlacedNode {
   readonly node: GraphNode;
   readonly column: number;
   readonly row: number;
-  /** Only one node leads to it, and that node has about the same statistics. */
+  /** The node has a single parent with about the same statistics, so the graph does not show these numbers again. */
   readonly repeatsParent: boolean;
 }
 

@@ -1,4 +1,4 @@
-// The settings that pools get from BackendPolicies and from their own objects, each with its source.
+// Shows the effective settings of pools, and for each setting the BackendPolicy or other object that it comes from.
 
 import type { BackendSettings, Listing, ObjectRef } from '#operator/admin/console/api.ts';
 import { plural, trafficText } from '../format.ts';
@@ -6,7 +6,7 @@ import { linkTo, objectLink } from '../state/address.ts';
 import { Card, ObjectLink } from './basics.tsx';
 import { Table, type Column } from './table.tsx';
 
-/** `object` is the object whose page this is. */
+/** `object` is the object that the current page shows. */
 export function EffectiveSettings(props: { readonly listing: Listing<BackendSettings>; readonly object: ObjectRef }) {
   const { listing, object } = props;
   if (listing.total === 0) return null;

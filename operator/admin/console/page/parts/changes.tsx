@@ -1,4 +1,4 @@
-// Changes of objects with their verdicts, for the list of changes, the charts and the page of an object.
+// Shows changes of objects with their verdicts: as a list in the Changes view and on an object's page, and as marks in charts.
 
 import type { ChangedObject, ChangeRow } from '#operator/admin/console/api.ts';
 import { clock, dateAndClock, plural, qualifiedName } from '../format.ts';
@@ -16,7 +16,7 @@ const verdicts = {
 
 const none: readonly ChangeRow[] = [];
 
-/** Newest first. `q` has words that a change must mention. */
+/** Returns the latest changes, newest first. `q` has search words, which must occur in a change's objects, hosts or verdict. */
 export function useRecentChanges(q = ''): readonly ChangeRow[] {
   return useRead('/api/changes', { q, limit: 50 }).value?.rows ?? none;
 }

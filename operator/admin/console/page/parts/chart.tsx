@@ -103,7 +103,7 @@ export function Chart<Point extends { readonly time: number }>({
   );
 }
 
-/** A single point stands at the end of a minute. */
+/** The range of the time axis. If the chart has only one point, the axis covers the minute before that point. */
 function timeRange(first: number, last: number): [number, number] {
   return [first === last ? last - 60_000 : first, last];
 }

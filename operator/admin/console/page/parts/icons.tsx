@@ -1,4 +1,4 @@
-// Line icons on a grid of 16 by 16. They only decorate: each has a text beside it.
+// Line icons on a grid of 16 by 16. Each icon has a text beside it, so icons are hidden from screen readers.
 
 const paths = {
   traffic: 'M1.5 8.5h3l2-5.5 3 10 2-4.5h3',

@@ -34,7 +34,7 @@ export function Problems({
     ...problems.filter(({ until }) => until !== null).map(entry),
   ];
   const warnings = overview === null ? [] : warningsOf(overview);
-  // Without this warning, an empty list would read as good news.
+  // If the problems could not be read, an empty list would wrongly suggest that there are none.
   if (fault !== null) warnings.push({ link: linkTo('failures'), text: 'The routes could not be examined' });
   if (entries.length + warnings.length === 0) return null;
   const more = entries.length > maxOpen ? plural(entries.length - maxOpen, 'more problem') : 'details';

@@ -13,16 +13,16 @@ import { useRecentChanges } from './changes.tsx';
 import { Icon, type IconName } from './icons.tsx';
 
 export interface Tab {
-  /** Its name in the address, which is also the name of its icon. */
+  /** The name of the view in the URL. The tab's icon has the same name. */
   readonly view: IconName;
   readonly group: string;
   readonly title: string;
-  /** The key that opens it after `g`. */
+  /** The keyboard shortcut for the tab is `g` followed by this key. */
   readonly key: string;
   readonly View: ComponentType<{ readonly overview: Overview | null }>;
-  /** The number of things in it that need attention. */
+  /** Returns the number of problems in the view, which the tab shows as a badge. */
   readonly problems?: (facts: Overview & { readonly badChanges: number }) => number;
-  /** Without it, the tab is always shown. The address of a hidden tab still opens its view. */
+  /** The tab is hidden while this function returns false, but its URL still works. By default a tab is always shown. */
   readonly isUsed?: (overview: Overview) => boolean;
 }
 

@@ -6,7 +6,10 @@ export interface Column<Row> {
   readonly cell: (row: Row) => ComponentChildren;
   /** `number` is aligned to the right, and `narrow` is as wide as its content. */
   readonly shape?: 'number' | 'narrow';
-  /** On a narrow screen, the column is left out, or gets a line of its own below the others. Such a table has no header there, so its numbers get their titles. */
+  /**
+   * On a narrow screen, `hidden` leaves the column out, and `below` moves its cells to a separate line. A table with a
+   * `below` column then has no header row, so each number is shown with the title of its column.
+   */
   readonly phone?: 'hidden' | 'below';
 }
 
@@ -16,7 +19,7 @@ export function Table<Row>(props: {
   readonly rows: readonly Row[];
   /** Lets a row keep the focus when others appear before it. */
   readonly keyOf: (row: Row) => string;
-  /** A text that is too long for a cell, and gets the whole width below its row. Empty for none. */
+  /** Returns a note that is shown below the row, across all columns. An empty string means that the row has no note. */
   readonly noteOf?: (row: Row) => string;
 }) {
   return (

@@ -6,7 +6,7 @@ import { Pager, Search, useListQuery } from '../parts/controls.tsx';
 import { Table, type Column } from '../parts/table.tsx';
 import { useRead } from '../state/use-read.ts';
 
-/** What the user has marked as harmless. It keeps the rows, because paging and searching take them off the screen. */
+/** The hits that the user has marked as harmless. The map holds whole rows, because paging and searching replace the table's rows. */
 type Selection = ReadonlyMap<string, { readonly row: FirewallRow; readonly isFreeText: boolean }>;
 
 const keyOf = ({ filter, rule, variable, path }: FirewallRow): string => [filter, rule, variable, path].join();
@@ -93,7 +93,10 @@ function ExclusionChoice(props: {
   );
 }
 
-/** One block to paste for each filter. An exclusion from all rules replaces those of single rules for its field. */
+/**
+ * Shows the selected exclusions as text to paste, in one block for each filter. If a field is excluded from all rules, the
+ * exclusions of single rules for that field are left out.
+ */
 function Exclusions({ selection }: { readonly selection: Selection }) {
   const byFilter = Map.groupBy(selection.values(), ({ row }) => row.filter);
   return (
@@ -129,7 +132,7 @@ function Exclusions({ selection }: { readonly selection: Selection }) {
   );
 }
 
-/** The hits say nothing about what the firewall has not inspected. */
+/** Warns about requests that a firewall has not fully inspected, because the list of hits cannot show those. */
 function Gaps({ listing: { requests, gaps } }: { readonly listing: FirewallListing }) {
   const { inspected = 0, skipped = 0 } = requests ?? {};
   if (skipped === 0 && gaps.total === 0) return null;

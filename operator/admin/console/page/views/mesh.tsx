@@ -95,7 +95,7 @@ function stateOf({ name, fault, instances, sidecars }: MeshRow, calls: readonly 
   const traffic = { rate: sum('rate'), errorRate: 0, failureRate: sum('failureRate') };
   if (!['ok', 'idle'].includes(toneOf(traffic)))
     return <Badge tone={toneOf(traffic)}>{failureShare(traffic)} failed</Badge>;
-  // Not green, because the graph may lack some of the calls.
+  // The badge is not green, because `calls` may be incomplete, and the missing calls may be failing.
   return <Badge tone="idle">configured</Badge>;
 }
 

@@ -101,7 +101,7 @@ export function TrafficView({ overview }: { readonly overview: Overview | null }
 /** Whether a change has edited the object of one of these nodes, or may concern the host of one of the routes. */
 function concerns({ objects, hosts }: ChangeRow, nodes: readonly GraphNode[]): boolean {
   const edited = new Set(objects.map(objectLink));
-  // The label of a listener ends with its port, and that of a route contains its host.
+  // Without its `*`, a host such as `*:8080` or `*.shop.example` is a part of the label of its listener or route.
   const names = hosts.map((host) => host.replace(/^\*/, ''));
   return nodes.some(
     ({ kind, object, label }) =>
@@ -115,7 +115,7 @@ function Scope({ overview }: { readonly overview: Overview | null }) {
   return <>{`${plural(overview.routes, 'route')} on ${plural(overview.proxies, 'proxy', 'proxies')}`}</>;
 }
 
-/** The filter expression for the requests of a node. Empty if expressions have no field for it. */
+/** The filter expression that selects the requests of a node. Empty if no expression can select this kind of node. */
 function sampleFilter({ id, kind, label, isAttached }: GraphNode): string {
   if (kind === 'endpoint') return `server == ${JSON.stringify(label)}`;
   // The label lacks the namespace, which the expression needs.
