@@ -275,10 +275,10 @@ const alerts: readonly Alert[] = [
   },
   {
     alert: 'EasegressConfigurationRejected',
-    expr: `max by (${pod}) (easegress_proxy_rejected_units{}) > 0`,
+    expr: `max by (${pod}) (easegress_proxy_rejected_units{}) > 0 or max by (${pod}) (easegress_operator_internal_error_objects{}) > 0`,
     for: '10m',
     severity: 'warning',
-    summary: 'A proxy cannot apply a part of its configuration.',
+    summary: 'A proxy or an operator cannot apply a part of the configuration.',
     description: `${aboutPod} serves an older version of it, or 503. easegress status names the objects.`,
   },
   {

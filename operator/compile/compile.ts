@@ -17,7 +17,7 @@ import { knownObject, readObject } from './known-object.ts';
 import { moduleNamespace } from './pipelines/filter-code.ts';
 import { fleetListenerCell } from './listeners/fleet-listeners.ts';
 import { fleetInput } from './listeners/fleet.ts';
-import { type CellChange, type CellKind, Graph, provide, levels } from './engine/graph.ts';
+import { type CellChange, type CellKind, Graph, provide, levels, StepError } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
 import { namedFiles, objects, watchedNamespaces, defaultSecret, knownKinds } from './engine/inputs.ts';
 import type { CompilerOptions } from './options.ts';
@@ -31,11 +31,9 @@ import { lostHostsOf } from './tenancy/hosts.ts';
 import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 import { FileReaders } from './engine/file-readers.ts';
+import { changedKey, type CompileChange, faultHandlers, HeldChanges } from './faults.ts';
 
-/** A change since the last update, as in the store's ObjectChange. */
-export type CompileChange =
-  | { readonly type: 'upsert'; readonly object: RawObject }
-  | { readonly type: 'delete'; readonly key: string };
+export type { CompileChange };
 
 export interface Compiler {
   update(changes: readonly CompileChange[]): CompileDelta;
@@ -65,8 +63,9 @@ export function compile(all: readonly RawObject[], options: CompilerOptions): Co
 }
 
 export function createCompiler(options: CompilerOptions): Compiler {
-  const { kinds, hooks } = options;
+  const { kinds, hooks, onFault } = options;
   const provided = [provide(knownKinds, kinds), ...hooks.flatMap(({ provides = [] }) => provides)];
+  if (onFault !== undefined) provided.push(provide(faultHandlers, onFault));
   const graph = new Graph({ ...options, provided });
   const outputs = createOutputs();
   const cells = new Map(
@@ -88,10 +87,15 @@ export function createCompiler(options: CompilerOptions): Compiler {
   }
 
   const fileReaders = new FileReaders(kinds);
-  const take = (change: CompileChange): void => {
-    const key = change.type === 'delete' ? change.key : keyOf(change.object);
-    const kind = key.slice(0, key.indexOf('/'));
+  /** The last change of each input that is not parsed, so that a later change can be undone. */
+  const unparsed = new Map<string, CompileChange>();
+  const setInputs = (change: CompileChange, key: string): void => {
+    const kind = kindIn(key);
     const spec = change.type === 'delete' ? null : change.object.spec;
+    if (kind === fileKind || kind === hostRecordKind || inputs.has(kind)) {
+      if (spec === null) unparsed.delete(key);
+      else unparsed.set(key, change);
+    }
     if (kind === fileKind) {
       graph.set(namedFiles, key, spec);
       const object = fileReaders.setFile(key, spec);
@@ -117,6 +121,22 @@ export function createCompiler(options: CompilerOptions): Compiler {
     const wanted = after !== null && (cell !== undefined || after.diagnostics.length > 0);
     graph.want(cell ?? findingsCell, key, wanted);
   };
+  const take = (change: CompileChange): void => {
+    const key = changedKey(change);
+    try {
+      setInputs(change, key);
+    } catch (error) {
+      throw error instanceof StepError ? error : new StepError(`read ${key}`, error);
+    }
+  };
+  const current = (key: string): CompileChange => {
+    const object = knownObject(graph, key)?.raw;
+    return object === undefined ? (unparsed.get(key) ?? { type: 'delete', key }) : { type: 'upsert', object };
+  };
+  const isLive = (kind: string): boolean =>
+    kind === hostRecordKind || inputs.has(kind) || kinds.get(kind)?.live === true;
+  /** Null until the initial compile has finished, and always without `onFault`. */
+  let held: HeldChanges | null = null;
 
   return {
     prepare(changes) {
@@ -124,20 +144,35 @@ export function createCompiler(options: CompilerOptions): Compiler {
     },
     advance: (steps) => graph.advance(steps),
     update(changes) {
-      for (const change of changes) take(change);
-      return outputs.take(graph.settle());
+      if (held === null) {
+        for (const change of changes) take(change);
+        const delta = outputs.take(graph.settle());
+        if (onFault !== undefined)
+          held = new HeldChanges({ take, current, run: () => graph.advance(Infinity) }, onFault);
+        return delta;
+      }
+      // Live changes are frequent and must stay cheap, so they do not retry the changes that are held back.
+      held.apply(
+        changes,
+        changes.some((change) => !isLive(kindIn(changedKey(change)))),
+      );
+      return held.report(outputs.take(graph.settle()), outputs.diagnostics);
     },
     lostHosts(object) {
       const parsed = readObject(object, null, options);
       return graph.ask((reader) => lostHostsOf(reader, parsed)).filter(({ code }) => code !== 'HostPending');
     },
     preview: (object, maxSteps) => preview(object, { graph, cells, options }, maxSteps),
-    isLive: (kind) => kind === hostRecordKind || inputs.has(kind) || kinds.get(kind)?.live === true,
+    isLive,
     units: () => outputs.units,
     formerUnit: (name) => outputs.formerUnit(name),
     object: (key) => knownObject(graph, key)?.raw,
-    diagnostics: () => outputs.diagnostics,
+    diagnostics: () => held?.findings(outputs.diagnostics) ?? outputs.diagnostics,
   };
+}
+
+function kindIn(key: string): string {
+  return key.slice(0, key.indexOf('/'));
 }
 
 interface CompilerState {

@@ -5,6 +5,7 @@ import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { ParseResult } from '#operator/resources/validation/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Source, Output } from './engine/emit.ts';
+import type { FaultHandler } from './faults.ts';
 import type { FleetSettings } from './listeners/fleet.ts';
 import { type Provided, type InputKind, Graph, type CellKind } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
@@ -29,6 +30,8 @@ export type CompilerOptions = ReadOptions &
     readonly operatorNamespace?: string;
     /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
     readonly trace?: (step: string) => void;
+    /** Makes compile contain exceptions (faults.ts). Absent = compile throws them, as commands and tests expect. */
+    readonly onFault?: FaultHandler;
     /** Called when a step looks for an object, a claim or a setting that is not there. */
     readonly onMiss?: (input: string, key: string) => void;
   };

@@ -22,6 +22,7 @@ import type { StatusWriter } from '#operator/control/status/writing/status-write
 import { createStore, type Store } from './store.ts';
 import { ChangeHistory } from './changes/history.ts';
 import { eventText, verdictText } from './changes/verdict-text.ts';
+import { containingFaults } from './compile-faults.ts';
 import { RecentChanges } from './recent-changes.ts';
 import type { UsageRow } from './usage/usage-rows.ts';
 
@@ -88,7 +89,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
   const { kinds } = compiling;
   await using run = new AsyncDisposableStack();
   const store = createStore();
-  const compiler = createCompiler(compiling);
+  const compiler = createCompiler(containingFaults(compiling, log));
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   const refresh = (stale: readonly string[]): void => reporter.update({ stale });
   const extended = run.use(new AsyncDisposableStack());

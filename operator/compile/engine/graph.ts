@@ -7,6 +7,8 @@
 // If the new value of a cell is the `same` as the old one, its readers do not run. Cells without readers are removed.
 // compile.ts runs the graph; the other files in this folder define the cells.
 
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+
 /** The levels of cells, named after their main members. Inputs have level 0. */
 export const levels = {
   lookups: 1,
@@ -96,6 +98,14 @@ interface GraphOptions {
   readonly provided?: readonly Provided[];
 }
 
+/** An exception of a step. It names the step, and has the stack of the original exception. */
+export class StepError extends Error {
+  constructor(step: string, cause: unknown) {
+    super(`compile step "${step}" failed: ${messageOf(cause)}`, { cause });
+    if (cause instanceof Error) this.stack = `${this.message}\n${cause.stack}`;
+  }
+}
+
 const nothing: readonly Cell[] = [];
 
 export class Graph {
@@ -141,7 +151,7 @@ export class Graph {
     if (!wanted) this.orphans.add(cell);
   }
 
-  /** Runs up to `count` outdated cells, and the cells they read. Returns false if none are left. */
+  /** Runs up to `count` outdated cells, and the cells they read. Returns false if none are left. A cell that throws stays outdated. */
   advance(count: number): boolean {
     let left = count;
     for (let level = 0; level < this.dirty.length; level++) {
@@ -198,7 +208,6 @@ export class Graph {
   private run(cell: Cell): void {
     const { kind } = cell;
     if (!('compute' in kind)) return;
-    this.options.trace?.(`${kind.name} ${cell.key}`);
     const former = cell.reads ?? nothing;
     const reads = new Reads();
     const link = <T>(target: CellKind<T> | InputKind<T>, key: string, rerun: boolean): unknown => {
@@ -215,11 +224,23 @@ export class Graph {
       get: <T>(target: CellKind<T> | InputKind<T>, key: string): T => link(target, key, true) as T,
       hold: (target, key) => void link(target, key, false),
     };
-    const value = kind.compute(cell.key, reader, cell.value);
+    let value: unknown;
+    let isSame: boolean;
+    try {
+      this.options.trace?.(`${kind.name} ${cell.key}`);
+      value = kind.compute(cell.key, reader, cell.value);
+      isSame = cell.value !== undefined && kind.same(cell.value, value);
+    } catch (error) {
+      // The cell is a reader of all these cells by now. Its next run, or sweep(), removes the links that are not needed.
+      cell.reads = [...new Set([...former, ...reads.all()])];
+      this.markDirty(cell);
+      if (!alive(cell)) this.orphans.add(cell);
+      throw error instanceof StepError ? error : new StepError(`${kind.name} ${cell.key}`, error);
+    }
     cell.reads = reads.all();
     cell.holds = reads.held();
     for (const read of former) if (!reads.has(read)) this.leave(read, cell);
-    if (cell.value !== undefined && kind.same(cell.value, value)) return;
+    if (isSame) return;
     this.recordChange(cell);
     cell.value = value;
     this.markReadersDirty(cell);

@@ -6,6 +6,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type Output, sameOutput } from '../engine/emit.ts';
 import { type CellKind, levels, type Reader } from '../engine/graph.ts';
 import { find, objects, type Place } from '../engine/inputs.ts';
+import { isFault } from '../faults.ts';
 import { hasErrors } from '../tenancy/references.ts';
 import { compilePipeline, pipelineCell, pipelineOf } from './pipelines.ts';
 
@@ -59,6 +60,7 @@ export const filterCell: CellKind<Output & { readonly findings: readonly Diagnos
     const spec = pipelineOf({ ...object.spec, name, filterRef: null });
     const { units, diagnostics } = compilePipeline(read, { spec, key, title: key, source, imported, path: 'spec' });
     const findings = diagnostics.map((one) => ({ ...one, path: one.path.replace('.filters[0]', '') }));
-    return { units, diagnostics: [], findings };
+    // The objects that use the Filter only quote a fault, so the fault itself is kept here for the metric.
+    return { units, diagnostics: findings.filter(isFault), findings };
   },
 };

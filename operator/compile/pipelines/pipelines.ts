@@ -11,12 +11,14 @@ import { addAll } from '#proxy/common/primitives/collections.ts';
 import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import type { KnownFilter } from './flow-walk.ts';
 import { flowWarnings, type Stage } from './flow-warnings.ts';
 import { compileFlow } from './flow.ts';
-import { type CellKind, type Reader, levels } from '../engine/graph.ts';
+import { type CellKind, type Reader, levels, StepError } from '../engine/graph.ts';
+import { faultFinding, faultHandlers } from '../faults.ts';
 import { consumerDirectories, expandFilter } from '../hooks.ts';
 import { objects, type Parsed, type Place } from '../engine/inputs.ts';
 import { forwarderRetry } from '../upstreams/policies.ts';
@@ -250,7 +252,24 @@ interface PipelineInput {
   readonly path: string;
 }
 
+/** A pipeline whose compile throws is refused like an invalid one, so that the routes which need it stay closed. */
 export function compilePipeline(read: Reader, input: PipelineInput): PipelineOutput {
+  try {
+    return compileFiltersAndFlow(read, input);
+  } catch (error) {
+    const [onFault] = read.provided(faultHandlers);
+    // Another step has failed and has no value to depend on, so this step would never run again after a correction.
+    if (onFault === undefined || error instanceof StepError) throw error;
+    const { origin } = input.source;
+    onFault(error, keyOf(origin));
+    return {
+      ...nothing,
+      diagnostics: [faultFinding(origin, input.path || 'spec', 'the requests that need this part are refused')],
+    };
+  }
+}
+
+function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutput {
   const { spec, source, path } = input;
   const object = source.origin;
   const filters: PipelineContent['filters'] = [];

@@ -11,13 +11,13 @@ import { classNameOf, hasClass, isOurs } from '#operator/resources/class-name.ts
 import { withoutEffect } from '#operator/resources/validation/finding.ts';
 import { isMisspelt } from '#operator/resources/validation/inspect.ts';
 import { newFindings } from '#operator/resources/validation/new-findings.ts';
-import type { RawObject } from '#operator/resources/object.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
 import type { EditValidator } from '#operator/control/sources/file-table.ts';
 import { sortFindings } from './own-findings.ts';
 
 export function editValidator(compiling: CompilerOptions): EditValidator {
-  return (known, edited) => {
+  const validate: EditValidator = (known, edited) => {
     const whose = classOf(edited, compiling);
     if (whose !== classOf(known, compiling) || !isOurs(edited, compiling)) return [];
     const errors = errorsOf(edited, compiling);
@@ -31,6 +31,16 @@ export function editValidator(compiling: CompilerOptions): EditValidator {
       message: withoutEffect(one.message),
     }));
     return [...refusals, diagnostic('EarlierVersionServed', { kind, namespace, name }, '', message)];
+  };
+  return (known, edited) => {
+    try {
+      return validate(known, edited);
+    } catch (error) {
+      if (compiling.onFault === undefined) throw error;
+      compiling.onFault(error, keyOf(edited));
+      // The compiler meets the same exception, holds the edit back and reports it in the object's status.
+      return [];
+    }
   };
 }
 

@@ -56,6 +56,7 @@ function begin(...first: RawObject[]): World {
     },
     store,
     compile(changes: readonly CompileChange[]) {
+      if (changes.some((change) => change.type === 'upsert' && change.object.name === 'bug')) throw new Error('a bug');
       compiled.push(changes.map((change) => (change.type === 'delete' ? `-${change.key}` : change.object.name)));
       return { upserts: [], removes: [], diagnostics: new Map() };
     },
@@ -167,6 +168,12 @@ describe('the loop', () => {
     world.loop.acked(noAcks, ['rule/b']);
     world.clock.advance(20);
     expect(world.statuses[1]?.acked).toBe('all');
+  });
+
+  it('throws outside the source, which would swallow the exception', async () => {
+    const world = await started();
+    world.change('bug', 1);
+    expect(() => world.clock.advance(1)).toThrow('a bug');
   });
 
   it('does nothing after it is disposed', async () => {

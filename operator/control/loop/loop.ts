@@ -91,7 +91,17 @@ class ReconcileLoop implements Loop {
       const synced = (): boolean => store.synced;
       this.firstTurn = new InitialCompile({ slices, clock, synced, done: () => this.begin() });
     }
-    const stop = parts.store.onChange(() => this.changed());
+    const stop = parts.store.onChange(() => {
+      try {
+        this.changed();
+      } catch (error) {
+        // A watch would take the exception for a failure of the API server and carry on, without the lost changes.
+        // Thrown from a timer, it ends the process with its stack, as it does after a hold-off.
+        clock.timer(0, () => {
+          throw error;
+        });
+      }
+    });
     this.started = parts.source
       .start((events) => void parts.store.apply(events))
       .then(() => this.settled())

@@ -150,7 +150,7 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
     reason: why,
     message,
   });
-  const unserved = input.diagnostics.find(({ code }) => aboutServing.has(code));
+  const unserved = input.diagnostics.find(({ code }) => aboutServing.has(code) || code === 'InternalError');
   if (unserved !== undefined) return no(conditionReasons.of(unserved.code), formatFindings([unserved]));
   const waiting = input.diagnostics.filter(({ code }) => code === 'HostPending');
   if (waiting.length > 0)

@@ -3,6 +3,7 @@
 
 import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { isHeldBack } from '#operator/compile/faults.ts';
 import type { Ancestor } from '#operator/compile/targets.ts';
 import { type Condition, conditionReasons, conditionsOf } from './conditions.ts';
 import type { KindStatus } from './status.ts';
@@ -30,7 +31,8 @@ export function ancestorStatus(): KindStatus {
           conditions: [{ type: 'Accepted', status, reason, message, observedGeneration: input.generation }],
         };
       });
-      if (ancestors === undefined) return null;
+      // The ancestors of a change that is held back would describe the previous version.
+      if (ancestors === undefined || isHeldBack(input.diagnostics)) return null;
       const conditions = conditionsOf(input);
       return {
         conditions: key.startsWith('BackendPolicy/') ? conditions.map(inPolicyWords) : conditions,

@@ -450,6 +450,13 @@ export const diagnosticCodes = {
     cause: 'The value of the annotation cannot be read.',
     remedy: 'Use a value that the message describes. Until then the paths answer 503.',
   },
+  InternalError: {
+    severity: 'error',
+    title: 'Internal error of the operator',
+    cause:
+      'The object triggers a bug. Its requests are refused, or its last change is not in effect; the message says which.',
+    remedy: "Undo the change before an operator restarts, and report the bug with the stack from the operator's log.",
+  },
   // ── the proxy's verdict ──
   UnsupportedByProxy: {
     severity: 'error',
@@ -476,7 +483,6 @@ export const diagnosticCodes = {
     remedy: 'Correct the problem that the message describes. A filter that was not ready in time is tried twice more.',
   },
 } as const satisfies Record<string, CatalogueEntry>;
-
 export type DiagnosticCode = keyof typeof diagnosticCodes;
 
 export interface Diagnostic {

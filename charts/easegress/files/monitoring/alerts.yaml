@@ -185,11 +185,11 @@ groups:
           summary: "Some routes have no metrics, so their alerts cannot fire."
           description: "Raise --max-series of {{ or $labels.pod $labels.instance }} by at least {{ $value }}."
       - alert: EasegressConfigurationRejected
-        expr: max by (namespace, pod, instance) (easegress_proxy_rejected_units{namespace="NAMESPACE"}) > 0
+        expr: max by (namespace, pod, instance) (easegress_proxy_rejected_units{namespace="NAMESPACE"}) > 0 or max by (namespace, pod, instance) (easegress_operator_internal_error_objects{namespace="NAMESPACE"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "A proxy cannot apply a part of its configuration."
+          summary: "A proxy or an operator cannot apply a part of the configuration."
           description: "{{ or $labels.pod $labels.instance }} serves an older version of it, or 503. easegress status names the objects."
       - alert: EasegressProxyStale
         expr: max by (namespace, pod, instance) (easegress_proxy_stale{namespace="NAMESPACE"}) > 0

@@ -3,6 +3,7 @@
 import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { type GatewayApiFacts, gatewayFactsIn } from '../compile/facts.ts';
 import { gatewayApiKinds } from '../resources/shared.ts';
+import { isHeldBack } from '#operator/compile/faults.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ConditionInput } from '#operator/control/status/conditions.ts';
 import type { KindStatus, StatusChange } from '#operator/control/status/status.ts';
@@ -62,6 +63,8 @@ export class FactsIndex implements KindStatus {
 
   /** Null if the usual conditions apply: the object is too broken to tell whose it is. */
   describe(key: string, input: ConditionInput): Description | Pick<Description, 'conditions'> | null {
+    // The facts describe the previous version, so they must not be reported for this generation.
+    if (isHeldBack(input.diagnostics)) return null;
     const facts = this.facts.get(key);
     if (facts === undefined) {
       const foreign = this.objects.has(key) && input.diagnostics.every(({ severity }) => severity !== 'error');

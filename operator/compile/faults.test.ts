@@ -1,0 +1,181 @@
+import { describe, expect, it } from 'vitest';
+import { createStatusTable, optionsOf } from '#test/support/extensions.ts';
+import {
+  attaching,
+  edge,
+  edgeGateway,
+  edgeRoute,
+  globalFilter,
+  keyCheck,
+  ourClass,
+} from '#test/support/fixtures/attached.ts';
+import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
+import { manifest, object } from '#test/support/fixtures/manifests.ts';
+import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { fc } from '#test/support/property.ts';
+import { framesOf } from '#proxy/common/process/stacks.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { keyOf } from '#operator/resources/object.ts';
+import { type CompileChange, type Compiler, createCompiler } from './compile.ts';
+import type { CompileHooks } from './options.ts';
+
+type Objects = Record<string, unknown>[];
+
+const upserts = (objects: Objects) =>
+  objectsFromYaml(manifest(...objects)).map((raw) => ({ type: 'upsert' as const, object: raw }));
+const web = (name: string, meta = {}, path = '/') =>
+  ingress(name, { rules: [hostRule(name, { [path]: 'app' })] }, meta);
+const base = [...service('app', 1), edgeGateway(8080), edgeRoute('route'), web('web')];
+const broken = { labels: { broken: 'yes' } };
+
+function bug(): never {
+  throw new TypeError('s3cret is not a function');
+}
+
+/** A compiler in which `place` throws as long as the object `key` has the label `broken`. */
+function faulty(place: string, key: string) {
+  const faults: { key: string; frames: string[] }[] = [];
+  const hooks: CompileHooks = {
+    restrict: (parsed) => (place === 'parse' && parsed.value?.labels['broken'] ? bug() : parsed),
+    claims: ({ labels }) => (place === 'claims' && labels['broken'] ? bug() : undefined),
+  };
+  const options = optionsOf();
+  const compiler: Compiler = createCompiler({
+    ...options,
+    hooks: [...options.hooks, hooks],
+    trace: (step) => (step.startsWith(`${place} `) && compiler.object(key)?.labels['broken'] ? bug() : undefined),
+    onFault: (error, about) => void faults.push({ key: about, frames: framesOf(error) }),
+  });
+  const statuses = createStatusTable(() => 0);
+  const update = (objects: readonly CompileChange[]) =>
+    void statuses.update({ objects, delta: compiler.update(objects) });
+  const reasons = (about: string) => statuses.all.get(about)?.conditions.map(({ reason }) => reason);
+  return { compiler, faults, update, reasons };
+}
+
+function unitsOf(objects: Objects) {
+  const compiler = createCompiler(optionsOf());
+  compiler.update(upserts(objects));
+  return compiler.units();
+}
+
+const refused = ['InternalError', 'ResolvedRefs', 'InternalError'];
+
+describe('an exception outside a pipeline', () => {
+  const key = 'Ingress/default/web';
+  const places = ['parse', 'claims', 'ingress-served', 'ingress-host-table', 'ingress'];
+
+  it.each(places)('in %s holds back only the change that causes it', (place) => {
+    const { compiler, faults, update, reasons } = faulty(place, key);
+    update(upserts(base));
+    update(upserts([web('web', broken, '/new')]));
+    update(upserts(service('app', 3)));
+    expect(compiler.units()).toEqual(unitsOf([...base, ...service('app', 3)]));
+    expect(reasons(key)).toEqual(refused);
+    expect(JSON.stringify(compiler.diagnostics().get(key))).not.toContain('s3cret');
+    expect(faults).toMatchObject([{ key, frames: expect.arrayContaining([expect.stringMatching(/^bug /)]) }]);
+
+    update(upserts([web('web', {}, '/new')]));
+    expect(compiler.units()).toEqual(unitsOf([...base, ...service('app', 3), web('web', {}, '/new')]));
+    expect(reasons(key)?.[0]).toBe('Accepted');
+  });
+
+  it('leaves the units of a full compile of the accepted versions, after any sequence of batches', () => {
+    const edit = fc.record({
+      name: fc.constantFrom('web', 'a', 'b'),
+      path: fc.constantFrom('/', '/x', null),
+      bad: fc.boolean(),
+    });
+    const batches = fc.array(fc.uniqueArray(edit, { selector: ({ name }) => name }), { maxLength: 5 });
+    const property = fc.property(fc.constantFrom('parse', 'claims', 'ingress'), batches, (place, all) => {
+      const { compiler, update, reasons } = faulty(place, key);
+      const accepted = new Map<string, Objects>();
+      let isHeld = false;
+      update(upserts(service('app', 1)));
+      for (const batch of all) {
+        const changes = batch.flatMap(({ name, path, bad }): CompileChange[] => {
+          const isBad = bad && name === 'web' && path !== null;
+          const version = path === null ? [] : [web(name, isBad ? broken : {}, path)];
+          if (name === 'web') isHeld = isBad;
+          if (!isBad) accepted.set(name, version);
+          return path === null ? [{ type: 'delete', key: `Ingress/default/${name}` }] : upserts(version);
+        });
+        update(changes);
+        expect(compiler.units()).toEqual(unitsOf([...service('app', 1), ...[...accepted.values()].flat()]));
+        expect(reasons(key)?.[0] === 'InternalError').toBe(isHeld);
+      }
+    });
+    fc.assert(property, { numRuns: 25 });
+  });
+
+  it.each([
+    ['gateway-route', edgeRoute('route', { timeouts: { request: '1s' } })],
+    ['cover', globalFilter('guard', [edge])],
+  ])('in %s is not reported as accepted, and no route loses a protection', (place, edited) => {
+    const before = [...base, globalFilter('guard', [edge, ourClass])];
+    const changes = upserts([{ ...edited, metadata: { ...(edited['metadata'] as object), ...broken } }]);
+    const [about = ''] = changes.map((change) => keyOf(change.object));
+    const { compiler, update, reasons } = faulty(place, about);
+    update(upserts(before));
+    update(changes);
+    expect(reasons(about)).toEqual(refused);
+    expect(compiler.units()).toEqual(unitsOf(before));
+  });
+
+  it.each(['parse', 'ingress'])('in %s stops the initial compile, and names the object', (place) => {
+    expect(() => faulty(place, key).update(upserts([web('web', broken)]))).toThrow(key);
+  });
+});
+
+describe('an exception in a pipeline', () => {
+  /** Makes compile throw for each filter of the kind. */
+  function breakFilter(kind: string): Disposable {
+    const schema = filterSchemas.get(kind) as object;
+    Object.assign(schema, { usesConsumers: bug });
+    return { [Symbol.dispose]: () => void Reflect.deleteProperty(schema, 'usesConsumers') };
+  }
+  const pathsOf = (compiler: Compiler, key: string) =>
+    [...compiler.units().values()].flatMap(({ unit }) =>
+      unit.kind === 'rule' && unit.origins.some((origin) => keyOf(origin) === key) ? unit.content.paths : [],
+    );
+  const [ofIngress, ofRoute] = ['Ingress/default/web', 'HTTPRoute/default/route'];
+
+  it.each<[string, Objects, string, string]>([
+    ['Validator', [globalFilter('guard', [ourClass])], 'GlobalFilter/default/guard', ofIngress],
+    ['Validator', [globalFilter('guard', [edge])], 'GlobalFilter/default/guard', ofRoute],
+    [
+      'Validator',
+      [object('Filter', 'check', keyCheck), web('web', attaching('Filter/check'))],
+      'Filter/default/check',
+      ofIngress,
+    ],
+    ['Proxy', [], ofIngress, ofIngress],
+    [
+      'Proxy',
+      [web('web', { annotations: { 'nginx.ingress.kubernetes.io/proxy-read-timeout': '5' } })],
+      ofIngress,
+      ofIngress,
+    ],
+    ['Proxy', [], ofRoute, ofRoute],
+  ])('with a %s closes the routes, even in the initial compile (%#)', (kind, objects, culprit, route) => {
+    using _bug = breakFilter(kind);
+    const { compiler, faults, update } = faulty('', '');
+    update(upserts([...base, ...objects]));
+    expect(faults.map(({ key }) => key)).toContain(culprit);
+    const paths = pathsOf(compiler, route);
+    expect(paths).not.toEqual([]);
+    // As for every invalid rule, an HTTPRoute has a pipeline that only responds with 500.
+    const pipelines = paths.flatMap(({ pipeline }) =>
+      pipeline === null ? [] : compiler.units().get(pipeline)?.unit.content,
+    );
+    expect(JSON.stringify(pipelines)).toMatch(culprit === ofRoute ? /^(?!.*"Proxy").*\b500\b/ : /^\[\]$/);
+    const findings = [...compiler.diagnostics().values()].flat();
+    const reported = findings.filter(({ message }) => message.includes('internal error'));
+    expect(reported.map((one) => keyOf(one.object))).toContain(culprit);
+  });
+
+  it('is thrown to a caller without a handler', () => {
+    using _bug = breakFilter('Proxy');
+    expect(() => unitsOf(base)).toThrow('s3cret');
+  });
+});

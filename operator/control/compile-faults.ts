@@ -1,0 +1,33 @@
+// Logs and counts the exceptions that compile contains (operator/compile/faults.ts).
+
+import type { Log } from '#proxy/common/process/log.ts';
+import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import { framesOf } from '#proxy/common/process/stacks.ts';
+import type { Compiler } from '#operator/compile/compile.ts';
+import { isFault } from '#operator/compile/faults.ts';
+import type { CompilerOptions } from '#operator/compile/options.ts';
+
+/** The options for a running gateway, whose compile must survive an exception. */
+export function containingFaults(options: CompilerOptions, log: Log): CompilerOptions {
+  return {
+    ...options,
+    onFault: (error, object) =>
+      log.error(
+        { object, err: error, stack: framesOf(error) },
+        'cannot compile an object because of an internal error',
+      ),
+  };
+}
+
+export function registerFaultMetrics(metrics: Metrics, compiler: Compiler): void {
+  metrics.gauge(
+    {
+      name: 'easegress_operator_internal_error_objects',
+      help: 'Objects that the operator cannot compile because of an internal error. Its log names them.',
+    },
+    () => {
+      const all = [...compiler.diagnostics().values()];
+      return [[{}, all.filter((found) => found.some(isFault)).length]];
+    },
+  );
+}
