@@ -170,7 +170,7 @@ describe('an exception in a pipeline', () => {
     );
     expect(JSON.stringify(pipelines)).toMatch(culprit === ofRoute ? /^(?!.*"Proxy").*\b500\b/ : /^\[\]$/);
     const findings = [...compiler.diagnostics().values()].flat();
-    const reported = findings.filter(({ message }) => message.includes('internal error'));
+    const reported = findings.filter(({ code }) => code === 'InternalError');
     expect(reported.map((one) => keyOf(one.object))).toContain(culprit);
   });
 

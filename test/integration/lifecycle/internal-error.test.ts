@@ -42,7 +42,10 @@ it('keeps the previous version of the object, reports it, and updates the others
   expect(world.condition('Pipeline a', 'Programmed')).toMatchObject({ status: 'False', reason: 'InternalError' });
   expect(await metrics()).toContain('easegress_operator_internal_error_objects 1');
   const logged = world.logs.find(({ level }) => level === 'error')?.fields;
-  expect(logged).toMatchObject({ object: 'Pipeline/default/a', stack: expect.arrayContaining([expect.stringContaining('claims')]) });
+  expect(logged).toMatchObject({
+    object: 'Pipeline/default/a',
+    stack: expect.arrayContaining([expect.stringContaining('claims')]),
+  });
 
   await world.write('a.yaml', responding('a', 201));
   expect(await codes()).toEqual([201, 202]);
