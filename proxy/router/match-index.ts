@@ -148,7 +148,7 @@ function firstAccepting<T>(entries: readonly Entry<T>[] | undefined, asked: Aske
 }
 
 function accepts<T>({ rule, path }: Entry<T>, { head, host }: Asked): boolean {
-  const { methods, headers, queries, chance } = path;
+  const { methods, headers, queries } = path;
   if (head.listenerFilters !== undefined && head.listenerFilters !== rule.listenerFilters) return false;
   if (methods.length > 0 && !methods.includes(head.method)) return false;
   // Unlike in an HTTPServer, a missing value differs from an empty value: `.*` tests for presence.
@@ -163,7 +163,7 @@ function accepts<T>({ rule, path }: Entry<T>, { head, host }: Asked): boolean {
   for (const { kind, value } of rule.exceptHosts) {
     if (kind === 'exact' ? host === value : host.endsWith(value)) return false;
   }
-  return chance === 1 || takesShare(path, head.headers);
+  return takesShare(path, head.headers);
 }
 
 /** `Host` is not in the list of headers. */

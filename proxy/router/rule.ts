@@ -258,13 +258,13 @@ export function takesShare<T>({ chance, sessions }: CompiledPath<T>, headers: He
       if (sessions.later.includes(backend)) return false;
     }
   }
-  return Math.random() < chance;
+  return chance === 1 || Math.random() < chance;
 }
 
 /** True if the path has no conditions. */
 export function isPlain<T>(path: CompiledPath<T>): boolean {
   const { methods, headers, queries, ipFilter, chance } = path;
-  if (path.callers !== null) return false;
+  if (path.callers !== null || path.sessions !== null) return false;
   return methods.length === 0 && headers === null && queries === null && ipFilter === null && chance === 1;
 }
 

@@ -80,7 +80,7 @@ export class Search<T> {
       this.ipDenied = true;
       return false;
     }
-    return path.chance === 1 || takesShare(path, this.head.headers);
+    return takesShare(path, this.head.headers);
   }
 
   private holds({ headers, queries }: CompiledPath<T>): boolean {

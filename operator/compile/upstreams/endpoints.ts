@@ -42,6 +42,14 @@ export const endpointsCell: CellKind<Output> = {
   },
 };
 
+/** Has the keys of `endpointsCell`. Its readers are not compiled again each time that a Pod comes or goes. */
+export const hasReadyEndpoint: CellKind<boolean> = {
+  name: 'has-ready-endpoint',
+  level: levels.lookups,
+  same: Object.is,
+  compute: (key, read) => serviceEndpoints(read, key)?.content.addresses.some(({ ready }) => ready) === true,
+};
+
 /** The endpoints of one port of a Service. Null if the Service or its port does not exist. */
 export function serviceEndpoints(read: Reader, key: string): { content: EndpointsContent; source: Source } | null {
   const [namespace = '', name = '', wanted = '', udp] = key.split('/');

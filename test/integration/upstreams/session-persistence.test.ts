@@ -23,7 +23,7 @@ function serve(
   { weights = [1, 1], gone = '', more = new Array<Record<string, unknown>>() } = {},
 ): Promise<void> {
   const slices = [...ports]
-    .filter(([pod]) => pod !== gone)
+    .filter(([pod]) => gone === '' || !pod.startsWith(gone))
     .map(([name, port]) => {
       const labels = { 'kubernetes.io/service-name': name.charAt(0) };
       return { ...service('', port)[1], metadata: { name, labels } };
@@ -83,14 +83,24 @@ it.each([
   }
 });
 
-it('keeps sessions when weights change, and moves them when their Pod or its weight is gone', async () => {
+it('keeps sessions when weights change, and moves them when their Pod is gone', async () => {
   await serve({}, { weights: [1, 0] });
   const { pod, field } = await begin();
   await serve({}, { weights: [1, 1_000_000] });
   expect(await podsOf(field)).toEqual([pod]);
   await serve({}, { weights: [1, 1_000_000], gone: pod });
   await expect.poll(() => podsOf(field, 2)).toEqual([pod === 'a1' ? 'a2' : 'a1']);
+});
+
+it('keeps the sessions of a backend of weight 0 while it has Pods, and begins none there', async () => {
+  await serve({}, { weights: [1, 0] });
+  const { pod, field } = await begin();
+  await serve({}, { weights: [0, 0] });
+  expect([await podsOf(field), (await gateway.ask('one', '/')).status]).toEqual([[pod], 500]);
   await serve({}, { weights: [0, 1] });
+  expect(await podsOf(field)).toEqual([pod]);
+  expect((await podsOf('Cookie: other=1')).join()).not.toContain('a');
+  await serve({}, { weights: [0, 1], gone: 'a' });
   const moved = await begin(field);
   expect(moved.pod).toMatch(/^b/);
   expect(await podsOf(moved.field)).toEqual([moved.pod]);

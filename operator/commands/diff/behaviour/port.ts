@@ -186,7 +186,9 @@ export class Port {
       let rest = 1;
       for (const one of split) {
         const fraction = rest * (one.share === undefined ? 1 : one.share.weight / (one.share.weight + one.share.rest));
-        if (fraction > 0) addPath(treatment, { owner: rule.owner.content, path: one, fraction, filters });
+        // Sessions also reach a backend that has no share.
+        const isReached = fraction > 0 || path?.share?.sessions !== undefined;
+        if (isReached) addPath(treatment, { owner: rule.owner.content, path: one, fraction, filters });
         rest -= fraction;
       }
       const text = path?.path || (path?.pathRegexp ? ` ~${path.pathRegexp}` : `${path?.pathPrefix || '/'}*`);

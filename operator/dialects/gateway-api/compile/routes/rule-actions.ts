@@ -18,6 +18,7 @@ import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { withoutResponse } from '#operator/compile/routes/backend-warnings.ts';
+import { hasReadyEndpoint } from '#operator/compile/upstreams/endpoints.ts';
 import type { Source } from '#operator/compile/engine/emit.ts';
 import type { ExternalAuthFilter } from '../../resources/route-filters.ts';
 import type { RouteReference } from '../facts.ts';
@@ -30,7 +31,7 @@ import { externalAuthFault, externalAuthStep } from './external-auth.ts';
 import { limitWarnings } from './limit-warnings.ts';
 import { ruleTargets } from './policy-targets.ts';
 import { limitsOf, type RuleLimits, configuredLimits } from './rule-limits.ts';
-import { backendIdOf, type RuleSessions, sessionsOf, withSessions } from './sessions.ts';
+import { backendIdOf, type RuleSessions, sessionsOf, withDraining, withSessions } from './sessions.ts';
 import { type PipelinePlan, RulePipelines } from './rule-pipelines.ts';
 
 export type RuleTarget = Pick<PathContent, 'pipeline' | 'through' | 'share'>;
@@ -156,18 +157,26 @@ export class RuleActions {
     });
     if (common === null) return [this.closed()];
     const shares = sharesOf(refs);
+    const draining = refs.flatMap((ref, at) => (this.isDraining(ref, plans[at]) ? [at] : []));
+    const paths = withDraining(shares.length === 0 ? [{ index: -1 }] : shares, draining);
     const targets: RuleTarget[] = [];
-    for (const { index: at, share } of shares.length === 0 ? [{ index: -1, share: undefined }] : shares) {
+    for (const { index: at, share } of paths) {
       const plan = plans[at] ?? this.failure();
       const title = rule.filters.some(isRedirect) ? this.title('redirect') : plan.title;
       const target = this.targetOf({ ...plan, title, steps: ordered([...common, ...plan.steps]) });
       if ('reason' in target) return this.invalid(use, target);
-      const following = shares.slice(targets.length).map((each) => plans[each.index]?.scope?.persistence);
+      const following = paths.slice(targets.length).map((each) => plans[each.index]?.scope?.persistence);
       targets.push(share === undefined ? target : { ...target, share: withSessions(share, following) });
     }
     const isBroken = shares.length > 0 && shares.every(({ index: at }) => plans[at]?.isBroken === true);
     if (!isBroken || rule.filters.some(isRedirect)) this.working.add(index);
     return targets;
+  }
+
+  /** A backend of weight 0 keeps its sessions (GEP-1619) until its last Pod is gone. They would get 503 after that. */
+  private isDraining({ weight, namespace, name, port }: RouteBackendRef, plan: Plan | undefined): boolean {
+    if (weight !== 0 || plan?.scope?.persistence === undefined) return false;
+    return this.read.get(hasReadyEndpoint, `${namespace ?? this.source.origin.namespace}/${name}/${port}`);
   }
 
   private sessionsOf({ rule, index, path }: RuleUse): RuleSessions | undefined {

@@ -46,6 +46,23 @@ export function backendIdOf({ backendRefs }: Rule, position: number): string {
 
 type Share = NonNullable<PathContent['share']>;
 
+interface BackendPath {
+  /** The position in `backendRefs`. */
+  readonly index: number;
+  readonly share?: Share | undefined;
+}
+
+/**
+ * Adds paths for backends of weight 0 that keep their sessions. The path before each of them takes every request except
+ * those of later sessions, so a proxy that does not know sessions sends these backends nothing.
+ */
+export function withDraining(weighted: readonly BackendPath[], draining: readonly number[]): BackendPath[] {
+  const all: BackendPath[] = [...weighted, ...draining.map((index) => ({ index }))];
+  return all.map((path, at) =>
+    at === all.length - 1 ? path : { ...path, share: path.share ?? { weight: 1, rest: 0 } },
+  );
+}
+
 /** Lets sessions take precedence over weights. `backends`: the sessions of this share's backend and of all later ones. */
 export function withSessions(share: Share, backends: readonly (PersistenceContent | undefined)[]): Share {
   const [own, ...later] = backends;
