@@ -43,4 +43,6 @@ export interface ChangeListing extends Listing<ChangeRow> {
   readonly now: number;
   /** When this operator replica started. It knows no earlier changes. */
   readonly historySince: number;
+  /** Changes that were last edited up to this time may be missing, because the history is full. */
+  readonly droppedUntil?: number;
 }

@@ -15,7 +15,7 @@ import { lines, printed } from '../print.ts';
 import { openConsoleReader } from '../report/console-reader.ts';
 import type { Terminal } from '../terminal.ts';
 import { labelled, timeOf } from '../top/report.ts';
-import { exitCodes, waitForVerdict } from './wait.ts';
+import { exitCodes, lacksChanges, waitForVerdict } from './wait.ts';
 
 export const changesSettings = z.strictObject({
   namespace: z.string().default('').describe('only the changes of this namespace (-n); default: all that you may see'),
@@ -70,9 +70,12 @@ async function showChanges(
     terminal.err(`${message}\n`);
     return code;
   }
-  const { rows, now, historySince } = await read();
-  const shown = rows.filter(({ lastEdit }) => now - lastEdit <= (sinceMs ?? Infinity) + clock.now() - startedAt);
+  const listing = await read();
+  const { rows, now, historySince } = listing;
+  const first = sinceMs === null ? 0 : now - sinceMs - (clock.now() - startedAt);
+  const shown = rows.filter(({ lastEdit }) => lastEdit >= first);
   print(shown);
+  if (lacksChanges(listing, first)) terminal.err('Earlier changes are missing, because the history is full.\n');
   if (shown.length === 0) terminal.err(`No changes were found. The history begins at ${dateOf(historySince)}.\n`);
   return 0;
 }

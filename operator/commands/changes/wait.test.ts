@@ -26,7 +26,10 @@ function rowAt(second: number, { at, verdict, recoversAt = Infinity, isProtectiv
 }
 
 /** Returns the exit code, and after how many seconds it came. */
-async function wait(plan: readonly Planned[], { sinceMs = null as number | null, upFor = 3_600, downAt = -1 } = {}) {
+async function wait(
+  plan: readonly Planned[],
+  { sinceMs = null as number | null, upFor = 3_600, downAt = -1, droppedAt = -9_999, unlisted = 0 } = {},
+) {
   const clock = new FakeClock();
   const startedAt = clock.now();
   const second = (): number => (clock.now() - startedAt) / 1000;
@@ -34,7 +37,8 @@ async function wait(plan: readonly Planned[], { sinceMs = null as number | null,
     if (second() === downAt) return Promise.reject(new Error('Try again in a moment.'));
     const rows = plan.filter(({ at }) => at <= second()).map((one) => rowAt(second(), one));
     const times = { now: operatorStart + second() * 1000, historySince: operatorStart - upFor * 1000 };
-    return Promise.resolve({ total: rows.length, rows: rows.toReversed(), ...times });
+    const droppedUntil = operatorStart + droppedAt * 1000;
+    return Promise.resolve({ total: rows.length + unlisted, rows: rows.toReversed(), droppedUntil, ...times });
   };
   const result = waitForVerdict({ read, clock, startedAt, sinceMs });
   for (await nextTurn(); clock.pending > 0; await nextTurn()) clock.advance(1_000);
@@ -90,6 +94,10 @@ it.each<[string, Planned[], Parameters<typeof wait>[1], [code: number, seconds: 
   ],
   ['a good change and a new operator', [{ at: 0, verdict: 'good' }], { sinceMs: 60_000, upFor: 30 }, [3, 60]],
   ['a bad change and a new operator', [{ at: 0, verdict: 'bad' }], { sinceMs: 60_000, upFor: 30 }, [4, 2]],
+  ['a good change and a dropped one', [{ at: 0, verdict: 'good' }], { sinceMs: 60_000, droppedAt: -50 }, [3, 60]],
+  ['a bad change and a dropped one', [{ at: 0, verdict: 'bad' }], { droppedAt: -20 }, [4, 2]],
+  ['a change dropped before --since', [{ at: 0, verdict: 'good' }], { sinceMs: 60_000, droppedAt: -70 }, [0, 60]],
+  ['more changes than one page lists', [{ at: 0, verdict: 'good' }], { unlisted: 1 }, [3, 60]],
 ])('--wait after %s', async (_, plan, options, expected) => {
   expect(await wait(plan, options)).toEqual(expected);
 });

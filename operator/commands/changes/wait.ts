@@ -36,6 +36,11 @@ const repairMs = 10_000;
 const timeoutMs = 180_000;
 const maxFailedReads = 5;
 
+const gaps = {
+  restart: 'the operator has started too recently to know all changes',
+  full: 'there were more changes than the history keeps',
+} as const;
+
 export async function waitForVerdict({ read, clock, startedAt, sinceMs }: Waiting): Promise<Result> {
   for (let failedReads = 0; ; await pause(clock, pollMs)) {
     const listing = await read().catch((error: unknown) => {
@@ -49,37 +54,45 @@ export async function waitForVerdict({ read, clock, startedAt, sinceMs }: Waitin
     const start = listing.now - waitedMs;
     const first = start - (sinceMs ?? defaultSinceMs);
     const rows = listing.rows.filter(({ time, lastEdit }) => lastEdit >= first && time <= start + arrivalMs);
-    const result = decide(rows, { now: listing.now, waitedMs, hasGap: listing.historySince > start - (sinceMs ?? 0) });
+    const isNew = listing.historySince > start - (sinceMs ?? 0);
+    const gap = isNew ? gaps.restart : lacksChanges(listing, first) ? gaps.full : null;
+    const result = decide(rows, { now: listing.now, waitedMs, gap });
     if (result !== null) return { ...result, rows };
   }
+}
+
+/** Whether a change that was edited at `first` or later may have been dropped, or may be beyond the listing's only page. */
+export function lacksChanges({ droppedUntil = -Infinity, rows, total }: ChangeListing, first: number): boolean {
+  return droppedUntil >= first || (total > rows.length && (rows.at(-1)?.lastEdit ?? first) >= first);
 }
 
 interface Moment {
   readonly now: number;
   readonly waitedMs: number;
-  /** The operator started within the window, so it may have missed a change. */
-  readonly hasGap: boolean;
+  /** Why a change within the window may be missing. Null if none is. */
+  readonly gap: string | null;
 }
 
 /** `rows` are newest first. Returns null if it is too early to decide. */
-function decide(rows: readonly ChangeRow[], { now, waitedMs, hasGap }: Moment): Omit<Result, 'rows'> | null {
+function decide(rows: readonly ChangeRow[], { now, waitedMs, gap }: Moment): Omit<Result, 'rows'> | null {
   const unknown = (reason: string) => ({ code: exitCodes.unknown, message: `No verdict: ${reason}.` });
   const [newest] = rows;
   // A bad change whose errors stopped after a later edit has been repaired.
   const open = rows.filter((row) => row.verdict !== 'bad' || row.isProblem || row === newest);
   if (open.some(({ verdict }) => verdict === 'bad')) {
     if (waitedMs < settleMs || (newest?.verdict === 'watching' && now - newest.lastEdit < repairMs)) return null;
-    if (!hasGap && !rows.some(({ isProtective }) => isProtective))
+    if (gap === null && !rows.some(({ isProtective }) => isProtective))
       return { code: exitCodes.bad, message: 'Errors rose after the change.' };
-    const reason = hasGap
-      ? 'The operator has restarted, and may have missed a change of a protection'
-      : 'It touches a protection or removes a route';
+    const reason =
+      gap !== null
+        ? `A change of a protection may have been missed, because ${gap}`
+        : 'It touches a protection or removes a route';
     return { code: exitCodes.protective, message: `Errors rose after the change. ${reason}, so a person must decide.` };
   }
   if (waitedMs < arrivalMs) return null;
   if (open.some(({ verdict }) => verdict === 'watching'))
     return waitedMs < timeoutMs ? null : unknown('the change is still being watched');
-  if (hasGap) return unknown('the operator has started too recently to know all changes');
+  if (gap !== null) return unknown(gap);
   if (newest === undefined) return unknown('no change was seen that affects the gateway and that you may read');
   if (open.some(({ verdict }) => verdict === 'unknown')) return unknown('a change could not be judged');
   return { code: exitCodes.good, message: 'Errors did not rise.' };

@@ -54,6 +54,10 @@ export class ChangeHistory implements Disposable {
   private readonly deps: HistoryDeps;
   /** Oldest first. */
   private changes: Change[] = [];
+  /** The last edit among the changes that the limit of a namespace has dropped, if that is later than `droppedFromAll`. */
+  private readonly droppedFrom = new Map<string, number>();
+  /** The last edit among the changes that the overall limit has dropped. */
+  private droppedFromAll = -Infinity;
   private readonly hosts = new AffectedHosts();
   private readonly endpoints: RecentChanges;
   /** Null until the initial compile, which is no change, has been published. */
@@ -76,6 +80,13 @@ export class ChangeHistory implements Disposable {
 
   get since(): number {
     return this.startedAt ?? this.now();
+  }
+
+  /** The time of the last edit that may have been dropped from a namespace, or from any for ``. Null if there is none. */
+  droppedUntil(namespace: string): number | null {
+    const times = namespace === '' ? this.droppedFrom.values() : [this.droppedFrom.get(namespace) ?? -Infinity];
+    const last = Math.max(this.droppedFromAll, ...times);
+    return last === -Infinity ? null : last;
   }
 
   /** Newest first. */
@@ -159,7 +170,13 @@ export class ChangeHistory implements Disposable {
     const own = this.changes.filter((one) => one.namespace === namespace);
     const oldest = own.length >= historyLimits.changesPerNamespace ? own[0] : undefined;
     const change = new Change(namespace, this.now());
-    this.changes = [...this.changes.filter((one) => one !== oldest), change].slice(-historyLimits.changes);
+    if (oldest !== undefined) this.droppedFrom.set(namespace, oldest.editedAt);
+    this.changes = [...this.changes.filter((one) => one !== oldest), change];
+    const dropped = this.changes.length > historyLimits.changes ? this.changes.shift() : undefined;
+    if (dropped !== undefined) {
+      this.droppedFromAll = Math.max(this.droppedFromAll, dropped.editedAt);
+      for (const [name, time] of this.droppedFrom) if (time <= this.droppedFromAll) this.droppedFrom.delete(name);
+    }
     return change;
   }
 

@@ -112,6 +112,12 @@ describe('the decision', () => {
     expect(history.counts.bad).toBeLessThanOrEqual(2);
     expect(history.counts.good).toBeGreaterThanOrEqual(198);
     expect(history.list()).toHaveLength(historyLimits.changesPerNamespace);
+    const dropped = (history.list().at(-1)?.editedAt ?? 0) - 61_000;
+    expect(['default', '', 'other'].map((namespace) => history.droppedUntil(namespace))).toEqual([
+      dropped,
+      dropped,
+      null,
+    ]);
   });
 
   it('gives no good verdict if some hosts of the change could not be watched', async () => {

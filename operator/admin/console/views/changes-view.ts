@@ -23,7 +23,9 @@ export function listChanges(context: ViewContext, query: z.infer<typeof changesQ
     .filter(({ objects, hosts, verdict }) =>
       matches([...objects.map(keyOf), ...hosts, verdict].join(' ').toLowerCase()),
     );
-  return { ...pageOf(rows, query, (row) => row), now, historySince: Math.round(history.since + offset) };
+  const listing = { ...pageOf(rows, query, (row) => row), now, historySince: Math.round(history.since + offset) };
+  const dropped = history.droppedUntil(query.namespace);
+  return dropped === null ? listing : { ...listing, droppedUntil: Math.round(dropped + offset) };
 }
 
 /** `offset` turns the history's times into milliseconds since 1970. Null if the viewer may not see the change. */
