@@ -355,7 +355,7 @@ function processes(): Row[] {
       'combinations of route, backend and status in the metrics',
       count(flags.maxSeries),
       '`--max-series`',
-      'further ones are not shown until there is room; `easegress_metrics_backend_series`, `easegress_metrics_names_refused`',
+      'further backends are not shown until there is room, and the others get up to four more series, such as `5xx`; `easegress_metrics_backend_series`, `easegress_metrics_names_refused`',
     ],
     ['file descriptors', 'set by the system', '`ulimit -n`', '`PoolExhausted`; `process_open_fds`, `process_max_fds`'],
     [

@@ -12,6 +12,8 @@ export interface CustomFamily {
   readonly custom: string;
   /** Requests create the names of this family. Such names have their own `cap` slots, so they never displace units. */
   readonly isOnDemand?: true;
+  /** Its names count against the cap, but are never refused. The owner must bound their number. */
+  readonly mayExceedCap?: true;
 }
 
 export type Family = SeriesFamily | EventFamily | CustomFamily;
@@ -105,7 +107,7 @@ export class SeriesTable {
       return known.index;
     }
     const quota = this.quotaFor(family);
-    if (quota.used >= quota.cap) {
+    if (quota.used >= quota.cap && !('mayExceedCap' in family)) {
       quota.refused.add(name);
       return null;
     }

@@ -119,6 +119,18 @@ describe('the series of backends', () => {
     expect(proxy.counts()).toEqual(['new 200 2']);
   });
 
+  it('show further statuses by their class at the cap, so that the error rate stays right', () => {
+    const proxy = createProxy(1);
+    for (const status of [200, 500, 503, 404]) proxy.request('web', { status });
+    proxy.request('other', { status: 500 });
+    expect(proxy.counts()).toEqual(['web 200 1', 'web 5xx 2', 'web 4xx 1']);
+    for (const thread of [0, 1]) proxy.request('web', { status: 500, thread });
+    expect(proxy.counts()).toEqual(['web 200 1', 'web 5xx 4', 'web 4xx 1']);
+    proxy.sweepAfter(keepMs, 'other');
+    proxy.request('web', { status: 500 });
+    expect(proxy.counts()).toEqual(['other 500 1']);
+  });
+
   it('end together after a day without requests, and begin again with the next one', () => {
     const proxy = createProxy();
     proxy.request('web', { status: 500 });

@@ -13,6 +13,7 @@ import {
   labelsOfSeries,
   type RouteLabels,
   type SeriesLabels,
+  seriesName,
 } from '#proxy/telemetry/metrics/backend-series.ts';
 
 interface BackendSlotDeps {
@@ -52,6 +53,8 @@ interface SeriesGroup {
   readonly series: Series[];
   /** All series that threads have asked for, including those that found no room. */
   readonly names: Set<string>;
+  /** The names that found no room, and count in the series of their status class until the group ends. */
+  readonly countedByClass: Set<string>;
   routeSeenAt: number;
   /** The sum of all counts, and when it last grew. */
   count: number;
@@ -59,6 +62,8 @@ interface SeriesGroup {
 }
 
 const family: CustomFamily = { custom: 'route backend', isOnDemand: true };
+/** At most four series for each group that has found room. */
+const classFamily: CustomFamily = { ...family, mayExceedCap: true };
 
 /** A route that stays can change its Services and paths with every release. Their series end after this idle time. */
 const maxIdleMs = 24 * 3_600_000;
@@ -78,16 +83,38 @@ export class BackendSlots {
   }
 
   assign(name: string, threads: Threads): void {
-    const { table } = this.deps;
     const labels = labelsOfSeries(name);
     const group = this.groupOf(labels);
     group.names.add(name);
+    const ownSlot = group.countedByClass.has(name) ? null : this.slotOf(group, labels, family);
+    const slot = ownSlot ?? this.classSlotOf(group, name, labels);
+    if (slot !== null) threads.post({ type: 'assignSeries', name, slot, pages: this.deps.table.pagesOfSlot(slot) });
+  }
+
+  private slotOf(group: SeriesGroup, labels: SeriesLabels, ofFamily: CustomFamily): number | null {
+    const { table } = this.deps;
+    const name = seriesName(labels);
     const isNew = table.row(name) === undefined;
-    const slot = table.assign(name, family, '');
+    const slot = table.assign(name, ofFamily, '');
     const row = table.row(name);
-    if (slot === null || row === undefined) return;
-    if (isNew) group.series.push({ labels, row });
-    threads.post({ type: 'assignSeries', name, slot, pages: table.pagesOfSlot(slot) });
+    if (isNew && row !== undefined) group.series.push({ labels, row });
+    return slot;
+  }
+
+  /**
+   * A backend that showed only some of its statuses would have a wrong error rate, and a canary could pass with it. So at
+   * the cap, further statuses of a group that is already shown are counted by their class, such as `5xx`.
+   */
+  private classSlotOf(
+    group: SeriesGroup,
+    name: string,
+    { route, backend, status, nginx }: SeriesLabels,
+  ): number | null {
+    if (group.series.length === 0 || !/^[2-5]/.test(status)) return null;
+    const labels = { route, backend, status: `${status.charAt(0)}xx`, nginx: nginx && { ...nginx, method: 'OTHER' } };
+    group.countedByClass.add(name);
+    group.names.add(seriesName(labels));
+    return this.slotOf(group, labels, classFamily);
   }
 
   /** Ends idle series and those of removed routes and hosts, and gives their slots to series that found no room. */
@@ -133,6 +160,7 @@ export class BackendSlots {
       routeKey,
       series: [],
       names: new Set<string>(),
+      countedByClass: new Set<string>(),
       routeSeenAt: now,
       count: 0,
       countedAt: now,
