@@ -51,6 +51,12 @@ beforeAll(async () => {
       nginxIngress('misnamed', { ...verified, 'proxy-ssl-name': 'other.test' }, secure),
       nginxIngress('no-secret', { ...verified, 'proxy-ssl-secret': 'absent' }, secure),
       nginxIngress('grpc', { 'backend-protocol': 'GRPC' }),
+      nginxIngress(
+        'slow-spare',
+        { 'proxy-read-timeout': '1', 'default-backend': 'silent' },
+        { paths: { '/': 'absent' } },
+      ),
+      ...service('silent', await listen(createServer(() => {}))),
       nginxIngress('slow', { 'proxy-read-timeout': '1', 'proxy-connect-timeout': '5' }, pods),
       nginxIngress(
         'retry',
@@ -103,6 +109,7 @@ describe('backends of an Ingress for ingress-nginx', () => {
     ['misnamed', '/', '502'],
     ['no-secret', '/', '503'],
     ['slow', '/hang', '504'],
+    ['slow-spare', '/', '504'],
     ['paced', `/${'a'.repeat(900)}`, `app /${'a'.repeat(900)}`],
   ])('%s responds according to its annotations', async (host, target, expected) => {
     expect(await gateway.outcome(host, target)).toBe(expected);

@@ -16,7 +16,7 @@ import { errorChoice, errorRequest } from './groups/error-pages.ts';
 import { sharedBy } from './groups/limits.ts';
 import { Flow } from './flow.ts';
 import { rewriteSteps } from './rewrite.ts';
-import { bufferingOf, type Fields, type FilterFields, type Route } from './route.ts';
+import { bufferingOf, type Fields, type FilterFields, type Route, timeoutsOf } from './route.ts';
 import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase } from '../snippets/phases.ts';
 import type { PathLocation } from '../snippets/search.ts';
 import { fromPcre } from './values.ts';
@@ -165,7 +165,7 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   }
   if (fallback === undefined) return;
   flow.steps('error-request', errorRequest(route));
-  flow.filter(proxyFilter('default-backend', { ...fallback, ...bufferingOf(route) }, {}));
+  flow.filter(proxyFilter('default-backend', { ...fallback, ...bufferingOf(route), ...timeoutsOf(route) }, {}));
 }
 
 function proxyFilter(name: string, pool: Fields, fields: Fields): FilterFields {

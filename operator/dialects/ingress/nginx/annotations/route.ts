@@ -147,6 +147,12 @@ export function bufferingOf({ pool }: Pick<Route, 'pool'>): Fields {
   return pool['bufferRequests'] === true ? { bufferRequests: true } : {};
 }
 
+/** For the pool of `default-backend`, which gets as much time as the path's own pool. */
+export function timeoutsOf({ pool }: Pick<Route, 'pool'>): Fields {
+  const names = ['connectTimeout', 'timeout', 'idleTimeout'];
+  return Object.fromEntries(Object.entries(pool).filter(([name]) => names.includes(name)));
+}
+
 /** Whether the route refuses some requests. */
 export function restricts({
   entrance,

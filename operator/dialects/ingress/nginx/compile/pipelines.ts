@@ -3,7 +3,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { accessPlace } from '../annotations/access.ts';
 import { needsOf, pipelineOf, type Place } from '../annotations/pipeline.ts';
-import type { Route } from '../annotations/route.ts';
+import { type Route, timeoutsOf } from '../annotations/route.ts';
 import { alwaysResponds } from '../snippets/model.ts';
 import type { PlaceVariable } from '../annotations/variables.ts';
 import { closes, formatPath, isError, type Reading } from '#operator/resources/validation/finding.ts';
@@ -182,7 +182,7 @@ export class NginxPipelines {
       origin: this.source.origin,
       spec: this.spec,
       target,
-      annotated: filter === 'default-backend' ? {} : (ofSnippet ?? route.pool),
+      annotated: filter === 'default-backend' ? timeoutsOf(route) : (ofSnippet ?? route.pool),
       decided: ofSnippet?.['bufferRequests'] === undefined ? route.decided : [...route.decided, 'bufferRequests'],
       canary: filter === 'canary' ? canary?.source.origin : undefined,
     });
