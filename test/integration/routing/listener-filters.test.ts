@@ -28,12 +28,13 @@ let port = 0;
 let appPort = 0;
 let authPort = 0;
 let served = 0;
+let received: Fields[] = [];
 
 const auth = (name = 'auth') => ({
   type: 'ExternalAuth',
   externalAuth: { protocol: 'HTTP', backendRef: { name, port: 80 }, http: { allowedResponseHeaders: ['X-Tenant'] } },
 });
-const extension = (name: string) => ({ type: 'ExtensionRef', extensionRef: { group, kind: 'Filter', name } });
+const extension = (name: string, kind = 'Filter') => ({ type: 'ExtensionRef', extensionRef: { group, kind, name } });
 const listener = (hostname: string, ...requests: Fields[]) => ({
   name: hostname.replace('*', 'any'),
   protocol: 'HTTP',
@@ -74,6 +75,7 @@ function objects(guard: Fields[] = [auth()]): Fields[] {
       listener('blue.test', extension('red'), extension('blue')),
       listener('moved.test', extension('moves'), extension('stamps')),
       listener('stored.test', extension('cache')),
+      listener('*.forked.test', extension('checks', 'Pipeline')),
       listener('lost.test', auth('missing')),
     ),
     gateway('other', { name: 'http', protocol: 'HTTP', port }),
@@ -89,6 +91,31 @@ function objects(guard: Fields[] = [auth()]): Fields[] {
     route('blue.test', [ofTenant('red'), ofTenant('blue')]),
     route('moved.test', [rule('old', { path: { value: '/old' } }), rule('new', { path: { value: '/new/page' } })]),
     route('stored.test', [ofTenant('red'), ofTenant('blue')]),
+    route('a.forked.test', [ofTenant('red'), ofTenant('blue')]),
+    route('both.forked.test', [
+      { ...rule('both', {}, { group, kind: 'Pipeline', name: 'both' }), matches: ofTenant('red').matches },
+    ]),
+    object('Pipeline', 'checks', {
+      filters: [
+        { name: 'login', kind: 'ForwardAuth', url: `http://127.0.0.1:${authPort}/`, copyHeaders: ['X-Tenant'] },
+        { name: 'key', kind: 'Validator', headers: { 'X-Key': { values: ['good'] } } },
+      ],
+      flow: [
+        {
+          parallel: { branches: [[{ filter: 'login', namespace: 'DEFAULT' }], [{ filter: 'key', namespace: 'key' }]] },
+        },
+      ],
+    }),
+    object('Pipeline', 'both', {
+      filters: ['one', 'two'].map((name) => ({
+        name,
+        kind: 'Proxy',
+        pools: [{ servers: [{ url: `http://127.0.0.1:${appPort}` }] }],
+      })),
+      flow: [
+        { parallel: { branches: [[{ filter: 'one', namespace: 'DEFAULT' }], [{ filter: 'two', namespace: 'key' }]] } },
+      ],
+    }),
     route('lost.test', [rule('lost')]),
     route('team.test', [rule('team')], { kind: 'ListenerSet', name: 'team' }),
     route('other.shop.test', [rule('other', { path: { value: '/other' } })], { name: 'other' }),
@@ -121,7 +148,11 @@ beforeAll(async () => {
       count: ++served,
     };
     let body = '';
-    request.on('data', (data) => (body += data)).on('end', () => response.end(JSON.stringify({ ...seen, body })));
+    request.on('data', (data) => (body += data));
+    request.on('end', () => {
+      received.push({ ...seen, body });
+      response.end(JSON.stringify({ ...seen, body }));
+    });
   });
   app.on('upgrade', (_, socket) => {
     socket.write('HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
@@ -197,6 +228,29 @@ describe("a listener's filters", () => {
     const { body } = await world.ask(port, `${head}\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n`);
     expect(JSON.parse(body)).toMatchObject({ body: 'abc' });
   });
+
+  it('may run in parallel branches, any of which can refuse the request', async () => {
+    const [login, key] = ['Authorization: red', 'X-Key: good'];
+    expect(await seen('a.forked.test', '/', login, key, 'X-Tenant: blue')).toMatchObject({ rule: 'red' });
+    const before = served;
+    expect([await seen('a.forked.test', '/', key, 'X-Tenant: red'), await seen('a.forked.test', '/', login)]).toEqual([
+      401, 400,
+    ]);
+    expect(served).toBe(before);
+  });
+
+  it.each([
+    ['a.forked.test', ['red']],
+    ['both.forked.test', ['both', 'both']],
+  ])(
+    'leave the body and the headers of the route to the backends of %s after parallel branches',
+    async (host, rules) => {
+      const head = `POST / HTTP/1.1\r\nHost: ${host}\r\nAuthorization: red\r\nX-Key: good\r\nConnection: close`;
+      received = [];
+      const { status } = await world.ask(port, `${head}\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n`);
+      expect([status, received]).toMatchObject([200, rules.map((name) => ({ rule: name, body: 'abc' }))]);
+    },
+  );
 
   it("keep a route's cache from giving one client's response to another", async () => {
     const before = served;
