@@ -2,7 +2,7 @@
 // `rewriteTarget`. The query is kept. A rewritten path is built from the decoded text that matched (for a prefix, from
 // the raw bytes after it) and then escaped, so the upstream sees the path that was routed.
 
-import { keepHeader, keepParameter } from '#proxy/protocols/exchange/copies.ts';
+import { dropContradictingSpellings, keepHeader, keepParameter } from '#proxy/protocols/exchange/copies.ts';
 import type { Peer, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { renderTemplate } from './header-template.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
@@ -76,6 +76,8 @@ function setHeaders<T>(match: RouteMatch<T>, path: CompiledPath<T>, scope: Param
   const { head } = scope;
   // Evaluate all values before setting any, so that their order in the object does not matter.
   const values = path.setters.map(({ parts }) => (parts === null ? null : renderTemplate(parts, scope)));
+  for (const [i, { lower }] of path.setters.entries())
+    dropContradictingSpellings(head.headers, lower, values[i] ?? undefined);
   for (const [i, { name, lower }] of path.setters.entries()) {
     const value = values[i] ?? null;
     if (lower === 'host' && value !== null && value !== '') head.authority = value;

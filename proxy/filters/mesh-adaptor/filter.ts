@@ -1,7 +1,7 @@
 // MeshAdaptor: applies the header changes of the first entry that matches the request.
 
 import { defineFilter } from '#proxy/pipeline/filter.ts';
-import { compileHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
+import { compileRequestHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
 import { meshAdaptorSchema } from './schema.ts';
 
@@ -10,7 +10,7 @@ export const meshAdaptor = defineFilter({
   create(spec, scope) {
     const entries = spec.serviceCanaries.map(({ filter, header }) => ({
       matches: compileRequestMatcher(filter, scope),
-      edit: compileHeaderEdit(header),
+      edit: compileRequestHeaderEdit(header),
     }));
     return {
       handle(ctx) {

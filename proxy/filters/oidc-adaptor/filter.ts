@@ -164,7 +164,8 @@ export const oidcAdaptor = defineFilter({
     function pass(ctx: RequestContext, request: PipelineRequest, { accessToken, idToken, userInfo }: Session): Result {
       const { headers } = request;
       cookies.remove(headers);
-      for (const name of ['x-access-token', 'x-id-token', 'x-user-info']) dropOtherSpellings(headers, name);
+      for (const name of ['x-access-token', 'x-id-token', 'x-user-info', 'x-origin-request-url'])
+        dropOtherSpellings(headers, name);
       headers.set('X-Access-Token', accessToken);
       if (idToken === '') headers.delete('x-id-token');
       else headers.set('X-ID-Token', idToken);

@@ -13,7 +13,7 @@ import {
 import { beginEffort, compile } from '#proxy/common/primitives/text/regexp.ts';
 import { escapePath, rawPathOf, rawQueryOf, rawRest } from '#proxy/common/primitives/paths/request-path.ts';
 import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
-import { type HeaderEdit, compileHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
+import { type HeaderEdit, compileRequestHeaderEdit } from '#proxy/toolkit/fields/header-edit.ts';
 import { settlePath } from '#proxy/toolkit/fields/path-match.ts';
 import type { RequestChangesSpec } from './schema.ts';
 
@@ -45,7 +45,7 @@ export function compileChanges({
     // Setting the Host header has the same effect as `host`, which takes precedence.
     host: host || hostOf(header?.set ?? {}),
     path: path === undefined ? null : compilePathEdit(path),
-    header: header === undefined ? null : compileHeaderEdit(header),
+    header: header === undefined ? null : compileRequestHeaderEdit(header),
     body: body === '' ? null : bytesOfText(body),
   };
 }

@@ -1,5 +1,6 @@
 // Compiles the actions that change headers.
 
+import { dropContradictingSpellings } from '#proxy/protocols/exchange/copies.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { compile } from '#proxy/common/primitives/text/regexp.ts';
@@ -25,7 +26,17 @@ const ownHeaders = /^(connection|content-length|keep-alive|te|transfer-encoding|
 export function requestEdit({ name, value: text }: Fields<'requestHeader'>): RequestEdit {
   const value = headerValue(text);
   const write = writerOf(name, false);
-  if (name.toLowerCase() !== 'host') return { value, apply: ({ headers }, found) => write(headers, found) };
+  const lower = name.toLowerCase();
+  if (lower !== 'host') {
+    const hasSpellings = lower.includes('-') && !lower.includes('*');
+    return {
+      value,
+      apply({ headers }, found) {
+        if (hasSpellings) dropContradictingSpellings(headers, lower, found);
+        write(headers, found);
+      },
+    };
+  }
   return {
     value,
     apply(request, found) {

@@ -7,6 +7,7 @@ import { cookieValue } from './cookies.ts';
 import { type HeaderList, sameName } from './headers.ts';
 
 const separators = /[^a-z\d-]/g;
+const hasSeparator = /[^A-Za-z\d-]/;
 
 /** Servers with CGI conventions read `X_User` and `X.User` as `X-User`. */
 export function normalName(name: string): string {
@@ -19,6 +20,20 @@ export function dropOtherSpellings(headers: HeaderList, lower: string): void {
     const name = headers.names[i] ?? '';
     if (name.length === lower.length && !sameName(name, lower) && normalName(name) === normalName(lower))
       headers.delete(name.toLowerCase());
+  }
+}
+
+/**
+ * For a request header that a route or filter sets to `value`, or removes: removes the other spellings that would contradict
+ * it. A spelling with the same value stays, because users set both `Remote-User` and `Remote_User` for different servers.
+ * A name that is itself another spelling displaces nothing, or removing `X_Real_IP` would remove `X-Real-IP`.
+ */
+export function dropContradictingSpellings(headers: HeaderList, lower: string, value?: string): void {
+  const { names, values } = headers;
+  for (let i = names.length - 1; i >= 0; i--) {
+    const name = names[i];
+    if (name?.length !== lower.length || values[i] === value || !hasSeparator.test(name)) continue;
+    if (normalName(name) === lower) headers.delete(name.toLowerCase());
   }
 }
 

@@ -57,10 +57,30 @@ describe('for an untrusted client', () => {
     expect(written(proxy, fields, noTrust)[0]).toBe('X-Forwarded-For: 10.0.0.7');
   });
 
+  it.each([
+    'X_Forwarded_For',
+    'x-forwarded_proto',
+    'X.Forwarded.Host',
+    'X-Forwarded-Client_Cert',
+    'X_Real_IP',
+    'X_Request_Id',
+  ])('%s is removed, even behind a trusted peer', (name) => {
+    for (const hop of [client, proxy]) {
+      const withId = { ...hop, requestId: 'id' };
+      expect(
+        written(withId, [
+          [name, 'a'],
+          ['X_Own', '1'],
+          [name, 'b'],
+        ]),
+      ).toEqual(written(withId, [['X_Own', '1']]));
+    }
+  });
+
   it('all other fields stay, in their order', () => {
     const others: Fields = [
       ['Accept', '*/*'],
-      ['X_Forwarded_For', '1'],
+      ['X_Forwarder_For', '1'],
       ['X-Forwarded', '2'],
       ['Forwardes', '3'],
       ['Accept', 'a'],

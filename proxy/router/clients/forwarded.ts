@@ -7,6 +7,7 @@
 // has `proto` and `host`, since some servers read the first value and others the last. If a route or a filter sets an
 // X-Forwarded-* field later, Forwarded follows, unless that route or filter has set Forwarded itself.
 
+import { normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { Scheme } from '#proxy/protocols/exchange/exchange.ts';
 import { type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import { type CidrSet, ipVersion, unmapped } from '#proxy/common/primitives/net/ip.ts';
@@ -68,6 +69,7 @@ function replace(headers: HeaderList, hop: Hop): void {
 
 /** Appends a trusted peer to the chain that it sent. */
 function addTo(headers: HeaderList, hop: Hop, trusted: CidrSet): void {
+  dropOtherOwnSpellings(headers, hop.requestId !== '');
   // Everything written here comes from the existing fields, the peer's address, and the validated host and ID.
   const isValid = headers.checked === headers.length && ipVersion(hop.peer) !== 0;
   const sent = headers.joined('forwarded');
@@ -217,7 +219,7 @@ function dropForwardingHeaders(headers: HeaderList, withId: boolean): void {
   let { checked } = headers;
   for (let from = 0; from < names.length; from++) {
     const name = names[from] as string;
-    if (isForwardingHeader(name) || (withId && sameName(name, 'x-request-id'))) {
+    if (isOwnHeader(name, withId)) {
       if (from < headers.checked) checked--;
       continue;
     }
@@ -233,14 +235,22 @@ function dropForwardingHeaders(headers: HeaderList, withId: boolean): void {
   values.length = to;
 }
 
-/** Forwarded, X-Real-Ip, and any name that begins with `X-Forwarded-`. */
-function isForwardingHeader(name: string): boolean {
-  const { length } = name;
-  if (length === 9) {
-    const first = name.charCodeAt(0) | 0x20;
-    if (first !== 0x66 && first !== 0x78) return false;
-    const lower = name.toLowerCase();
-    return lower === 'forwarded' || lower === 'x-real-ip';
+/** A trusted peer vouches for the usual spellings only. It passes on a client's `X_Forwarded_For` like any other header. */
+function dropOtherOwnSpellings(headers: HeaderList, withId: boolean): void {
+  for (let i = headers.length - 1; i >= 0; i--) {
+    const name = headers.names[i] ?? '';
+    if (otherSpelling.test(name) && isOwnHeader(name, withId)) headers.delete(name.toLowerCase());
   }
-  return length > 12 && (name.charCodeAt(0) | 0x20) === 0x78 && name.slice(0, 12).toLowerCase() === 'x-forwarded-';
+}
+
+const otherSpelling = /^x[a-z-]*[^a-z\d-]/i;
+const forwardedPrefix = /^x[^a-z\d]forwarded[^a-z\d]/i;
+
+/** Forwarded, X-Real-Ip, `X-Forwarded-*`, and with `withId` X-Request-Id, in any spelling that normalName() unites. */
+function isOwnHeader(name: string, withId: boolean): boolean {
+  const { length } = name;
+  if ((name.charCodeAt(0) | 0x20) !== 0x78) return length === 9 && sameName(name, 'forwarded');
+  if (length > 12) return forwardedPrefix.test(name);
+  if (length === 9) return normalName(name) === 'x-real-ip';
+  return withId && length === 12 && normalName(name) === 'x-request-id';
 }

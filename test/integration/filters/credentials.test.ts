@@ -55,6 +55,11 @@ const filters = {
     data: 'good: {id: ada}',
     headerSetters: ['X-User', 'X_User'].map((headerKey) => ({ etcdKey: 'id', headerKey })),
   },
+  identify: { kind: 'RequestAdaptor', header: { del: ['X-Role', 'X_Forwarded_For'], set: { 'X-User': 'ada' } } },
+  rewrite: {
+    kind: 'Rewriter',
+    steps: [{ do: ['X_User', 'X-User'].map((name) => ({ requestHeader: { name, value: 'ada' } })) }],
+  },
   adapt: { kind: 'RequestAdaptor', header: { set: { Authorization: stored } } },
 };
 const before = (name: string, filter: Fields) =>
@@ -69,6 +74,7 @@ const objects = manifest(
     ...Object.keys(filters).map((name) => route(`/${name}`, name)),
     route('/route', 'adapt', { headers: [{ key: 'X-Tenant', values: ['good'] }] }),
     route('/route', 'adapt', { queries: ['token', 'tag'].map((key) => ({ key, values: ['good'] })) }),
+    route('/set', 'adapt', { setHeaders: { 'X-User': 'ada' } }),
     { path: '/checked', backendPool: { servers: [{ url }], healthCheck } },
   ]),
   ...Object.entries(filters).map(([name, filter]) => before(name, filter)),
@@ -103,6 +109,10 @@ it.each<[string, string[], string]>([
   ['/external', ['X_Key: other', 'X-Key: good'], 'X-Key good'],
   ['/external', ['X_Key: good', 'X_Key: other'], 'X_Key good'],
   ['/lookup', ['X-Key: good', 'X.User: other'], 'X-User ada X_User ada'],
+  ['/adapt', ['X_Forwarded_For: other', 'X_Real_IP: other', 'X_Own: good'], 'X_Own good'],
+  ['/identify', ['X_User: other', 'X_Role: other'], 'X-Forwarded-For 127.0.0.1'],
+  ['/rewrite', ['X.User: other'], 'X_User ada X-User ada'],
+  ['/set', ['X_User: other'], 'X-User ada'],
   ['/route', ['X-Tenant: good', 'X-Tenant: other'], 'X-Tenant good'],
   ['/route?token=other;&token=good&token=other', [], '?token=good '],
   ['/route?tag=good&tag=more', [], '?tag=good&tag=more '],

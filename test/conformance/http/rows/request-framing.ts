@@ -253,8 +253,8 @@ export const requestFraming: readonly Row[] = [
       const value = draw.value();
       return [
         {
-          client: get('/', `X_Forwarded_For: ${value}`, `Content_Length: 5`),
-          expect: [served, originField('x_forwarded_for', [value]), originField('content_length', ['5'])],
+          client: get('/', `X_Client_Name: ${value}`, `Content_Length: 5`),
+          expect: [served, originField('x_client_name', [value]), originField('content_length', ['5'])],
         },
       ];
     },
