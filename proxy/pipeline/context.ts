@@ -271,6 +271,14 @@ export class Context extends SharedStateAccessors implements RequestContext {
 
   // ── for the request path ──
 
+  /** Leaves only the request of the namespace DEFAULT. */
+  dropNamedRequests(): void {
+    for (const request of this.namedRequests?.values() ?? []) {
+      if (request.body !== this.defaultRequest?.body) request.body?.cancel(null);
+    }
+    this.namedRequests?.clear();
+  }
+
   enterFlow(flow: RunningFlow): void {
     this.flow = flow;
     const { data } = this.shared;

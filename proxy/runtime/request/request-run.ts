@@ -274,6 +274,8 @@ export class RequestRun {
     request.authority = this.authority;
     const next = pipelines.nextThrough();
     if (next !== null) return this.runStage('listener', next);
+    // A parallel branch of the route that uses the same namespace must not inherit a copy from before the login and the route.
+    this.ctx?.dropNamedRequests();
     const { method, target, headers } = request;
     this.head = { ...this.head, method, target, headers, listenerFilters: name };
     route();

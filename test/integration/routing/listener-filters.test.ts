@@ -234,7 +234,7 @@ describe("a listener's filters", () => {
     expect(await seen('a.forked.test', '/', login, key, 'X-Tenant: blue')).toMatchObject({ rule: 'red' });
     const before = served;
     expect([await seen('a.forked.test', '/', key, 'X-Tenant: red'), await seen('a.forked.test', '/', login)]).toEqual([
-      401, 400,
+      401, 503,
     ]);
     expect(served).toBe(before);
   });
