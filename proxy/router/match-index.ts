@@ -46,7 +46,10 @@ export class MatchIndex<T> {
   keepers = 0;
   /** The `certificateNamespaces` of the owners, each with its number of entries. Null until an owner sets any. */
   certificateNamespaces: Map<string, number> | null = null;
-  /** Null until there is an exact path, because most of the thousands of hosts have none. */
+  /**
+   * The entries by exact path. The map is created on demand, because a table can have thousands of hosts, and most have
+   * no exact path.
+   */
   private exact: Map<string, Entry<T>[]> | null = null;
   /** By prefix without a trailing slash. */
   private readonly prefixes = new Map<string, Entry<T>[]>();

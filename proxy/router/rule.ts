@@ -35,7 +35,10 @@ export interface CompiledPath<T = unknown> {
   readonly ipFilter: IpFilter | null;
   /** Probability that the path takes a request that matches it. */
   readonly chance: number;
-  /** Sessions that decide instead of `chance`. */
+  /**
+   * If a request belongs to one of these sessions, the session decides whether the path takes the request, and `chance`
+   * is ignored.
+   */
   readonly sessions: ShareSessions | null;
   readonly yields: boolean;
   readonly rewriteTarget: string;
@@ -88,7 +91,7 @@ export class CompiledRule<T = unknown> {
   /** Identical for rules with the same hosts. */
   readonly hostsKey: string;
   readonly exceptHosts: readonly CompiledHost[];
-  /** The owner whose filters a request must have passed. */
+  /** The name of the owner whose listener filters must run before a request is served by this rule. */
   readonly listenerFilters: string | undefined;
   readonly ipFilter: IpFilter | null;
   readonly paths: readonly CompiledPath<T>[];

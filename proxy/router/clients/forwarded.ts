@@ -92,7 +92,10 @@ function addTo(headers: HeaderList, hop: Hop, trusted: CidrSet): void {
 const noElements: readonly ForwardedElement[] = [];
 const noElement: Partial<ForwardedElement> = {};
 
-/** The addresses before the trusted peer, from the same header as in realIp(). Also removes the port of X-Real-Ip. */
+/**
+ * Returns the addresses that precede the trusted peer, from the header that realIp() also uses. As a side effect,
+ * removes the port from X-Real-Ip.
+ */
 function forwardedChain(headers: HeaderList, elements: readonly ForwardedElement[]): string {
   const chain = headers.joined('x-forwarded-for') || elements.map(({ address }) => address || 'unknown').join(', ');
   const client = headers.get('x-real-ip');
@@ -103,7 +106,10 @@ function forwardedChain(headers: HeaderList, elements: readonly ForwardedElement
   return alone && parseForwardedAddress(client.trim()) !== '' ? client.trim() : chain;
 }
 
-/** Adds the fields that the peer has not sent. The port is that of the original request as the peer reports it. */
+/**
+ * Adds X-Forwarded-Proto, -Host and -Port if the peer has not sent them. The port is derived from the host and protocol
+ * that the peer reports.
+ */
 function addOrigin(headers: HeaderList, scheme: Scheme, host: string): void {
   const sentProto = firstOf(headers, 'x-forwarded-proto')?.toLowerCase();
   const sentHost = firstOf(headers, 'x-forwarded-host');
@@ -113,7 +119,10 @@ function addOrigin(headers: HeaderList, scheme: Scheme, host: string): void {
     headers.append('X-Forwarded-Port', portOf(sentHost ?? host, isScheme(sentProto) ? sentProto : scheme));
 }
 
-/** Joins the elements, with the client's protocol and host in the first. `former` fills in for absent fields. */
+/**
+ * Joins the elements, and adds the client's protocol and host from X-Forwarded-* to the first element. If such a field
+ * is absent, the value of `former` is used.
+ */
 function withOrigin(elements: string[], headers: HeaderList, former: ForwardedElement | undefined): string {
   const proto = firstOf(headers, 'x-forwarded-proto')?.toLowerCase() ?? former?.proto ?? '';
   let host = firstOf(headers, 'x-forwarded-host') ?? former?.host ?? '';

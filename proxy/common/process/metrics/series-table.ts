@@ -10,9 +10,12 @@ import { cell, errorSlot, firstPageBytes, firstSlot, pageBytes, slotsPerPage, th
 /** A family whose owner decides what the cells mean, and renders them from `rows()`. */
 export interface CustomFamily {
   readonly custom: string;
-  /** Requests create the names of this family. Such names have their own `cap` slots, so they never displace units. */
+  /**
+   * The names of this family are created by requests. They have a separate quota of `cap` slots, so they never displace
+   * units.
+   */
   readonly isOnDemand?: true;
-  /** Its names count against the cap, but are never refused. The owner must bound their number. */
+  /** The family's names count against the cap, but are never refused. The family's owner must bound their number. */
   readonly mayExceedCap?: true;
 }
 
@@ -60,7 +63,7 @@ export interface SeriesTableOptions {
 
 const defaultEventCap = 10_000;
 
-/** The slots that one sort of names may take. */
+/** The number of slots that one kind of names may take, and the names that were refused a slot. */
 interface Quota {
   readonly cap: number;
   used: number;
@@ -92,7 +95,7 @@ export class SeriesTable {
     return this.memory.pages[thread] ?? [];
   }
 
-  /** The page that has the slot, of each thread. */
+  /** Returns each thread's page that contains the slot. */
   pagesOfSlot(slot: number): SharedArrayBuffer[] {
     return this.memory.pages.flatMap((pages) => pages[(slot / slotsPerPage) | 0] ?? []);
   }
@@ -154,7 +157,7 @@ export class SeriesTable {
     return names;
   }
 
-  /** Frees the name's slot at once. Threads must be notified before it is reused. */
+  /** Frees the name's slot at once. Threads must be notified before the slot is reused. */
   release(name: string): void {
     this.quotas.onDemand.refused.delete(name);
     const slot = this.slots.get(name);

@@ -1,5 +1,5 @@
-// Gives slots to the series of backends when data threads ask for them (proxy/telemetry/metrics/backend-series.ts), and
-// frees the slots again. No sum over the series of one backend of a route decreases until all of them have ended.
+// Assigns slots to the series of backends when data threads ask for them (proxy/telemetry/metrics/backend-series.ts),
+// and frees the slots again. The counters of one backend of a route never decrease while any of its series is in use.
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { countOf } from '#proxy/common/process/metrics/cell-histogram.ts';
@@ -33,7 +33,7 @@ export interface Series {
 
 /** One backend of one route. */
 export interface CountedBackend {
-  /** As text. */
+  /** The labels of the route and the backend, formatted for Prometheus. */
   readonly labels: string;
   /** The series that have a slot, and the final counts of the hosts and paths that have ended. */
   readonly series: readonly Series[];
@@ -42,11 +42,17 @@ export interface CountedBackend {
 interface Backend {
   readonly labels: string;
   readonly groups: Map<string, SeriesGroup>;
-  /** The calls that ended groups had counted, by status. Keeping them means that no sum over the backend decreases. */
+  /**
+   * The final call counts of the groups that have ended, by status. They are kept so that the backend's counters never
+   * decrease.
+   */
   readonly ended: Map<string, Series>;
 }
 
-/** Series that end together: all of a backend, or with --nginx-metrics those of one host and path of an Ingress. */
+/**
+ * Series that are removed together: all series of a backend, or with --nginx-metrics the series of one host and path of
+ * an Ingress.
+ */
 interface SeriesGroup {
   /** The route, or the host of the Ingress, as keysOfRule() names it. */
   readonly routeKey: string;
@@ -56,16 +62,19 @@ interface SeriesGroup {
   /** The names that found no room, and count in the series of their status class until the group ends. */
   readonly countedByClass: Set<string>;
   routeSeenAt: number;
-  /** The sum of all counts, and when it last grew. */
+  /** The sum of all counts in the group, and the time when that sum last grew. */
   count: number;
   countedAt: number;
 }
 
 const family: CustomFamily = { custom: 'route backend', isOnDemand: true };
-/** At most four series for each group that has found room. */
+/** The series of the status classes `2xx` to `5xx`. They may exceed the cap, by at most four for each shown group. */
 const classFamily: CustomFamily = { ...family, mayExceedCap: true };
 
-/** A route that stays can change its Services and paths with every release. Their series end after this idle time. */
+/**
+ * A long-lived route can get other Services and paths with every release. The series of the old ones are removed after
+ * this idle time.
+ */
 const maxIdleMs = 24 * 3_600_000;
 
 export class BackendSlots {
@@ -117,7 +126,10 @@ export class BackendSlots {
     return this.slotOf(group, labels, classFamily);
   }
 
-  /** Ends idle series and those of removed routes and hosts, and gives their slots to series that found no room. */
+  /**
+   * Removes idle series and the series of removed routes and hosts. Their slots go to series that were refused a slot
+   * before.
+   */
   sweep(unitNames: Iterable<string>, threads: Threads): void {
     if (this.backends.size === 0) return;
     const { table } = this.deps;
@@ -167,7 +179,10 @@ export class BackendSlots {
     }));
   }
 
-  /** Also notes when the group's route was last seen, and when its counts last grew. */
+  /**
+   * Whether the group's series must be kept. Also records when the group's route was last seen, and when its counts
+   * last grew.
+   */
   private isInUse(group: SeriesGroup, routeKeys: ReadonlySet<string>): boolean {
     const now = this.deps.now();
     if (routeKeys.has(group.routeKey)) group.routeSeenAt = now;
@@ -178,7 +193,7 @@ export class BackendSlots {
   }
 }
 
-/** The keys of the route and of the host that a unit belongs to. Only rules have any. */
+/** The keys of the route and of the host that a rule unit belongs to. Other kinds of units have no keys. */
 function keysOfRule(unitName: string): string[] {
   const route = routeOfRule(unitName);
   return route === null ? [] : [keyOf(route), keyOf(route, nginxHostOf(unitName))];
