@@ -19,7 +19,7 @@ interface Alert {
 
 const pod = 'namespace, pod, instance';
 const calls = 'source_namespace, source_service, destination_namespace, destination_service';
-/** The selectors of the failed calls between services. */
+/** Label selectors for failed calls in the mesh. A call has failed if either selector matches. */
 export const failedCalls = ['response_code=~"5.."', `grpc_status=~"${grpcFailures.join('|')}"`];
 const aboutPod = '{{ or $labels.pod $labels.instance }}';
 

@@ -1,5 +1,5 @@
-// The response of /api/changes: what was edited, and what the traffic of its hosts did afterwards. `easegress changes`
-// prints it with `-o json`.
+// The response of /api/changes: which objects were edited, and how each change affected the traffic of the hosts that it
+// concerns. `easegress changes -o json` prints this response.
 
 import type { Listing, ObjectRef } from './api-parts.ts';
 
@@ -15,18 +15,18 @@ export interface ChangeRow {
   readonly objects: readonly ChangedObject[];
   /** Edited objects that are not listed, because there are too many or the user may not read them. */
   readonly moreObjects: number;
-  /** As configured, such as `shop.example` or `*.shop.example`. `*:8080` is any host on that port. */
+  /** The affected hosts as they are configured, such as `shop.example` or `*.shop.example`. `*:8080` means any host on that port. */
   readonly hosts: readonly string[];
   readonly moreHosts: number;
   /** `watching`: no verdict yet. `unknown`: the change cannot be judged, which does not mean that it is harmless. */
   readonly verdict: 'watching' | 'good' | 'bad' | 'unknown';
   /** The verdict in complete sentences. Names of filters are in backticks. */
   readonly text: string;
-  /** The object that a bad verdict names. It may have been deleted. */
+  /** The object whose edit probably caused the errors of a bad verdict. The object may have been deleted. */
   readonly blamed: ObjectRef | null;
   /** The verdict is bad, less than 15 minutes old, and the errors have not stopped. */
   readonly isProblem: boolean;
-  /** The change touches a protection or removes a route. Its refusals may be intended, so never advise a rollback. */
+  /** The change touches a protection or removes a route. Refused requests may be intended, so never advise a rollback. */
   readonly isProtective: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface ChangedObject extends ObjectRef {
 /** Newest first. */
 export interface ChangeListing extends Listing<ChangeRow> {
   readonly now: number;
-  /** When this operator replica started. It knows no earlier changes. */
+  /** When this operator replica started. The history has no changes from before that time. */
   readonly historySince: number;
   /** Changes that were last edited up to this time may be missing, because the history is full. */
   readonly droppedUntil?: number;

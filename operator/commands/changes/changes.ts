@@ -1,5 +1,5 @@
-// `easegress changes`: recent changes with their verdicts. It reads the console's API, so the caller sees only the changes of
-// objects that they may get.
+// `easegress changes`: recent changes with their verdicts. The command reads the console's API, so the user only sees the
+// changes of objects that they may read.
 
 import { z } from 'zod';
 import type { ChangeListing, ChangeRow } from '#operator/admin/console/api.ts';
@@ -49,7 +49,7 @@ async function showChanges(
   clock: Clock,
 ): Promise<number> {
   const { namespace, wait, output } = settings;
-  // Otherwise a script would roll its own release back because of another team's change.
+  // Without a namespace, a script could roll its own release back because of another team's change.
   if (wait && namespace === '' && settings.debug === '')
     throw new SettingsError('in a cluster, --wait needs the namespace of your objects, as in: -n shop');
   const sinceMs = settings.since === '' ? null : ageOf(settings.since, terminal.now());
@@ -59,7 +59,7 @@ async function showChanges(
   const read = async (): Promise<ChangeListing> => {
     const page = await reader('/api/changes', { namespace, limit: '500' });
     if (!Array.isArray(memberOf(page, 'rows'))) throw new Error('the console sent no list of changes; check --url');
-    // The console of this or a later version has this type.
+    // The cast is safe, because every console that has this endpoint responds with a ChangeListing.
     return page as ChangeListing;
   };
   const print = (rows: readonly ChangeRow[]): void =>
@@ -80,7 +80,7 @@ async function showChanges(
   return 0;
 }
 
-/** Only ages are compared with the operator's times, so the clocks of the two machines may differ. */
+/** Converts `--since` to an age in milliseconds. Unlike a timestamp, an age is valid even if the operator's clock differs. */
 function ageOf(since: string, now: number): number {
   const age = parseDuration(since) ?? (/^\d{4}-\d\d-\d\dT/.test(since) ? now - Date.parse(since) : Number.NaN);
   if (age >= 0) return age;

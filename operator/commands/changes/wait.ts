@@ -14,7 +14,7 @@ export interface Waiting {
   readonly clock: Clock;
   /** When the command started, on `clock`. */
   readonly startedAt: number;
-  /** How long before that start a change still counts. Null if the user has not said. */
+  /** How long before that start a change still counts. Null if `--since` is not set. */
   readonly sinceMs: number | null;
 }
 
@@ -26,13 +26,13 @@ export interface Result {
 
 const defaultSinceMs = 30_000;
 const pollMs = 1_000;
-/** The operator gets this long to see the edits. Changes that begin later are somebody else's. */
+/** How long the operator may take to see the applied edits. A change that begins later is assumed to be someone else's. */
 const arrivalMs = 10_000;
 /** The command waits this long before it reports a bad verdict, because further edits of the same apply may arrive. */
 const settleMs = 2_000;
-/** A later edit gets this long to end the errors of an earlier one. */
+/** After a bad change, the command waits this long to see whether a later edit has ended the errors. */
 const repairMs = 10_000;
-/** Longer than the edits and the watch of one change can last. */
+/** The command gives up after this time, which is longer than the operator can take to collect and judge one change. */
 const timeoutMs = 180_000;
 const maxFailedReads = 5;
 
@@ -50,7 +50,8 @@ export async function waitForVerdict({ read, clock, startedAt, sinceMs }: Waitin
     if (listing === null) continue;
     failedReads = 0;
     const waitedMs = clock.now() - startedAt;
-    // On the operator's clock. A cached response is up to a second old, which only widens the window.
+    // The start of the command on the operator's clock. A cached response is up to a second old, which only makes
+    // slightly older changes count too.
     const start = listing.now - waitedMs;
     const first = start - (sinceMs ?? defaultSinceMs);
     const rows = listing.rows.filter(({ time, lastEdit }) => lastEdit >= first && time <= start + arrivalMs);

@@ -1,5 +1,5 @@
-// The history of changes, without what the viewer may not see. A change is visible to those who may get one of its objects,
-// or a route of the same namespace that it concerns.
+// The history of changes, without what the viewer may not see. A viewer sees a change if they may read one of the edited
+// objects, or an object in the change's namespace that routes one of the affected hosts.
 
 import { z } from 'zod';
 import { type Change, changeLimits } from '#operator/control/changes/change.ts';

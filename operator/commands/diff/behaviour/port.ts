@@ -48,7 +48,7 @@ export interface Outcome {
   readonly stoppedBy?: string;
   /** The route has its own IP filter, so clients with other addresses fall through to later routes. */
   readonly isListed?: boolean;
-  /** The unit of the route's rule, or of the owner of a stream. */
+  /** The name of the rule unit that has the route. For a TCP, TLS or UDP route, the name of its owner unit. */
   readonly unit?: string;
   /** The request's path after any rewrite. */
   readonly path?: string;
@@ -57,7 +57,7 @@ export interface Outcome {
 interface ServedCertificate {
   readonly settings: Settings;
   readonly units: readonly string[];
-  /** Clients accept the certificate's names for the host. */
+  /** The certificate covers the requested host. */
   readonly fits: boolean;
 }
 
@@ -202,7 +202,10 @@ export class Port {
     });
   }
 
-  /** The pipelines that run before the rule is chosen. A name without a unit stands for a closed listener. */
+  /**
+   * The pipelines of the listener's filters, which run before a rule is chosen. If their unit is missing, the listener is
+   * closed. The missing name is then returned, which a Treatment records as a 503.
+   */
   private listenerFiltersOf({ content: { listenerFilters: name } }: Rule): readonly string[] {
     return name === undefined ? [] : (this.state.content(name, 'owner')?.listenerFilters?.pipelines ?? [name]);
   }
