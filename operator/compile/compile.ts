@@ -49,9 +49,11 @@ export interface Compiler {
   isLive(kind: string): boolean;
   /** By name. */
   units(): ReadonlyMap<string, CompiledUnit>;
-  /** A unit as it was before the last update. */
+  /** Returns the version that a unit had before the last update. */
   formerUnit(name: string): CompiledUnit | undefined;
-  /** An object as compile reads it, without unused annotations. It keeps its identity until something relevant changes. */
+  /**
+   * Returns an object without its unused annotations. The same reference is returned until a relevant field changes.
+   */
   object(key: string): RawObject | undefined;
   /** By object key; objects without findings are absent. */
   diagnostics(): ReadonlyMap<string, readonly Diagnostic[]>;
@@ -233,11 +235,17 @@ const findingsCell: CellKind<Output> = {
 function createOutputs() {
   const units = new Map<string, CompiledUnit>();
   const diagnostics = new Map<string, readonly Diagnostic[]>();
-  /** What the last update has replaced or removed; undefined for a unit that it has added. Null if there were no units. */
+  /**
+   * The previous versions of the units that the last update changed, with undefined for an added unit. The map is null
+   * after an update that started without units, such as the first.
+   */
   let replaced: Map<string, CompiledUnit | undefined> | null = null;
   return {
     units,
-    formerUnit: (name: string) => (replaced?.has(name) === false ? units : replaced)?.get(name),
+    formerUnit(name: string): CompiledUnit | undefined {
+      if (replaced === null) return undefined;
+      return replaced.has(name) ? replaced.get(name) : units.get(name);
+    },
     diagnostics,
     take(changes: readonly CellChange[]): CompileDelta {
       const upserts = new Map<string, CompiledUnit>();

@@ -1,4 +1,5 @@
-// Contains exceptions of compile, which are bugs of the gateway, so that one object cannot stop the changes of all others.
+// Isolates the exceptions of compile, which are bugs of the gateway, so that one object cannot stop the changes of all
+// others.
 //
 // - A pipeline whose compile throws is refused like an invalid one, so its routes respond with 503 (pipelines.ts).
 // - Any other exception holds back the change that causes it. Compile undoes the change, as if admission had refused it.
@@ -23,7 +24,7 @@ export function changedKey(change: CompileChange): string {
   return change.type === 'delete' ? change.key : keyOf(change.object);
 }
 
-/** Receives an exception that compile has contained, and the key of the object that gets the finding. */
+/** Receives an exception that compile has caught, and the key of the object that gets the finding. */
 export type FaultHandler = (error: unknown, key: string) => void;
 
 export const faultHandlers: Hook<FaultHandler> = { name: 'fault-handlers' };
@@ -67,7 +68,10 @@ export class HeldChanges {
     this.onFault = onFault;
   }
 
-  /** Applies the changes that compile. With `retry`, the changes that were held back earlier get another attempt. */
+  /**
+   * Applies each change that compiles without an exception, and holds back the others. With `retry`, the changes that
+   * were held back earlier get another attempt.
+   */
   apply(changes: readonly CompileChange[], retry: boolean): void {
     if (this.held.size > 0) for (const change of changes) this.held.delete(changedKey(change));
     const earlier = retry ? [...this.held] : [];

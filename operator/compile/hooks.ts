@@ -165,7 +165,7 @@ export const hostClaimFilters: Hook<(read: Reader, object: Origin) => boolean> =
 
 /** The hosts that an object claims, each with its field, for the warnings of the webhook. Null = any host. */
 export const configuredHosts: Hook<(object: TypedObject) => readonly { match: HostMatch | null; path: string }[]> = {
-  name: 'stated-hosts',
+  name: 'configured-hosts',
 };
 
 function unsupported({ object, path }: Place): Diagnostic {

@@ -30,7 +30,10 @@ export type CompilerOptions = ReadOptions &
     readonly operatorNamespace?: string;
     /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
     readonly trace?: (step: string) => void;
-    /** Makes compile contain exceptions (faults.ts). Absent = compile throws them, as commands and tests expect. */
+    /**
+     * If set, compile catches its exceptions and reports them here (faults.ts). Otherwise it throws, as commands and
+     * tests expect.
+     */
     readonly onFault?: FaultHandler;
     /** Called when a step looks for an object, a claim or a setting that is not there. */
     readonly onMiss?: (input: string, key: string) => void;

@@ -1,4 +1,4 @@
-// Logs and counts the exceptions that compile contains (operator/compile/faults.ts).
+// Logs and counts the exceptions that compile catches (operator/compile/faults.ts).
 
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';

@@ -77,7 +77,7 @@ export interface ControlOptions {
   readonly onHostClaims?: (claims: NonNullable<CompileDelta['hostClaims']>) => void;
   /** Aborts a start that is waiting for its source. */
   readonly signal?: AbortSignal;
-  /** The clock by which changes are grouped and watched. Default: the system's. */
+  /** The clock by which changes are grouped and watched. The default is the system clock. */
   readonly historyClock?: Clock | undefined;
   /** Called with a line for each object whose conditions changed, and for each bad verdict. */
   readonly print: (line: string) => void;

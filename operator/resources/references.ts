@@ -29,7 +29,7 @@ export function referencesOf(object: RawObject, options: ReadOptions): readonly 
   return [...keysOf('Secret'), ...(readsConfigMaps ? keysOf('ConfigMap') : [])];
 }
 
-/** A list with the key, or an empty one if the name is not valid. `usual` applies if no namespace is given. */
+/** Returns a list with the object key, or an empty list if the name is not valid. `usual` is the default namespace. */
 export function referenceKey(kind: 'Secret' | 'ConfigMap', name: unknown, namespace: unknown, usual: string): string[] {
   if (typeof name !== 'string' || name === '') return [];
   return [`${kind}/${typeof namespace === 'string' && namespace !== '' ? namespace : usual}/${name}`];

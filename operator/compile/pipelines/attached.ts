@@ -60,7 +60,8 @@ export const filterCell: CellKind<Output & { readonly findings: readonly Diagnos
     const spec = pipelineOf({ ...object.spec, name, filterRef: null });
     const { units, diagnostics } = compilePipeline(read, { spec, key, title: key, source, imported, path: 'spec' });
     const findings = diagnostics.map((one) => ({ ...one, path: one.path.replace('.filters[0]', '') }));
-    // The objects that use the Filter only quote a fault, so the fault itself is kept here for the metric.
+    // Objects that use the Filter only quote its errors, so an internal error is also reported here, where the metric
+    // counts it.
     return { units, diagnostics: findings.filter(isFault), findings };
   },
 };

@@ -177,11 +177,17 @@ export function pipelineOf(entry: FilterEntry): PipelineSpec {
   return { flow: [], filters: [entry], resilience: [], data: {}, refused: false };
 }
 
-/** Specs of generated pipelines, keyed by their fields. Thousands of Ingresses and routes share a few specs. */
+/**
+ * Caches the parsed specs of generated Proxy filters by their fields, because thousands of Ingresses and routes share a
+ * few specs.
+ */
 const poolSpecs = new Map<string, NonNullable<FilterEntry['spec']>>();
 const maxPoolSpecs = 1000;
 
-/** Parses the fields of a Proxy filter. Null if they are invalid. */
+/**
+ * Parses the fields of a Proxy filter, and returns the same spec for equal fields. Returns null if the fields are
+ * invalid.
+ */
 export function sharedProxySpec(fields: Readonly<Record<string, unknown>>): FilterEntry['spec'] {
   const id = JSON.stringify(fields);
   const known = poolSpecs.get(id);
@@ -207,7 +213,7 @@ export function servicePipeline(
   from: { readonly source: Source; readonly key: string; readonly title: string; readonly path: string },
 ): PipelineOutput & { readonly name: string } {
   const proxy = { pools: [service === undefined ? fields : { ...fields, service: placeholderService }] };
-  // Invalid fields are a fault of the dialect, so parsing them again throws.
+  // Invalid fields would be a bug in the dialect. The second parse only serves to throw the schema's error.
   const spec = sharedProxySpec(proxy) ?? backendPoolFilter.spec.parse(proxy);
   const entry: FilterEntry = { name: poolFilter.name, kind: poolFilter.kind, filterRef: null, spec };
   const { key, title, source, path } = from;
@@ -245,7 +251,7 @@ interface PipelineInput {
   readonly coSource?: Source;
   /** The Services that `placeholderService` stands for, by name of the filter. */
   readonly services?: Readonly<Record<string, ServiceReference | undefined>>;
-  /** For a generated pipeline: the BackendPolicies of its backends, by name of the filter. */
+  /** Says which BackendPolicies apply to the backends of a generated pipeline, by name of the filter. */
   readonly scopes?: Readonly<Record<string, BackendScope | undefined>>;
   /** Set for flows that users have written, which get warnings about filters without effect. */
   readonly stage?: Stage;

@@ -21,7 +21,7 @@ type Slice = EndpointSliceSpec & { readonly outside?: true };
 interface WantedPort {
   readonly port: ServicePort;
   readonly ports: readonly ServicePort[];
-  /** As distributionOf() returns it. */
+  /** The traffic distribution of the Service, as distributionOf() returns it. */
   readonly distribution?: string | undefined;
 }
 
@@ -42,7 +42,10 @@ export const endpointsCell: CellKind<Output> = {
   },
 };
 
-/** Has the keys of `endpointsCell`. Its readers are not compiled again each time that a Pod comes or goes. */
+/**
+ * Whether a Service port has a ready endpoint. Unlike `endpointsCell`, this cell does not recompile its readers each
+ * time that a Pod comes or goes. Key: as for `endpointsCell`.
+ */
 export const hasReadyEndpoint: CellKind<boolean> = {
   name: 'has-ready-endpoint',
   level: levels.lookups,
@@ -78,7 +81,10 @@ export function serviceEndpoints(read: Reader, key: string): { content: Endpoint
   return { content, source };
 }
 
-/** The `trafficDistribution` of a Service, or `Auto` for the older annotation, which takes precedence in Kubernetes too. */
+/**
+ * Returns the `trafficDistribution` of a Service, or `Auto` if the Service has the older annotation for topology-aware
+ * routing. As in Kubernetes, the annotation takes precedence.
+ */
 export function distributionOf(service: TypedObject<'Service'> | null | undefined): string | undefined {
   return service && isTopologyAware(service.annotations) ? 'Auto' : service?.spec.trafficDistribution;
 }

@@ -1,6 +1,7 @@
-// The history of changes, with a verdict on each. While a change is watched, the proxies are asked each second for the traffic
-// of its hosts. Verdicts are only advice: nothing is held back or undone, and compile never reads them. Every replica keeps
-// its own history in memory and judges for itself, so a new leader needs no handover.
+// Keeps the history of configuration changes, with a verdict on each. While a change is watched, the operator asks the
+// proxies each second for the traffic of the affected hosts. Verdicts are only advice: nothing is held back or undone,
+// and compile never reads them. Every replica keeps its own history in memory and judges for itself, so a new leader
+// needs no handover.
 //
 //   compile ─▶ effects.ts: edits and hosts by namespace ─▶ change.ts ─▶ host-watch.ts ◀─ question `hostTraffic`
 
@@ -37,7 +38,7 @@ export interface HistoryDeps {
 export const historyLimits = {
   changes: 1_000,
   changesPerNamespace: 50,
-  /** With `watchBytes`, this keeps the question below the size of a message. */
+  /** Together with `watchBytes`, this limit keeps the question `hostTraffic` within the maximum size of a message. */
   watches: 1_600,
   watchesPerNamespace: 500,
   watchBytes: 500,
@@ -46,7 +47,7 @@ export const historyLimits = {
 const askMs = 1_000;
 /** Endpoints that changed up to this long before an edit count as having changed at the same time. */
 const endpointsSeconds = 15;
-/** The first minor version of the push protocol with the question. */
+/** The first minor version of the push protocol that has the question `hostTraffic`. */
 const questionSince = 22;
 
 export class ChangeHistory implements Disposable {
@@ -54,17 +55,17 @@ export class ChangeHistory implements Disposable {
   private readonly deps: HistoryDeps;
   /** Oldest first. */
   private changes: Change[] = [];
-  /** The last edit among the changes that the limit of a namespace has dropped, if that is later than `droppedFromAll`. */
+  /** By namespace: the time of the last edit that `changesPerNamespace` has dropped, if later than `droppedFromAll`. */
   private readonly droppedFrom = new Map<string, number>();
-  /** The last edit among the changes that the overall limit has dropped. */
+  /** The time of the last edit that the overall limit on changes has dropped. */
   private droppedFromAll = -Infinity;
   private readonly hosts = new AffectedHosts();
   private readonly endpoints: RecentChanges;
-  /** Null until the initial compile, which is no change, has been published. */
+  /** Null until the initial compile has been published. That compile does not count as a change. */
   private startedAt: number | null = null;
   private edited: readonly Omit<Versions, 'after'>[] = [];
   private questions = 0;
-  /** Set from the scheduling of a round of questions until its responses have been taken. */
+  /** Not null while a round of questions is scheduled or waits for responses, so that rounds never overlap. */
   private cancelRound: (() => void) | null = null;
   private isDisposed = false;
 
@@ -73,7 +74,7 @@ export class ChangeHistory implements Disposable {
     this.endpoints = new RecentChanges(() => deps.clock.now());
   }
 
-  /** Monotonic milliseconds, like all times of changes. */
+  /** Returns the time in monotonic milliseconds, on the clock that all times of a Change use. */
   now(): number {
     return this.deps.clock.now();
   }
@@ -94,13 +95,13 @@ export class ChangeHistory implements Disposable {
     return this.changes.toReversed();
   }
 
-  /** Call it when the initial compile has been published. */
+  /** Must be called when the initial compile has been published. */
   start(): void {
     this.startedAt = this.now();
     this.endpoints.start();
   }
 
-  /** Call it before each compile, while the compiler still has the previous objects. */
+  /** Must be called before each compile, while the compiler still has the previous objects. */
   compiling(changes: readonly CompileChange[]): void {
     const { compiler } = this.deps;
     this.edited = (this.startedAt === null ? [] : changes).flatMap((change) => {
@@ -110,7 +111,7 @@ export class ChangeHistory implements Disposable {
     });
   }
 
-  /** Call it with the result of that compile, once the proxies have been sent their units. */
+  /** Must be called with the result of each compile, once the new units have been sent to the proxies. */
   published(delta: CompileDelta): void {
     const { compiler, log } = this.deps;
     const given = this.edited;
@@ -118,17 +119,18 @@ export class ChangeHistory implements Disposable {
     this.hosts.take(delta, (name) => compiler.formerUnit(name));
     if (given.length === 0) return this.endpoints.published(delta);
     if (delta.upserts.length + delta.removes.length === 0) return;
-    // The compiler's copies lack the annotations that have no effect, and stay the same if nothing relevant was edited.
+    // Compare the compiler's copies of the objects. They lack unused annotations, and keep their identity if nothing
+    // relevant was edited.
     const edited = given
       .map((one) => ({ ...one, after: compiler.object(keyOf(one)) }))
       .filter((one) => one.before !== one.after);
     try {
       const added = [...effectsOf({ edited, delta, compiler }, this.hosts)].flatMap((entry) => this.record(...entry));
-      // The proxies set the past of the hosts aside now, before the change adds to it.
+      // Ask at once, so that the proxies take the baseline of each host before the change affects its traffic.
       if (added.length > 0) void this.ask(added);
       this.schedule();
     } catch (error) {
-      // A fault in what is only advice must not stop the loop, which serves all tenants.
+      // Verdicts are only advice, so a bug here must not stop the control loop, which serves all tenants.
       log.error({ err: error }, 'cannot record a change; it gets no verdict');
     }
   }
@@ -138,7 +140,7 @@ export class ChangeHistory implements Disposable {
     this.cancelRound?.();
   }
 
-  /** Returns the new watches. */
+  /** Adds the effect to the namespace's current change, or to a new one. Returns the watches that were started. */
   private record(namespace: string, effect: Effect): [Change, HostWatch][] {
     const now = this.now();
     const last = this.changes.findLast((one) => one.namespace === namespace);
@@ -148,7 +150,8 @@ export class ChangeHistory implements Disposable {
     change.isProtective ||= effect.isProtective;
     for (const object of effect.edited) change.addEdit(object, this.deps.kinds);
     const names = new Set(effect.hosts.map(({ name }) => name));
-    // An earlier change must not be blamed for this one. Changes that are close together share the blame.
+    // Earlier changes stop watching these hosts, so that they are not blamed for this change. A very recent change of
+    // another namespace keeps watching, because either change may be the cause.
     for (const earlier of this.changes) {
       if (earlier.verdict !== 'watching' || earlier === change) continue;
       if (earlier.namespace !== namespace && now - earlier.editedAt <= changeLimits.groupMs) continue;
@@ -200,7 +203,8 @@ export class ChangeHistory implements Disposable {
 
   private async ask(watches: readonly [Change, HostWatch][]): Promise<void> {
     const now = this.now();
-    // Answering resets the proxies' counts, so the number keeps two questions from sharing one answer.
+    // A proxy resets its counts when it responds. The serial number keeps two equal questions from sharing one
+    // response.
     const input = { number: ++this.questions, watches: watches.map(([, watch]) => watch.question(now)) };
     const { answers, missing } = readAnswers(await this.deps.askFleet(hostTrafficQuestion, input), hostTrafficAnswer);
     const sums = sumHostTraffic(answers.flatMap(({ value }) => value.hosts));

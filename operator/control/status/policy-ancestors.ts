@@ -1,5 +1,5 @@
-// `status.ancestors` of a BackendPolicy, and of a GlobalFilter with `targetRefs`, in the form that the Gateway API defines for
-// policies (GEP-713).
+// Builds `status.ancestors` of BackendPolicies, and of GlobalFilters with `targetRefs`, in the form that the Gateway
+// API defines for policies (GEP-713).
 
 import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -49,8 +49,9 @@ function inPolicyWords(condition: Condition): Condition {
 }
 
 /**
- * The list to store. It keeps what other controllers say about the same generation, and is sorted by controller, so that
- * all operators agree on it. `time` is for conditions that change.
+ * Returns the ancestors to store. The entries of other controllers for the same generation are kept. The list is sorted
+ * by controller, so that all operators write the same list. `time` becomes the `lastTransitionTime` of changed
+ * conditions.
  */
 export function mergedAncestors(
   own: readonly Mapping[],

@@ -39,7 +39,7 @@ export type RuleTarget = Pick<PathContent, 'pipeline' | 'through' | 'share'>;
 export interface RulePlace extends PublicListener {
   /** As backendIdentity() returns it. */
   readonly gateway: string;
-  /** The Gateway and the listener, if they have BackendPolicies. */
+  /** The target keys of the Gateway and of the listener, if they have BackendPolicies. */
   readonly targets?: readonly string[];
 }
 
@@ -55,7 +55,7 @@ export type RuleBackend =
       readonly type: 'pipeline';
       readonly name: string;
       readonly diagnostics: readonly Diagnostic[];
-      /** For a service of the mesh: compiles its pipeline again, with the settings of a rule. */
+      /** Compiles the pipeline of a mesh service again, with the settings of one rule. */
       readonly variant: (rule: RuleSettings) => RuleVariant;
     };
 
@@ -63,14 +63,14 @@ export interface RuleSettings {
   /** The route. */
   readonly source: Source;
   readonly limits: RuleLimits;
-  /** Its targets are the route and the rule. */
+  /** Selects the BackendPolicies of the route and of the rule. */
   readonly scope: BackendScope;
 }
 
 export interface RuleVariant {
   readonly pipeline: string | null;
   readonly units: readonly CompiledUnit[];
-  /** Whether the service has a retry or a time limit of its own, which wins. */
+  /** Whether the mesh service has a retry or a time limit of its own, which overrides that of the rule. */
   readonly overridden: Readonly<Record<'timeouts' | 'retry', boolean>>;
 }
 
@@ -173,7 +173,10 @@ export class RuleActions {
     return targets;
   }
 
-  /** A backend of weight 0 keeps its sessions (GEP-1619) until its last Pod is gone. They would get 503 after that. */
+  /**
+   * A backend of weight 0 keeps its sessions (GEP-1619), but only while it has a ready Pod. Otherwise the sessions
+   * would get 503.
+   */
   private isDraining({ weight, namespace, name, port }: RouteBackendRef, plan: Plan | undefined): boolean {
     if (weight !== 0 || plan?.scope?.persistence === undefined) return false;
     return this.read.get(hasReadyEndpoint, `${namespace ?? this.source.origin.namespace}/${name}/${port}`);
@@ -299,7 +302,9 @@ export class RuleActions {
     return { steps: [...own, last], policies: [], title: `${this.source.origin.namespace}/${ref.name}` };
   }
 
-  /** Rules without settings of their own share the service's pipeline. */
+  /**
+   * Plans the call of a mesh service. Only a rule with settings of its own gets a variant of the service's pipeline.
+   */
   private variantPlan(
     use: RuleUse,
     found: Extract<RuleBackend, { variant: unknown }>,

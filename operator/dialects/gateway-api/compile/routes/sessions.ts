@@ -13,11 +13,11 @@ export type RuleSessions = Omit<PersistenceContent, 'backend'>;
 
 type Rule = HttpRule | GrpcRule;
 
-/** A token in one of these would break the message, or be removed on its way. */
+/** A session token in one of these headers would break the HTTP message, or be removed in transit. */
 const reservedHeaders =
   /^(?:host|connection|keep-alive|te|trailer|upgrade|(?:set-)?cookie|content-.*|transfer-encoding)$/i;
 
-/** Returns null if the rule has no sessions, and a text if they cannot work. */
+/** Returns null if the rule has no `sessionPersistence`, and the reason as a string if its settings cannot work. */
 export function sessionsOf(route: Origin, rule: Rule, index: number): RuleSessions | string | null {
   if (rule.sessionPersistence === undefined) return null;
   const { type = 'Cookie', sessionName, absoluteTimeout = '0s', header, cookieConfig } = rule.sessionPersistence;
@@ -37,7 +37,10 @@ export function sessionsOf(route: Origin, rule: Rule, index: number): RuleSessio
   return { in: 'cookie', name, timeout, attributes: `${maxAge}; Path=${path}; HttpOnly` };
 }
 
-/** The ID stays the same when weights change, and when other backends are added or removed. */
+/**
+ * Identifies a backend in session tokens. The ID stays the same when weights change, and when other backends are added
+ * or removed.
+ */
 export function backendIdOf({ backendRefs }: Rule, position: number): string {
   const titles = backendRefs.map(({ namespace, name, port }) => `${namespace ?? ''}/${name}:${port}`);
   const earlier = titles.slice(0, position).filter((title) => title === titles[position]);
@@ -63,7 +66,10 @@ export function withDraining(weighted: readonly BackendPath[], draining: readonl
   );
 }
 
-/** Lets sessions take precedence over weights. `backends`: the sessions of this share's backend and of all later ones. */
+/**
+ * Lets sessions take precedence over weights. `backends` has the session settings of this share's backend, followed by
+ * those of all later backends.
+ */
 export function withSessions(share: Share, backends: readonly (PersistenceContent | undefined)[]): Share {
   const [own, ...later] = backends;
   const first = backends.find((sessions) => sessions !== undefined);

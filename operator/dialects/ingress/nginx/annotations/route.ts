@@ -28,7 +28,7 @@ export interface Route {
   wwwRedirect: number;
   /** Null leaves the default; `always` also redirects hosts without TLS. */
   httpsRedirect: boolean | 'always' | null;
-  /** How the host treats requests from a load balancer that ends TLS. */
+  /** How the host treats requests from a load balancer that terminates TLS. */
   balancer: BalancerSettings;
   /** Bytes; 0 for no limit. */
   maxBodySize: number;
@@ -142,7 +142,7 @@ export function responseHeader(name: string, value: string): Action {
   return { responseHeader: { name, value } };
 }
 
-/** For the other pools of a path, which buffer requests if its own pool does. */
+/** Returns the fields for a path's additional pools, which buffer requests if the path's main pool does. */
 export function bufferingOf({ pool }: Pick<Route, 'pool'>): Fields {
   return pool['bufferRequests'] === true ? { bufferRequests: true } : {};
 }
