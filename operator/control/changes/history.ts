@@ -161,12 +161,21 @@ export class ChangeHistory implements Disposable {
     const own = active.filter(([one]) => one.namespace === namespace);
     const room = Math.min(historyLimits.watches - active.length, historyLimits.watchesPerNamespace - own.length);
     const added: [Change, HostWatch][] = [];
+    const incidents = this.endedIncidents(now);
     for (const host of effect.hosts) {
       const fits = added.length < room && Buffer.byteLength(JSON.stringify(host.target)) <= historyLimits.watchBytes;
       const watch = change.addHost(host, fits);
-      if (watch !== null) added.push([change, watch]);
+      if (watch === null) continue;
+      watch.beforeIncident = incidents.get(host.name)?.before ?? null;
+      added.push([change, watch]);
     }
     return added;
+  }
+
+  /** By the name of each host that has just recovered from a bad change: the watch of the latest such change. */
+  private endedIncidents(now: number): Map<string, HostWatch> {
+    const watches = this.changes.flatMap((change) => (change.verdict === 'bad' ? [...change.watches] : []));
+    return new Map(watches.filter(([, watch]) => watch.hasJustRecovered(now)));
   }
 
   private open(namespace: string): Change {

@@ -35,6 +35,8 @@ export const thresholds = {
   onsetMs: 5_000,
   /** A host has recovered once its error rate has been back at the former level for this long. */
   recoveryMs: 3_000,
+  /** How far back the proxies count the traffic before a change. */
+  baselineMs: 300_000,
 } as const;
 
 export class HostWatch {
@@ -45,6 +47,8 @@ export class HostWatch {
   causes: readonly ErrorCause[] = [];
   isBlamed = false;
   hasRecovered = false;
+  /** The baseline of a recent bad change of this host, if the errors of that change have stopped. */
+  beforeIncident: Counts | null = null;
   private readonly startedAt: number;
   private editedAt: number;
   private askedAt: number;
@@ -63,13 +67,21 @@ export class HostWatch {
   }
 
   /**
-   * The baseline: the five minutes before the change, or only the last seconds if errors had already begun by then.
-   * Such errors must not be blamed on the change.
+   * The baseline, which is normally the five minutes before the change. Errors that had already begun must not be blamed
+   * on the change, and errors that had already ended must not hide new ones. In both cases the last seconds count instead.
+   * On a quiet host, those seconds cannot prove that errors have ended, but the recovery from an earlier change can.
    */
   get before(): Counts {
-    const { fiveMinutes, shortlyBefore } = this;
-    const hadBegun = shortlyBefore.errors >= 3 && shareOf(shortlyBefore) >= shareOf(fiveMinutes) + thresholds.minRise;
-    return hadBegun ? shortlyBefore : fiveMinutes;
+    const { fiveMinutes, shortlyBefore, beforeIncident } = this;
+    const usual = beforeIncident !== null && hasRisen(beforeIncident, fiveMinutes) ? beforeIncident : fiveMinutes;
+    const hadBegun = shortlyBefore.errors >= 3 && shareOf(shortlyBefore) >= shareOf(usual) + thresholds.minRise;
+    const hadEnded = hasRisen(shortlyBefore, usual);
+    return hadBegun || hadEnded ? shortlyBefore : usual;
+  }
+
+  /** Whether the host has recovered from this change so recently that the errors are still in a new baseline. */
+  hasJustRecovered(now: number): boolean {
+    return this.hasRecovered && now - this.askedAt < thresholds.baselineMs;
   }
 
   question(now: number): WatchedHost {

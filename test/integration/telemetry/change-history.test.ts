@@ -162,6 +162,31 @@ describe('the decision', () => {
     expect([latest().verdict, text()]).toEqual(['unknown', expect.stringContaining('already failed')]);
   });
 
+  it('is not blinded by an outage that ended before the change', async () => {
+    const { apply, run, latest, text } = gateway(site());
+    await run(200);
+    await run(60, all);
+    await run(40);
+    apply(swapped);
+    await run(61, (index) => index % 5 === 0);
+    expect([latest().verdict, text()]).toEqual(['bad', expect.stringContaining('before, 0 %')]);
+  });
+
+  it.each([
+    ['bad', (index: number) => index === 0],
+    ['good', undefined],
+  ])('calls a second attempt %s on a quiet host, after the first was rolled back', async (verdict, fails) => {
+    const { apply, run, latest, text } = gateway(site());
+    await run(300, undefined, 5);
+    apply(swapped);
+    await run(60, all, 5);
+    apply(site());
+    await run(70, undefined, 5);
+    apply(swapped);
+    await run(61, fails, 5);
+    expect([latest().verdict, text()]).toEqual([verdict, expect.stringContaining('before, 0 %')]);
+  });
+
   it('does not blame an earlier change for a later one', async () => {
     const { apply, run, history } = gateway(site());
     await run(300);
