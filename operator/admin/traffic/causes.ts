@@ -45,7 +45,7 @@ function causeOfFailures(path: Examined, window: RateWindow): Cause {
   const { units, route, faultOf } = path;
   const failuresOf = ({ rates }: TrafficStats): number => rates[window].failures;
   const content = unitOf(units, route.unit, 'rule')?.content.paths[Number(route.part)];
-  if (content?.pipeline === null && content.redirect === undefined) {
+  if (content?.pipeline === null ? content.redirect === undefined : hasStandIn(path)) {
     const fault = faultOf(route.unit);
     return { object: objectOf(units, route.unit), text: `the route has no usable backend${fault && `: ${fault}`}` };
   }
@@ -75,6 +75,13 @@ function causeOfFailures(path: Examined, window: RateWindow): Cause {
   const others = good === 0 ? '' : `; ${counted(good, 'other server works', 'other servers work')}`;
   const which = good === 0 && bad.length > 1 ? `all ${bad.length} servers` : listed(bad);
   return { object, text: `${share} of the calls to ${which} of ${place} fail${others}` };
+}
+
+/** An Ingress of the class `nginx` keeps its generated pipeline while its Service is missing. That pipeline has no pool. */
+function hasStandIn({ units, route, faultOf }: RoutePath): boolean {
+  const pipeline = unitOf(units, route.row.pipeline, 'pipeline');
+  if (pipeline?.origins[0]?.kind !== 'Ingress' || faultOf(route.unit) === '') return false;
+  return pipeline.content.filters.every(({ kind }) => kind !== 'Proxy');
 }
 
 function causeOfRefusals(path: Examined): Cause {

@@ -4,7 +4,9 @@
 import { z } from 'zod';
 import { relayTo } from '#operator/admin/console/relay.ts';
 import { openCluster } from '#operator/kubernetes/client/open-cluster.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { build } from '#proxy/common/process/build.ts';
 import { type ConsoleSettings, exposedUrl, forwardConsole, newLink } from '../console.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -19,8 +21,16 @@ export async function openConsoleReader(
 ): Promise<ConsoleReader> {
   const answer =
     settings.debug === '' ? await inCluster(settings, terminal, connections) : await byLink(settings.debug);
-  return async (path, query) =>
-    tryJson(await answer({ method: 'GET', path, query: new URLSearchParams(query), body: null }));
+  return async (path, query) => {
+    const call = { method: 'GET', path, query: new URLSearchParams(query), body: null } as const;
+    return tryJson(await answer(call).catch(explainMissingPath));
+  };
+}
+
+/** Commands only ask for fixed paths, so a console that lacks one belongs to an older version, as after a rollback. */
+function explainMissingPath(error: unknown): never {
+  if (!messageOf(error).startsWith('The API has no ')) throw error;
+  throw new Error(`the gateway is older than this command (${build}); upgrade the gateway. ${messageOf(error)}`);
 }
 
 async function inCluster(settings: ConsoleSettings, terminal: Terminal, connections: AsyncDisposableStack) {

@@ -52,7 +52,9 @@ function badText(change: Change, { watch, edit, endpointsOf, moreHosts }: Blame,
   // A filter that the change has not touched may belong to another namespace.
   const editor = effect.editedBy.get(cause?.pipeline ?? '');
   const isOwn = editor !== undefined && keyOf(editor) === keyOf(edit) && mayRead(edit);
-  const filter = isOwn ? `its filter \`${cause?.filter}\`` : 'a filter';
+  // The filters of an Ingress are generated from its annotations, so their names mean nothing to its author.
+  const ownFilter = edit.kind === 'Ingress' ? 'the gateway' : `its filter \`${cause?.filter}\``;
+  const filter = isOwn ? ownFilter : 'a filter';
   const opening = change.isProblem ? `Since ${subject} ${verb} ${ago} ago` : `After ${subject} ${verb}`;
   const services = endpointsOf.map((one) =>
     mayRead(one) && one.namespace === change.namespace ? titleOf(one) : 'a backend',

@@ -14,6 +14,7 @@ import { topCommand } from '#operator/commands/top/top.ts';
 import { attaching, globalFilter, ourClass } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
+import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
@@ -43,7 +44,7 @@ const world = parts.use(
     graceMs: 0,
     historyClock: clock,
     flags: { 'access-log': 'off' },
-    operatorFlags: { 'ingress-ports': `${http},${https}`, console: '127.0.0.1:0' },
+    operatorFlags: { 'ingress-ports': `${http},${https}`, console: '127.0.0.1:0', 'nginx-class': 'nginx' },
   }),
 );
 const debug = ['--debug', `127.0.0.1:${world.debugPorts[0]}`];
@@ -204,6 +205,16 @@ describe('the verdict names the object', () => {
     expect((await rowsOf('', ofTenant)).map(({ namespace }) => namespace)).toEqual(['eight']);
     await world.remove('firewall.yaml');
   });
+});
+
+it('names the missing Service of an Ingress of the class nginx, and none of its generated filters', async () => {
+  const { start, write, host, verdict } = tenant('nginx');
+  const site = (to: string) => nginxIngress('web', {}, { host, paths: { '/': to } });
+  await start(site('app'));
+  await write(site('ap'));
+  expect((await verdict()).text).toContain('100 % of nginx.example get status 503 from the gateway;');
+  const { out } = await runCommand(topCommand, ['-n', 'nginx', ...debug]);
+  expect(out).toMatch(/cause: .*the route has no usable backend: .*Service nginx\/ap does not exist/);
 });
 
 describe('a bad verdict', () => {
