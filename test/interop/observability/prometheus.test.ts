@@ -34,6 +34,10 @@ const inlineFunction = (result: string) => ({
   source: { inline: `export default () => ${result}` },
 });
 
+/** A pipeline that one test breaks, so that the gateway has a bad change to report. */
+const release = (code: number): string =>
+  manifest(pipeline('release', [{ name: 'mock', kind: 'Mock', rules: [{ match: {}, code }] }]));
+
 beforeAll(async () => {
   const [port, inner, secure, closed] = [
     await reservePort(),
@@ -41,7 +45,7 @@ beforeAll(async () => {
     await reservePort(),
     await reservePort(),
   ];
-  const brokerPort = await reservePort();
+  const [brokerPort, releasePort] = [await reservePort(), await reservePort()];
   const paths = ['ok', 'dead', 'breaker', 'ejected', 'limited', 'keys'].map((name) => route(`/${name}`, name));
   const tracing = { serviceName: 'web', exporter: { zipkin: { endpoint: `http://127.0.0.1:${closed}/api/v2/spans` } } };
   const servers = [inner, closed].map((each) => ({ url: `http://127.0.0.1:${each}` }));
@@ -49,6 +53,7 @@ beforeAll(async () => {
   const objects = manifest(
     server('web', port, paths, { tracing }),
     server('origin', inner, [route('/', 'hello')]),
+    server('release', releasePort, [route('/', 'release')]),
     server('secure', secure, [route('/', 'hello')], inline(selfMadeCertificate(Date.now()))),
     object('AutoCertManager', 'down', { email: 'a@a.test', directoryURL: `https://127.0.0.1:${closed}/dir` }),
     server('auto', await reservePort(), [], {
@@ -98,7 +103,8 @@ beforeAll(async () => {
   const flags = { 'easegress-metrics': 'true', name: hostile };
   const ingressPort = await reservePort();
   const operatorFlags = { 'ingress-ports': `${ingressPort},${await reservePort()}` };
-  world = stack.use(await startWorld({ manifests: { 'all.yaml': objects }, threads: 2, flags, operatorFlags }));
+  const manifests = { 'all.yaml': objects, 'release.yaml': release(200) };
+  world = stack.use(await startWorld({ manifests, threads: 2, flags, operatorFlags }));
   const findings = [...world.control.statuses.all.values()].flatMap(({ diagnostics }) => diagnostics);
   const fault = findings.find(({ severity }) => severity === 'error');
   if (fault !== undefined) throw new Error(fault.message);
@@ -129,6 +135,7 @@ beforeAll(async () => {
       for (const prefer of ['respond-async', 'wait=10'])
         await (await fetch(`http://127.0.0.1:${ingressPort}/fn/default/exits`, { headers: { prefer } })).text();
       await world.get(ingressPort, '/fn/default/cold');
+      for (let i = 0; i < 10; i++) await world.get(releasePort, '/');
       await (await fetch(`http://127.0.0.1:${port}/keys`, { headers: { 'x-api-key': 'key-of-acme' } })).text();
       await sidecar.call('stock');
       for (const clientId of ['banned', 'device']) await publishBanned(brokerPort, clientId);
@@ -221,7 +228,9 @@ describe('Prometheus', () => {
     type Rules = { groups: { rules: { name: string; query: string; health: string; state: string }[] }[] };
     const rules = async () => (await prometheus.api<Rules>('rules')).groups[0]?.rules ?? [];
     const active = async () => (await rules()).filter(({ state }) => state !== 'inactive').map(({ name }) => name);
+    world.put('release.yaml', release(500));
     const expected = [
+      'EasegressBadChange',
       'EasegressRouteFailing',
       'EasegressUpstreamFailing',
       'EasegressBreakerOpen',
@@ -231,7 +240,7 @@ describe('Prometheus', () => {
       'EasegressRegistryStale',
       'EasegressMeshCallsFailing',
     ];
-    await expect.poll(active, { timeout: 60_000, interval: 500 }).toEqual(expect.arrayContaining(expected));
+    await expect.poll(active, { timeout: 100_000, interval: 500 }).toEqual(expect.arrayContaining(expected));
     expect((await rules()).filter(({ health }) => health !== 'ok')).toEqual([]);
     const known = await prometheus.api<string[]>('label/__name__/values');
     const named = (await rules()).flatMap(({ query }) => query.match(/easegress_\w+/g) ?? []);
