@@ -95,6 +95,29 @@ it('resets the connections of a proxy that has stopped, which never uses that se
   expect((await response).error).toBe('stateless reset');
 });
 
+it('relays no response that is signed with a released secret, which anyone may know', async () => {
+  await using world = await connected();
+  const { owner, other, seen } = world;
+  const [reported = ''] = Object.keys(owner.report());
+  const keys = Buffer.from(reported.replace('port ', ''), 'base64url');
+  await using target = createSocket('udp4').bind(0, '127.0.0.1');
+  await once(target, 'listening');
+  const received: string[] = [];
+  target.on('message', (data) => received.push(data.toString()));
+  const client = { host: '127.0.0.1', port: target.address().port };
+  const send = (datagram: Buffer) => target.send(datagram, other.listener.port, '127.0.0.1');
+  const relay = (text: string) =>
+    send(wrap(kinds.toClient, keys, { client, localHost: '127.0.0.1', relayPort: 1 }, Buffer.from(text)));
+  relay('before');
+  await expect.poll(() => received).toEqual(['before']);
+  await owner.shutDown(0);
+  relay('after');
+  // The proxy responds to this packet with a reset, which shows that the datagram before it has been handled.
+  send(seen.packet);
+  await expect.poll(() => received.length).toBeGreaterThan(1);
+  expect(received).not.toContain('after');
+});
+
 it('never answers a copy of a packet of a live connection, even if its proxy is unreachable', async () => {
   await using world = await connected();
   const { fleet, owner, other, body, seen } = world;

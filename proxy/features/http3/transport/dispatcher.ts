@@ -153,9 +153,10 @@ export class Dispatcher {
     if (socket !== -1) this.receive(Buffer.from(data.buffer, data.byteOffset, data.length), from, socket);
   }
 
+  /** A released secret has crossed the network in clear text, so a signature with its keys no longer proves anything. */
   private onReply(datagram: Buffer): void {
     const owner = this.deps.peers.named(ownerOf(datagram));
-    const reply = owner === undefined ? null : unwrap(datagram, owner.keys);
+    const reply = owner?.secret === null ? unwrap(datagram, owner.keys) : null;
     if (reply === null) return;
     const { client, localHost } = reply.path;
     const socket = this.port.sockets.addresses.indexOf(localHost);
