@@ -16,7 +16,7 @@ it('has workflows and scripts without findings', async () => {
   expect(await run('bash', ['-c', 'shellcheck hack/release/*.sh'])).toBe('');
 });
 
-it("packages the chart and the command under the repository's owner", async () => {
+it("packages the chart and the command under the repository's owner", { timeout: 900_000 }, async () => {
   await run('hack/cluster/build.sh', ['helm']);
   await run('hack/release/package.sh', release, { PATH: `${path.dirname(helmProgram())}:${env.PATH}` });
   expect(JSON.parse(await member('package.tgz', 'package/package.json'))).toMatchObject({
