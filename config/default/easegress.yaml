@@ -692,7 +692,7 @@ spec:
           emptyDir: { medium: Memory, sizeLimit: 128Mi }
         # Large request bodies, while they are buffered. On disk, so that they do not count as memory.
         - name: request-bodies
-          emptyDir: { sizeLimit: 8192Mi }
+          emptyDir: { sizeLimit: 8Gi }
 ---
 # Source: easegress/templates/ingress-class.yaml
 apiVersion: networking.k8s.io/v1

@@ -122,6 +122,16 @@ describe('a rendering with the defaults', () => {
     expect(at(container, 'volumeMounts.2')).toEqual({ name: 'state', mountPath: '/var/lib/easegress' });
   });
 
+  it.each([
+    [500, '500Mi'],
+    [1536, '1536Mi'],
+    [8192, '8Gi'],
+    [2_097_152, '2Ti'],
+  ])('spells a body buffer of %i MiB as %s, as the API server stores it', async (bodyBufferSize, sizeLimit) => {
+    const { pod } = (await render({ proxy: { bodyBufferSize } })).workload('proxy');
+    expect(pod['volumes']).toContainEqual({ name: 'request-bodies', emptyDir: { sizeLimit } });
+  });
+
   it('has no missing, null or empty values', async () => {
     const { text } = await render();
     expect(text).not.toMatch(/<no value>|: null$|: ""$/m);

@@ -202,7 +202,7 @@ spec:
         {{- end }}
         # Large request bodies, while they are buffered. On disk, so that they do not count as memory.
         - name: request-bodies
-          emptyDir: { sizeLimit: {{ $bodyBufferSize }}Mi }
+          emptyDir: { sizeLimit: {{ include "easegress.mebibytes" $bodyBufferSize }} }
         {{- with $proxy.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
