@@ -28,8 +28,8 @@ export interface Route {
   /** The pipelines that the route's requests pass through, in order. */
   readonly pipelines: readonly string[];
   /**
-   * All units that the route depends on: its pipelines, listener, listener filters and certificates, and whatever those
-   * refer to.
+   * The units that the route depends on: its pipelines, listener and listener filters, and whatever those refer to.
+   * Of its owner's certificates, only the changed ones are included, because an owner can have a thousand.
    */
   readonly units: readonly string[];
 }
@@ -76,7 +76,7 @@ export class AffectedHosts {
     }
     const omitted = new Set<string>();
     for (const { side, served } of sides) {
-      const routesOf = routeReader(units[side]);
+      const routesOf = routeReader(units[side], units.changed);
       for (const { name, owner, rule } of served) {
         const host = hosts.get(name);
         if (host === undefined) omitted.add(name);
@@ -128,7 +128,10 @@ function affectedRules(units: UnitVersions, side: 'before' | 'after', reached: R
   return found;
 }
 
-function routeReader(lookup: UnitLookup): (owner: Unit<'owner'>, rule: Unit<'rule'>) => Route[] {
+function routeReader(
+  lookup: UnitLookup,
+  changed: ReadonlySet<string>,
+): (owner: Unit<'owner'>, rule: Unit<'rule'>) => Route[] {
   const known = new Map<string, string[]>();
   const withReferences = (name: string): string[] =>
     getOrInsert(known, name, () => {
@@ -138,7 +141,8 @@ function routeReader(lookup: UnitLookup): (owner: Unit<'owner'>, rule: Unit<'rul
   return (owner, rule) => {
     const { listener, before, after, certificates = [] } = owner.content;
     const first = [...(listenerPipelinesOf(rule, lookup) ?? []), before];
-    const ofListener = [listener, ...certificates].concat(rule.content.listenerFilters ?? []);
+    const changedCertificates = certificates.filter((name) => changed.has(name));
+    const ofListener = [listener, ...changedCertificates].concat(rule.content.listenerFilters ?? []);
     return rule.content.paths.map((path) => {
       const pipelines = [...first, ...pipelinesOfPath(path), after].filter((name) => name !== null);
       return { owner, rule, path, pipelines, units: [...pipelines, ...ofListener].flatMap(withReferences) };

@@ -107,7 +107,10 @@ export class ChangeHistory implements Disposable {
     this.edited = (this.startedAt === null ? [] : changes).flatMap((change) => {
       const key = change.type === 'upsert' ? keyOf(change.object) : change.key;
       const [kind = '', namespace = '', ...name] = key.split('/');
-      return compiler.isLive(kind) ? [] : [{ kind, namespace, name: name.join('/'), before: compiler.object(key) }];
+      // A Secret without a namespace holds a certificate that the operator has ordered by ACME. Nobody can roll that
+      // certificate back, and counting it as an edit would end the watch of the change that asked for it.
+      if (compiler.isLive(kind) || (kind === 'Secret' && namespace === '')) return [];
+      return [{ kind, namespace, name: name.join('/'), before: compiler.object(key) }];
     });
   }
 

@@ -3,8 +3,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { type CompileChange, createCompiler } from '#operator/compile/compile.ts';
+import { digest } from '#operator/compile/engine/emit.ts';
 import type { AskFleet, MissingAnswer } from '#operator/fleet/publish/ask-fleet.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, noMetadata } from '#operator/resources/object.ts';
 import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
 import { hostTrafficQuery } from '#proxy/common/contract/reports/host-traffic.ts';
@@ -17,6 +18,7 @@ import { hostRoute } from '#test/support/fixtures/envoy-manifests.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
+import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { fc } from '#test/support/property.ts';
@@ -42,10 +44,16 @@ function gateway(...initial: Fields[]) {
     const value = { hosts: table.answer(hostTrafficQuery.parse(input)), isPartial: false };
     return Promise.resolve({ answers: [{ ...proxy, value }], missing });
   };
-  const compiling = compilerOptionsOf(readOperatorSettings(['--files=.', '--nginx-class=nginx'], {}));
+  const compiling = compilerOptionsOf(readOperatorSettings(['--files=.', '--nginx-class=nginx', '--acme'], {}));
   const compiler = createCompiler(compiling);
   const log = logTo((_, { err }) => expect.unreachable(String(err)));
   const history = new ChangeHistory({ compiler, kinds: compiling.kinds, askFleet, clock, log, onBad: () => {} });
+  const update = (changes: CompileChange[]) => {
+    history.compiling(changes);
+    const delta = compiler.update(changes);
+    history.published(delta);
+    return delta;
+  };
   let keys: string[] = [];
   const apply = (...objects: Fields[]): void => {
     const all = objectsFromYaml(manifest(...objects, ...services));
@@ -55,8 +63,7 @@ function gateway(...initial: Fields[]) {
       ...gone.map((key) => ({ type: 'delete', key }) as const),
     ];
     keys = all.map(keyOf);
-    history.compiling(changes);
-    history.published(compiler.update(changes));
+    update(changes);
   };
   apply(...initial);
   history.start();
@@ -67,6 +74,7 @@ function gateway(...initial: Fields[]) {
     proxy,
     missing,
     apply,
+    update,
     latest,
     text: (change = latest()) => verdictText(change, clock.now()),
     /** Sends `rate` requests a second to shop.example. `fails` gets the number of a request within its second. */
@@ -337,6 +345,21 @@ describe('a change', () => {
     const { apply, history } = gateway(site());
     apply(site(undefined, { annotations: { 'example.com/build': '7' } }));
     expect(history.list()).toEqual([]);
+  });
+
+  it('is still watched after ACME has issued the certificate that it asked for', async () => {
+    const manager = object('AutoCertManager', 'ca', { email: 'admin@shop.example' });
+    const rules = [{ host: 'shop.example', paths: [route('/', 'app')] }];
+    const { apply, update, run, history } = gateway(manager, app);
+    apply(manager, app, server('web', 10_443, [], { https: true, autoCert: true, rules }));
+    await run(6);
+    const { certificate, key } = testAuthority('ca').server('shop.example');
+    const name = `acme-${digest(['AutoCertManager/default/ca', 'shop.example', ''])}`;
+    const spec = { type: 'kubernetes.io/tls', stringData: { 'tls.crt': certificate, 'tls.key': key } };
+    const secret = { kind: 'Secret', namespace: '', name, ...noMetadata, spec };
+    const { upserts } = update([{ type: 'upsert', object: secret }]);
+    expect(upserts.map(({ unit }) => unit.kind)).toEqual(['certificate']);
+    expect(history.list().map(({ namespace, active }) => [namespace, active.size])).toEqual([['default', 1]]);
   });
 
   it('has the edits of five seconds, and only those of its namespace', async () => {
