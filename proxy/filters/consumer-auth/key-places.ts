@@ -1,6 +1,6 @@
 // The places of a request that can hold an API key.
 
-import { dropContradictingSpellings } from '#proxy/protocols/exchange/copies.ts';
+import { deleteRequestHeader } from '#proxy/protocols/exchange/copies.ts';
 import { decodeEscapes } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { headerBytes, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import type { PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
@@ -34,10 +34,7 @@ function inHeader(name: string, scheme: string | undefined): KeyPlace {
       const value = headers.values[at] ?? '';
       return prefix === null ? value : value.replace(prefix, '');
     },
-    remove({ headers }) {
-      headers.delete(lower);
-      dropContradictingSpellings(headers, lower);
-    },
+    remove: ({ headers }) => deleteRequestHeader(headers, lower),
   };
 }
 

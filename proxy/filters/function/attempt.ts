@@ -1,6 +1,7 @@
 // One request to one instance. It holds its permit until the response has ended, and classifies the outcome.
 
 import { coldStartHeader, failureHeader, revisionHeader } from '#proxy/common/contract/units/function-unit.ts';
+import { setRequestHeader } from '#proxy/protocols/exchange/copies.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -126,7 +127,7 @@ export class Attempt implements UpstreamCallbacks {
 /** Knative's queue-proxy turns `K-Original-Host` back into the `Host` that the container sees. */
 function forKnative(request: UpstreamRequest, { host, headers: added }: KnativeAddress): UpstreamRequest {
   const headers = request.headers.clone();
-  for (const [name, value] of added) headers.set(name, value);
-  headers.set('K-Original-Host', request.authority);
+  for (const [name, value] of added) setRequestHeader(headers, name, value);
+  setRequestHeader(headers, 'K-Original-Host', request.authority);
   return { ...request, authority: host, headers };
 }

@@ -159,6 +159,12 @@ describe('what a module reads', () => {
 });
 
 describe('what a module changes', () => {
+  it('in the request cannot be contradicted by another spelling of the header', async () => {
+    const bench = await benchOf(call('host_req_set_header', 'X-User', 'ada'), call('host_req_del_header', 'X-Role'));
+    const headers = HeaderList.of(['X_User', 'other'], ['X.Role', 'admin'], ['X_Own', 'kept']);
+    expect(linesOf(bench.send('/', { headers }).ctx.request?.headers)).toEqual(['X_Own: kept', 'X-User: ada']);
+  });
+
   it('in the request is escaped', async () => {
     const bench = await benchOf(
       call('host_req_set_method', 'PATCH'),

@@ -85,7 +85,7 @@ function requestFunctions(host: Host) {
     host_req_set_header: (name: number, value: number) => http.putHeader(request(), field(name), field(value), true),
     host_req_add_header: (name: number, value: number) => http.putHeader(request(), field(name), field(value), false),
     host_req_set_all_header: (block: number) => http.replaceHeaders(request(), field(block)),
-    host_req_del_header: (name: number) => request().headers.delete(take(name).toLowerCase()),
+    host_req_del_header: (name: number) => http.deleteHeader(request(), take(name)),
     host_req_get_cookie(name: number) {
       const start = `${take(name)}=`;
       return give(http.cookiesOf(request()).find((cookie) => cookie.startsWith(start)) ?? '');
@@ -114,7 +114,7 @@ function responseFunctions(host: Host) {
     host_resp_set_header: (name: number, value: number) => http.putHeader(response(), field(name), field(value), true),
     host_resp_add_header: (name: number, value: number) => http.putHeader(response(), field(name), field(value), false),
     host_resp_set_all_header: (block: number) => http.replaceHeaders(response(), field(block)),
-    host_resp_del_header: (name: number) => response().headers.delete(take(name).toLowerCase()),
+    host_resp_del_header: (name: number) => http.deleteHeader(response(), take(name)),
     host_resp_set_cookie: (cookie: number) => http.putHeader(response(), 'Set-Cookie', field(cookie), false),
     host_resp_get_body() {
       host.needsWholeResponse = true;

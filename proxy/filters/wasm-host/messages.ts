@@ -1,6 +1,7 @@
 // Reads and changes HTTP messages for a module, with the results that Go's net/http gives in Easegress. Texts are bytes. Whatever
 // a module sets is checked or escaped, so it cannot break the framing of a message.
 
+import { deleteRequestHeader, setRequestHeader } from '#proxy/protocols/exchange/copies.ts';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { canonicalName, type HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
@@ -32,8 +33,14 @@ export function putHeader(message: Message, name: string, value: string, replace
   // The gateway frames the body itself.
   else if (sameName(name, 'content-length') || sameName(name, 'transfer-encoding')) return;
   else if (headers.length >= maxHeaders) throw new Error(`it set more than ${maxHeaders} headers`);
-  else if (replaces) headers.set(name, trimmed(value));
-  else headers.append(name, trimmed(value));
+  else if (!replaces) headers.append(name, trimmed(value));
+  else if (message.authority === undefined) headers.set(name, trimmed(value));
+  else setRequestHeader(headers, name, trimmed(value));
+}
+
+export function deleteHeader(message: Message, name: string): void {
+  if (message.authority === undefined) message.headers.delete(name.toLowerCase());
+  else deleteRequestHeader(message.headers, name.toLowerCase());
 }
 
 /** Sorted, with names such as `User-Agent` whatever the protocol, because modules look them up in a map. */

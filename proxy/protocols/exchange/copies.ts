@@ -37,6 +37,18 @@ export function dropContradictingSpellings(headers: HeaderList, lower: string, v
   }
 }
 
+/** Sets a header of a request so that no other spelling from the client contradicts the value. */
+export function setRequestHeader(headers: HeaderList, name: string, value: string): void {
+  dropContradictingSpellings(headers, name.toLowerCase(), value);
+  headers.set(name, value);
+}
+
+/** Removes a header of a request, and the other spellings that a server would read in its place. */
+export function deleteRequestHeader(headers: HeaderList, lower: string): void {
+  dropContradictingSpellings(headers, lower);
+  headers.delete(lower);
+}
+
 /** Leaves one line of the header, by default the first, and returns its value. */
 export function keepHeader(headers: HeaderList, lower: string, value = headers.get(lower)): string {
   if (value === undefined) return '';

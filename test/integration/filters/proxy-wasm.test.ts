@@ -78,3 +78,20 @@ it('gives properties in the formats of Envoy', async () => {
     expect(got.text.split('\r\n\r\n')[1]).toBe(text);
   }
 });
+
+it("removes a client's other spellings of the headers that a module replaces or removes", async () => {
+  const port = await reservePort();
+  // Responds with all headers of the request.
+  const run = [
+    drop(call('env.proxy_replace_header_map_value', 0, span('x-user'), span('ada'))),
+    drop(call('env.proxy_remove_header_map_value', 0, span('x-role'))),
+    drop(call('env.proxy_get_header_map_pairs', 0, 8, 12)),
+    call('env.proxy_send_local_response', 200, span(''), load(8), load(12), span(''), -1),
+    returns(1),
+  ];
+  const objects = manifest(server('web', port, [route('/', 'app')]), plugin('proxy_on_request_headers', run));
+  await using _ = await startWorld({ manifests: { 'all.yaml': objects } });
+  const headers = { X_User: 'other', X_Role: 'admin', X_Own: 'kept' };
+  const pairs = await (await fetch(`http://127.0.0.1:${port}/`, { headers })).text();
+  expect(pairs.match(/x.(?:user|role|own)\0\w+/g)).toEqual(['x_own\0kept', 'x-user\0ada']);
+});

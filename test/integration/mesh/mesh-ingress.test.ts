@@ -105,10 +105,13 @@ it('shows the gateway as a caller in the console', async () => {
   expect((await client.get('/api/calls')).rows).toMatchObject([{ from: 'gateway', to: 'default/stock' }]);
 });
 
-it('does not let a client of the gateway choose whom the application calls', async () => {
-  expect((await call(serverPort, { 'x-mesh-rpc-service': 'payments' })).instance).toBe('stock');
-  expect(original.seen.at(-1)?.headers).not.toHaveProperty('x-mesh-rpc-service');
-});
+it.each(['x-mesh-rpc-service', 'x_mesh_rpc_service'])(
+  'does not let a client of the gateway choose with %s whom the application calls',
+  async (name) => {
+    expect((await call(serverPort, { [name]: 'payments' })).instance).toBe('stock');
+    expect(original.seen.at(-1)?.headers).not.toHaveProperty(name);
+  },
+);
 
 it('never sends requests for a shadow copy to the original', async () => {
   await shadow.stop();

@@ -8,6 +8,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { instanceTopic, sidecarListener, type SidecarSide } from '#proxy/common/contract/sidecar.ts';
 import { openIdentity } from '#proxy/features/mesh/identity/open-identity.ts';
+import { deleteRequestHeader } from '#proxy/protocols/exchange/copies.ts';
 import type { Body, Exchange, ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { sidecarHttp2Limits } from '#proxy/protocols/http2/limits.ts';
@@ -251,7 +252,7 @@ function byServiceHeader(next: ExchangeHandler): ExchangeHandler {
  */
 function forApplication(next: ExchangeHandler): ExchangeHandler {
   return (exchange) => {
-    exchange.head.headers.delete(serviceHeader);
+    deleteRequestHeader(exchange.head.headers, serviceHeader);
     exchange.head.isForApplication = true;
     next(exchange);
   };

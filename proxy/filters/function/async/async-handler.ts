@@ -1,6 +1,7 @@
 // Recognises requests that start or cancel an asynchronous call, and responds to them.
 
 import { randomUUID } from 'node:crypto';
+import { setRequestHeader } from '#proxy/protocols/exchange/copies.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import type { HandleResult, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
@@ -101,7 +102,7 @@ function headOf({ method, target, authority, scheme, headers: all }: PipelineReq
     .replace(/^[\s,]+/, '');
   for (const name of ['x-callback-url', 'prefer', 'expect', 'grpc-timeout']) headers.delete(name);
   if (preferences !== '') headers.append('Prefer', preferences);
-  headers.set('X-Call-Id', id);
+  setRequestHeader(headers, 'X-Call-Id', id);
   return { method, target, authority, scheme, headers };
 }
 

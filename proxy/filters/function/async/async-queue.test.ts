@@ -34,6 +34,13 @@ async function setUp(async: BenchSpec['async'] = {}, threads = 1, policy = allow
 
 const idOf = (ctx: Context): string => ctx.answer?.headers.get('x-call-id') ?? '';
 
+it('removes other spellings of the headers that describe the call', async () => {
+  const { bench, call } = await setUp();
+  call({ X_Call_Id: 'other', X_Retry: '9', X_Retry_Max: '9', X_Own: 'kept' });
+  await bench.wait(0);
+  expect(bench.calls[0]?.headers.names.filter((name) => name.includes('_'))).toEqual(['X_Own']);
+});
+
 it('responds with 202, retries with growing delays, and posts the result to the callback and onSuccess', async () => {
   const { bench, url, call, results, received } = await setUp();
   const ctx = call({ 'X-Callback-Url': `${url}/hooks/1?key=a`, Prefer: 'Respond-Async, return=minimal' });

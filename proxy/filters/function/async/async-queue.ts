@@ -6,6 +6,7 @@
 
 import { backOff } from '#proxy/common/primitives/back-off.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
+import { setRequestHeader } from '#proxy/protocols/exchange/copies.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -165,8 +166,8 @@ export class AsyncQueue implements WaitingRequests {
   private start(call: AsyncCall): void {
     const { gate, head } = call;
     const began = gate.scope.now();
-    head.headers.set('X-Retry', String(call.attempts));
-    head.headers.set('X-Retry-Max', String(gate.spec.async.maxAttempts));
+    setRequestHeader(head.headers, 'X-Retry', String(call.attempts));
+    setRequestHeader(head.headers, 'X-Retry-Max', String(gate.spec.async.maxAttempts));
     call.startedAt = Date.now();
     const run = new AsyncRun(gate, call, (result) => {
       if (call.run !== run) return;

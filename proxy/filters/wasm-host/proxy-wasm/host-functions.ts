@@ -11,7 +11,7 @@ import { encodeMessage, isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { DataTable, changes } from '#proxy/toolkit/shared-data/table.ts';
 import type { HostFunction } from '#proxy/toolkit/wasm/toolchain-imports.ts';
-import { maxHeaderBytesPerRun, setStatus } from '../messages.ts';
+import { deleteHeader, maxHeaderBytesPerRun, setStatus } from '../messages.ts';
 import { type PluginImport, rootId, status } from './abi.ts';
 import { type HeaderMap, pairsOf, putValue, replacePairs, valueOf } from './header-maps.ts';
 import type { InstanceHost, StreamHost } from './host.ts';
@@ -97,7 +97,7 @@ function headerFunctions(instance: InstanceHost) {
     proxy_add_header_map_value: put(false),
     proxy_replace_header_map_value: put(true),
     proxy_remove_header_map_value: (type: number, name: number, size: number) =>
-      edit(type, 0, ({ headers }) => headers.delete(instance.memory.text(name, size).toLowerCase())),
+      edit(type, 0, (map) => deleteHeader(map, instance.memory.text(name, size))),
   } satisfies Functions;
 }
 
