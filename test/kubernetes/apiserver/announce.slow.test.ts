@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
+import { eventsIn } from '#test/support/kubernetes/written-status.ts';
 import { startEtcd } from '#test/support/servers/registries/etcd-server.ts';
 
 const announce = 'easegress.megaease.com/announce';
@@ -51,11 +52,9 @@ it('announces a Service through an outage of the operator, and reports why it re
 
   const { uid } = (await service('payments')).metadata;
   await announced('False', 'NotAllowed');
-  const events = (): Promise<unknown> =>
-    namespace.client.request({ path: `/api/v1/namespaces/${namespace.name}/events` });
   await expect
-    .poll(events)
-    .toMatchObject({ items: [{ reason: 'NotAllowed', involvedObject: { name: 'payments', uid } }] });
+    .poll(() => eventsIn(namespace))
+    .toMatchObject([{ reason: 'NotAllowed', regarding: { name: 'payments', uid } }]);
   expect(await etcd.list('payments')).toEqual([]);
 
   await namespace.remove('ServiceRegistry', 'legacy');

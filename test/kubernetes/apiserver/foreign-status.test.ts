@@ -11,6 +11,7 @@ import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import {
   conditionOf,
   conditionsOf,
+  eventsIn,
   operatorWrites,
   programmed,
   queueOf,
@@ -131,13 +132,8 @@ describe('an Event about a proxy that hangs repeatedly', () => {
         }),
       });
     };
-    const path = `/apis/events.k8s.io/v1/namespaces/${namespace.name}/events`;
-    const reported = async () => {
-      const { items } = (await namespace.client.request({ path })) as {
-        items: readonly { regarding: { name: string }; series?: { count: number } }[];
-      };
-      return items.map(({ regarding, series }) => `${regarding.name} ${series?.count ?? 1}`).toSorted();
-    };
+    const reported = async () =>
+      (await eventsIn(namespace)).map(({ regarding, series }) => `${regarding.name} ${series?.count ?? 1}`).toSorted();
     const becomes = (...wanted: string[]) =>
       until(`it is ${wanted.join()}`, async () => (await reported()).join() === wanted.join());
     hang('proxy-1 a');

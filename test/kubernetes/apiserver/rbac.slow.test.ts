@@ -14,7 +14,7 @@ import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
-import { addressesOf, programmed } from '#test/support/kubernetes/written-status.ts';
+import { addressesOf, eventsIn, programmed } from '#test/support/kubernetes/written-status.ts';
 
 let server: OwnApiServer;
 
@@ -121,11 +121,7 @@ describe.each(['all namespaces', 'one namespace'] as const)('an operator of %s',
     await fleet.startProxy(1);
     await until('the server is programmed', async () => (await programmed(watched, 'HTTPServer', 'web')) === 'True, 1');
     await until('the Ingress has its address', async () => (await addressesOf(watched, 'shop')) === '203.0.113.7');
-    await until('its annotation was told', async () => {
-      const path = `/apis/events.k8s.io/v1/namespaces/${watched.name}/events`;
-      const { items } = (await watched.client.request({ path })) as { items: readonly unknown[] };
-      return items.length > 0;
-    });
+    await until('its annotation was told', async () => (await eventsIn(watched)).length > 0);
     expect(refusals(await world.log())).toEqual([]);
   });
 });

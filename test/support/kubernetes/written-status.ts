@@ -66,12 +66,16 @@ export async function operatorWrites(namespace: TestNamespace): Promise<readonly
 export interface WrittenEvent {
   readonly reason: string;
   readonly note: string;
-  readonly regarding: { readonly kind: string; readonly name: string };
+  readonly regarding: { readonly kind: string; readonly name: string; readonly uid: string };
+  readonly reportingController: string;
+  readonly series?: { readonly count: number };
 }
 
+/** The operator's Events. The API server also writes some, if its periodic check of cluster IPs meets a new Service. */
 export async function eventsIn(namespace: TestNamespace): Promise<readonly WrittenEvent[]> {
   const path = `/apis/events.k8s.io/v1/namespaces/${namespace.name}/events`;
-  return ((await namespace.client.request({ path })) as { items: readonly WrittenEvent[] }).items;
+  const { items } = (await namespace.client.request({ path })) as { items: readonly WrittenEvent[] };
+  return items.filter(({ reportingController }) => reportingController === 'easegress.megaease.com/operator');
 }
 
 /** Writes an object's status as another field manager. */
