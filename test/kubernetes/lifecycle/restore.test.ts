@@ -38,8 +38,20 @@ async function prepare(): Promise<void> {
   await kubectl('wait crd --all --for=condition=Established');
 }
 
-const install = (): Promise<string> =>
-  command('helm', ['install', 'easegress', chartFolder, '-n', namespace, '--wait', '-f', '-'], JSON.stringify(values));
+async function install(): Promise<void> {
+  const args = ['install', 'easegress', chartFolder, '-n', namespace, '--wait', '-f', '-'];
+  try {
+    await command('helm', args, JSON.stringify(values));
+  } catch (cause) {
+    // Helm only reports that its time is up, without naming the object that is not ready.
+    const reports = await Promise.all(
+      ['get pods,services,pvc,events -o wide', 'logs -l app.kubernetes.io/instance=easegress --prefix --tail=30'].map(
+        (line) => kubectl(`-n ${namespace} ${line}`).catch(String),
+      ),
+    );
+    throw new Error(`the release is not ready:\n${reports.join('\n')}`, { cause });
+  }
+}
 
 async function deleteAll(): Promise<void> {
   await command('helm', ['uninstall', 'easegress', '-n', namespace]);
