@@ -185,6 +185,20 @@ describe('an operator that reads files', () => {
     expect(found).toContain('CertificateExpired');
   });
 
+  it('starts although an extension asks for a status update before the other extensions have started', async () => {
+    await using control = await startControl({
+      source: await folderSource(dir, optionsOf()),
+      compiling: optionsOf(),
+      async extend({ refresh }) {
+        refresh(['HTTPServer/default/web']);
+        return [];
+      },
+      log: silent,
+      print: () => {},
+    });
+    expect(control.statuses.all.has('HTTPServer/default/web')).toBe(true);
+  });
+
   it('keeps running when it is signalled to reopen its log, and exits with 0', async () => {
     const flags = ['--files', dir, '--state-dir', join(dir, 'state'), '--listen', '127.0.0.1:0'];
     const child = spawn(

@@ -91,7 +91,12 @@ export async function startControl(options: ControlOptions): Promise<Control> {
   const store = createStore();
   const compiler = createCompiler(containingFaults(compiling, log));
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
-  const refresh = (stale: readonly string[]): void => reporter.update({ stale });
+  // An extension can ask for a refresh while later extensions are still starting, before the reporter exists. That
+  // request is dropped, because the initial compile computes the status of every object.
+  let isReporting = false;
+  const refresh = (stale: readonly string[]): void => {
+    if (isReporting) reporter.update({ stale });
+  };
   const extended = run.use(new AsyncDisposableStack());
   const added = await options.extend({ store, sessions, compiler, compiling, refresh, log, run: extended });
   const statuses = createStatusTable({
@@ -113,6 +118,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
       whole: () => writing?.leads() ?? true,
     }),
   );
+  isReporting = true;
   // Registered a second time, so that the extensions are disposed of before the reporter that they call.
   run.use(extended);
   const questions = new FleetQuestions(sessions, systemClock);
