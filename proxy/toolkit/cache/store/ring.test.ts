@@ -61,7 +61,8 @@ it('is readable while another thread holds the lock, and writable once that is r
   const manager = new CacheManager(size);
   const ring = new Ring(manager.memory);
   put(ring, 'a', 'kept');
-  manager.memory.control[controlWord.lock] = 2;
+  // No real thread has this number. A worker of an earlier test file has ended, so a lock in its name would count as free.
+  manager.memory.control[controlWord.lock] = 2 ** 30;
   expect([use(ring, 'a'), put(ring, 'b', '')]).toEqual(['kept', false]);
   manager.memory.control[controlWord.lock] = 0;
   expect(put(ring, 'b', '')).toBe(true);
