@@ -10,7 +10,7 @@ export interface CrdBundle {
   readonly digest?: string;
 }
 
-export const crdBundle: CrdBundle = { version: '0.11.0', digest: 'e3884af54755f7c3' };
+export const crdBundle: CrdBundle = { version: '0.12.0' };
 
 /** Throws if the CRDs, given as YAML, have changed since their version was released. Wording does not count. */
 export function checkBundle(crds: readonly string[], bundle: CrdBundle = crdBundle): void {
