@@ -14,6 +14,7 @@ import { createLogger, linePrinter } from '#proxy/common/process/logger.ts';
 import { lineOutlet } from '#proxy/common/process/output.ts';
 import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
 import type { LoadRouter } from '#operator/admin/explain/request.ts';
 import type { StartContext, Extension } from '#operator/extension.ts';
 import { RunningExtensions } from '#operator/startup/combine.ts';
@@ -69,6 +70,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const processLog = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   const api = await prepareAdminApi(settings.apiAddr, processLog);
   const { log } = api;
+  run.use(logBugsTo(log));
   const print = options.print ?? linePrinter(settings.logFormat, log, lineOutlet(1));
   const { metrics, observer } = await openTelemetry({ env: process.env, metrics: createMetrics(log), log, run });
   run.use(watchClockJumps({ metrics, log }));

@@ -37,7 +37,7 @@ export type { CompileChange };
 
 export interface Compiler {
   update(changes: readonly CompileChange[]): CompileDelta;
-  /** Reads changes ahead of the next update, which returns their results. */
+  /** Reads changes ahead of the first update, which must get them again and returns their results. */
   prepare(changes: readonly CompileChange[]): void;
   /** Runs up to `steps` steps of the next update. Returns false if none are left. */
   advance(steps: number): boolean;
@@ -126,6 +126,7 @@ export function createCompiler(options: CompilerOptions): Compiler {
   const take = (change: CompileChange): void => {
     const key = changedKey(change);
     try {
+      if (change.type === 'upsert' && change.object.faulty) throw new Error('the source could not read the object');
       setInputs(change, key);
     } catch (error) {
       throw error instanceof StepError ? error : new StepError(`read ${key}`, error);
@@ -137,21 +138,30 @@ export function createCompiler(options: CompilerOptions): Compiler {
   };
   const isLive = (kind: string): boolean =>
     kind === hostRecordKind || inputs.has(kind) || kinds.get(kind)?.live === true;
-  /** Null until the initial compile has finished, and always without `onFault`. */
-  let held: HeldChanges | null = null;
+  /** Null without `onFault`, so that exceptions reach the caller. */
+  const held =
+    onFault === undefined
+      ? null
+      : new HeldChanges({ take, current, run: () => graph.advance(Infinity) }, kinds, onFault);
+  /** The next update repeats the work that has thrown, and then finds the object that is at fault. */
+  const ahead = (work: () => boolean | void): boolean => {
+    try {
+      return work() === true;
+    } catch (error) {
+      if (held === null) throw error;
+      return false;
+    }
+  };
 
   return {
     prepare(changes) {
-      for (const change of changes) take(change);
+      for (const change of changes) ahead(() => take(change));
     },
-    advance: (steps) => graph.advance(steps),
+    advance: (steps) => ahead(() => graph.advance(steps)),
     update(changes) {
       if (held === null) {
         for (const change of changes) take(change);
-        const delta = outputs.take(graph.settle());
-        if (onFault !== undefined)
-          held = new HeldChanges({ take, current, run: () => graph.advance(Infinity) }, onFault);
-        return delta;
+        return outputs.take(graph.settle());
       }
       // Live changes are frequent and must stay cheap, so they do not retry the changes that are held back.
       held.apply(

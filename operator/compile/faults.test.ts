@@ -10,7 +10,7 @@ import {
   ourClass,
 } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
-import { manifest, object } from '#test/support/fixtures/manifests.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { fc } from '#test/support/property.ts';
 import { framesOf } from '#proxy/common/process/stacks.ts';
@@ -94,7 +94,8 @@ describe('an exception outside a pipeline', () => {
       update(upserts(service('app', 1)));
       for (const batch of all) {
         const changes = batch.flatMap(({ name, path, bad }): CompileChange[] => {
-          const isBad = bad && name === 'web' && path !== null;
+          // Without a previous version, the object would be closed instead.
+          const isBad = bad && name === 'web' && path !== null && accepted.get(name)?.length === 1;
           const version = path === null ? [] : [web(name, isBad ? broken : {}, path)];
           if (name === 'web') isHeld = isBad;
           if (!isBad) accepted.set(name, version);
@@ -121,9 +122,114 @@ describe('an exception outside a pipeline', () => {
     expect(reasons(about)).toEqual(refused);
     expect(compiler.units()).toEqual(unitsOf(before));
   });
+});
 
-  it.each(['parse', 'ingress'])('in %s stops the initial compile, and names the object', (place) => {
-    expect(() => faulty(place, key).update(upserts([web('web', broken)]))).toThrow(key);
+describe('an exception for an object without a previous version', () => {
+  const marked = (one: Record<string, unknown>) => ({
+    ...one,
+    metadata: { ...(one['metadata'] as object), ...broken },
+  });
+  const pathsOf = (compiler: Compiler, key: string) =>
+    [...compiler.units().values()].flatMap(({ unit }) =>
+      unit.kind === 'rule' && unit.origins.some((origin) => keyOf(origin) === key) ? unit.content.paths : [],
+    );
+  /** An invalid rule of an HTTPRoute has a pipeline that only responds with 500. */
+  const isForwarded = (compiler: Compiler, key: string) =>
+    pathsOf(compiler, key).map(({ pipeline }) =>
+      JSON.stringify(compiler.units().get(pipeline ?? '') ?? '').includes('"Proxy"'),
+    );
+
+  /** A compiler that throws while it reads an object whose spec contains `trigger`, or in every `step` of the key. */
+  function planted({ trigger = 'no trigger', step = 'no step' }) {
+    const options = optionsOf();
+    const faults: string[] = [];
+    const restrict: CompileHooks['restrict'] = (parsed) => (JSON.stringify(parsed).includes(trigger) ? bug() : parsed);
+    const compiler = createCompiler({
+      ...options,
+      hooks: [...options.hooks, { restrict }],
+      trace: (each) => (each === step ? bug() : undefined),
+      onFault: (_, key) => void faults.push(key),
+    });
+    return { compiler, faults };
+  }
+
+  const proxying = pipeline('api', [
+    { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: 'http://10.0.0.1' }] }] },
+  ]);
+  const securityPolicy = {
+    apiVersion: 'gateway.envoyproxy.io/v1alpha1',
+    kind: 'SecurityPolicy.gateway.envoyproxy.io',
+    metadata: { name: 'odd' },
+    spec: { targetRefs: [{ kind: 'HTTPRoute', name: 'route' }], jwt: {} },
+  };
+  const oddServer = server('odd', 8081, [route('/trigger', 'api')]);
+  const oddPath = { matches: [{ path: { value: '/trigger' } }] };
+
+  describe.each(['at startup', 'in slices', 'later'])('%s', (when) => {
+    it.each<[string, Objects, string, string]>([
+      ['HTTPServer/default/odd', [proxying, oddServer], '/trigger', 'HTTPServer/default/odd'],
+      [
+        'Ingress/default/odd',
+        [ingress('odd', { rules: [hostRule('odd', { '/a': 'trigger' })] })],
+        'trigger',
+        'Ingress/default/odd',
+      ],
+      ['Ingress/default/odd', [web('odd', {}, '/trigger')], '/trigger', 'Ingress/default/odd'],
+      [
+        'HTTPRoute/default/odd',
+        [edgeRoute('odd', { timeouts: { request: '77s' } })],
+        'timeouts":{',
+        'HTTPRoute/default/odd',
+      ],
+      ['HTTPRoute/default/odd', [edgeRoute('odd', oddPath)], '/trigger', 'HTTPRoute/default/odd'],
+      ['GlobalFilter/default/odd', [globalFilter('odd', [edge])], 'Validator', 'HTTPRoute/default/route'],
+      [
+        'SecurityPolicy.gateway.envoyproxy.io/default/odd',
+        [securityPolicy],
+        '"purposes":["login"]',
+        'HTTPRoute/default/route',
+      ],
+    ])('closes the routes that need %s, and serves the others (%#)', (culprit, objects, trigger, closedRoute) => {
+      const { compiler, faults } = planted({ trigger });
+      const all = upserts([...objects, ...base]);
+      if (when === 'later') compiler.update(upserts(base));
+      if (when === 'in slices') {
+        compiler.prepare(all);
+        while (compiler.advance(20));
+      }
+      const { diagnostics } = compiler.update(all);
+      expect(faults).toEqual([culprit]);
+      expect(diagnostics.get(culprit)?.map(({ code }) => code)).toEqual(['InternalError']);
+      expect(new Set(isForwarded(compiler, closedRoute))).toEqual(new Set([false]));
+      expect(isForwarded(compiler, 'Ingress/default/web')).toEqual([true]);
+
+      compiler.update([{ type: 'delete', key: culprit }]);
+      expect(compiler.units()).toEqual(unitsOf([...objects.slice(0, -1), ...base]));
+      expect(isForwarded(compiler, 'HTTPRoute/default/route')).toEqual([true, true]);
+      expect(compiler.diagnostics().has(culprit)).toBe(false);
+    });
+  });
+
+  it('closes no host that belongs to another namespace', () => {
+    const { compiler } = planted({ trigger: '/trigger' });
+    const older = web('web', { creationTimestamp: '2020-01-01T00:00:00Z' });
+    const intruder = web('web', { namespace: 'other', creationTimestamp: '2021-01-01T00:00:00Z' }, '/trigger');
+    compiler.update(upserts([...service('app', 1), intruder, older]));
+    expect(isForwarded(compiler, 'Ingress/default/web')).toEqual([true]);
+    expect(pathsOf(compiler, 'Ingress/other/web')).toEqual([]);
+  });
+
+  it('leaves out a route whose closed form throws too', () => {
+    const { compiler, faults } = planted({ step: 'ingress Ingress/default/odd' });
+    compiler.update(upserts([web('odd'), ...base]));
+    expect([faults, compiler.units()]).toEqual([['Ingress/default/odd'], unitsOf(base)]);
+  });
+
+  it('stops the initial compile rather than leave out a protection', () => {
+    const { update } = faulty('parse', 'GlobalFilter/default/guard');
+    expect(() => update(upserts([...base, marked(globalFilter('guard', [edge]))]))).toThrow(
+      'GlobalFilter/default/guard',
+    );
   });
 });
 

@@ -4,13 +4,17 @@
 // - A pipeline whose compile throws is refused like an invalid one, so its routes respond with 503 (pipelines.ts).
 // - Any other exception holds back the change that causes it. Compile undoes the change, as if admission had refused it.
 //   The units therefore always come from a complete compile of real objects, and no unit lacks a part.
-//
-// The initial compile has no state to return to, and without the object its requests could reach a less restrictive
-// route. So the initial compile throws, and the proxies keep the configuration that they have.
+// - An object without a previous version, as at startup, is replaced by its kind's `closed` form. Without that form, its
+//   requests could reach a less restrictive route. The form is an ordinary invalid object, so it closes no host that the
+//   namespace may not hold.
+// - If the closed form throws too, the object is left out. Only for a kind that protects other objects does the initial
+//   compile then throw, and the proxies keep the configuration that they have.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { compareText } from '#proxy/common/primitives/text/wording.ts';
+import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { Hook } from './engine/graph.ts';
 import type { CompileDelta } from './result.ts';
@@ -46,6 +50,10 @@ export function isHeldBack(diagnostics: readonly Diagnostic[]): boolean {
 
 type Findings = ReadonlyMap<string, readonly Diagnostic[]>;
 
+interface Failure {
+  readonly error: unknown;
+}
+
 interface CompileSteps {
   /** Sets the inputs of the graph. */
   take(change: CompileChange): void;
@@ -57,14 +65,19 @@ interface CompileSteps {
 
 export class HeldChanges {
   private readonly steps: CompileSteps;
+  private readonly kinds: Kinds;
   private readonly onFault: FaultHandler;
   /** By object key. */
   private readonly held = new Map<string, CompileChange>();
+  /** The keys of the held objects that are compiled in their closed form. */
+  private readonly closed = new Set<string>();
   /** The keys that were held back after the previous update. */
   private reported: readonly string[] = [];
+  private isInitial = true;
 
-  constructor(steps: CompileSteps, onFault: FaultHandler) {
+  constructor(steps: CompileSteps, kinds: Kinds, onFault: FaultHandler) {
     this.steps = steps;
+    this.kinds = kinds;
     this.onFault = onFault;
   }
 
@@ -74,18 +87,53 @@ export class HeldChanges {
    */
   apply(changes: readonly CompileChange[], retry: boolean): void {
     if (this.held.size > 0) for (const change of changes) this.held.delete(changedKey(change));
-    const earlier = retry ? [...this.held] : [];
-    if (this.attempt(changes) !== null) {
-      for (const change of changes) {
-        const failure = this.attempt([change]);
-        if (failure === null) continue;
-        this.held.set(changedKey(change), change);
-        this.onFault(failure.error, changedKey(change));
-        // A later change of the same batch may remove the cause.
-        if (change !== changes.at(-1)) earlier.push([changedKey(change), change]);
-      }
+    const earlier = retry ? [...this.held.values()] : [];
+    const failure = this.attempt(changes);
+    if (failure !== null) {
+      const ordered = changes.toSorted((a, b) => this.rankOf(a) - this.rankOf(b) || compareText(ageOf(a), ageOf(b)));
+      // A later change of the same batch may remove the cause.
+      earlier.push(...this.bisect(ordered, failure).filter((change) => change !== ordered.at(-1)));
     }
-    for (const [key, change] of earlier) if (this.attempt([change]) === null) this.held.delete(key);
+    this.isInitial = false;
+    for (const change of earlier) if (this.attempt([change]) === null) this.held.delete(changedKey(change));
+    for (const key of this.closed) if (!this.held.has(key)) this.closed.delete(key);
+  }
+
+  /** Applies as many as possible of changes that throw together, and returns the changes that it holds back. */
+  private bisect(changes: readonly CompileChange[], failure: Failure): CompileChange[] {
+    const [only] = changes;
+    if (only === undefined) throw failure.error;
+    if (changes.length === 1) {
+      this.holdBack(only, failure);
+      return [only];
+    }
+    const middle = changes.length >> 1;
+    return [changes.slice(0, middle), changes.slice(middle)].flatMap((half) => {
+      const ofHalf = this.attempt(half);
+      return ofHalf === null ? [] : this.bisect(half, ofHalf);
+    });
+  }
+
+  private holdBack(change: CompileChange, { error }: Failure): void {
+    const key = changedKey(change);
+    this.held.set(key, change);
+    this.onFault(error, key);
+    if (change.type === 'delete' || (this.steps.current(key).type === 'upsert' && !this.closed.has(key))) return;
+    const { faulty: _faulty, refusedEdit: _refusedEdit, ...object } = change.object;
+    const kind = this.kinds.get(object.kind);
+    for (const form of kind?.closed?.(object) ?? []) {
+      if (this.attempt([{ type: 'upsert', object: { ...object, annotations: {}, ...form } }]) !== null) continue;
+      this.closed.add(key);
+      return;
+    }
+    if (this.isInitial && kind?.protectsOthers) throw error;
+  }
+
+  /** Of several objects that only throw together, the last one is held back. That should be a route, and a new one. */
+  private rankOf(change: CompileChange): number {
+    const kind = change.type === 'upsert' ? this.kinds.get(change.object.kind) : undefined;
+    if (kind?.protectsOthers) return 0;
+    return kind?.closed === undefined ? 1 : 2;
   }
 
   /** Adds the findings about held changes to the result of an update. `compiled`: all findings of the steps. */
@@ -114,19 +162,22 @@ export class HeldChanges {
     const found = compiled.get(key) ?? [];
     if (!this.held.has(key)) return found;
     const [kind = '', namespace = '', name = ''] = key.split('/');
+    // The findings of the closed form are about a spec that the user has not written.
+    if (this.closed.has(key))
+      return [faultFinding({ kind, namespace, name }, '', 'the requests that need this object are refused')];
     const effect =
       'the last change of this object is not in effect, and its previous version is served if there is one';
     return [faultFinding({ kind, namespace, name }, '', effect), ...found];
   }
 
   /** Applies all of the changes and returns null, or applies none of them. */
-  private attempt(changes: readonly CompileChange[]): { readonly error: unknown } | null {
-    const undo: CompileChange[] = [];
+  private attempt(changes: readonly CompileChange[]): Failure | null {
+    // Compiler.prepare() may have read an object of the initial compile already, but there is no earlier version.
+    const undo = changes
+      .map(changedKey)
+      .map((key): CompileChange => (this.isInitial ? { type: 'delete', key } : this.steps.current(key)));
     try {
-      for (const change of changes) {
-        undo.push(this.steps.current(changedKey(change)));
-        this.steps.take(change);
-      }
+      for (const change of changes) this.steps.take(change);
       this.steps.run();
       return null;
     } catch (error) {
@@ -136,4 +187,8 @@ export class HeldChanges {
       return { error };
     }
   }
+}
+
+function ageOf(change: CompileChange): string {
+  return change.type === 'upsert' ? change.object.createdAt : '';
 }

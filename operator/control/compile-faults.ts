@@ -1,22 +1,14 @@
 // Logs and counts the exceptions that compile catches (operator/compile/faults.ts).
 
-import type { Log } from '#proxy/common/process/log.ts';
+import { reportBug } from '#proxy/common/process/contain.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
-import { framesOf } from '#proxy/common/process/stacks.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import { isFault } from '#operator/compile/faults.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 
 /** The options for a running gateway, whose compile must survive an exception. */
-export function containingFaults(options: CompilerOptions, log: Log): CompilerOptions {
-  return {
-    ...options,
-    onFault: (error, object) =>
-      log.error(
-        { object, err: error, stack: framesOf(error) },
-        'cannot compile an object because of an internal error',
-      ),
-  };
+export function containingFaults(options: CompilerOptions): CompilerOptions {
+  return { ...options, onFault: (error, object) => reportBug({ work: 'object', object }, error) };
 }
 
 export function registerFaultMetrics(metrics: Metrics, compiler: Compiler): void {

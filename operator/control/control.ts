@@ -6,6 +6,7 @@ import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
 import { trimAfter, trimHeap } from '#proxy/common/process/trim.ts';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
 import { createCompiler, type Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
@@ -88,8 +89,9 @@ export async function startControl(options: ControlOptions): Promise<Control> {
   const { source, compiling, log, print, signal, writing, observer, onHostClaims } = options;
   const { kinds } = compiling;
   await using run = new AsyncDisposableStack();
+  run.use(logBugsTo(log));
   const store = createStore();
-  const compiler = createCompiler(containingFaults(compiling, log));
+  const compiler = createCompiler(containingFaults(compiling));
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   // An extension can ask for a refresh while later extensions are still starting, before the reporter exists. That
   // request is dropped, because the initial compile computes the status of every object.

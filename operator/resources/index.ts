@@ -1,7 +1,7 @@
 // The kinds of the core, and the table that joins them with those of the extensions.
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingsIn, pick } from '#proxy/common/primitives/mapping.ts';
 import { sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { isOtherGroup } from './api-groups.ts';
 import { backendPolicyKind } from './backend-policy.ts';
@@ -30,6 +30,14 @@ const ownKinds: readonly ResourceKind[] = [
   {
     ...httpServerKind,
     read: (object, { portMode }) => readWithPemFiles(object, (spec) => readHttpServer(spec, portMode === 'fleet')),
+    closed({ spec }) {
+      const rules = mappingsIn(spec['rules']).map((rule) => ({
+        ...pick(rule, 'host', 'hostRegexp', 'hosts'),
+        paths: [{}],
+      }));
+      // An invalid `ipFilter` refuses the whole server, which then cannot define the settings of a shared port.
+      return [{ spec: { ...pick(spec, 'className', 'port', 'address', 'https'), ipFilter: false, rules } }];
+    },
     readsFiles: pemFileUses,
     references: (object) => [...certificateReferences(object), ...configMapsIn(object.spec, object.namespace)],
     sources: (spec) => [...pemFileUses(spec), ...sourcesIn(httpServerKind.schema, spec)],
@@ -45,6 +53,8 @@ const ownKinds: readonly ResourceKind[] = [
     ...withFilters(globalFilterKind, readGlobalFilter),
     // readGlobalFilter() checks the size limits itself, because an oversized object must still close its targets.
     read: ({ spec }) => readGlobalFilter(spec, ['spec']),
+    closed: ({ spec }) => [{ spec: pick(spec, 'className', 'targetRefs') }],
+    protectsOthers: true,
     namedObjects: namedByGlobalFilter,
   },
   backendPolicyKind,

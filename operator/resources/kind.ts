@@ -79,6 +79,13 @@ export interface ResourceKind {
   readonly isOurs?: (object: Pick<RawObject, 'spec' | 'annotations'>, options: ReadOptions) => boolean;
   /** Validates an object. Default: by the schema. */
   readonly read?: (object: RawObject, options: ReadOptions) => Reading<unknown>;
+  /**
+   * Replacements for an object that triggers a bug in compile, the most precise first. Each says only where the object
+   * applies, and is invalid, so that the requests there are refused. Default: the object counts as absent.
+   */
+  readonly closed?: (object: RawObject) => readonly ClosedForm[];
+  /** The routes of other objects would be less protected without such an object, so compile never leaves one out. */
+  readonly protectsOthers?: true;
   /** The annotations that compile uses. Default: none. */
   readonly usedAnnotations?: (all: RawObject['annotations']) => RawObject['annotations'];
   /** Keys of the Secrets and ConfigMaps to fetch, besides the Secrets in `sources`. */
@@ -93,6 +100,8 @@ export interface ResourceKind {
   readonly shared?: SharedKind;
   readonly explain?: KindExplanation;
 }
+
+export type ClosedForm = Pick<RawObject, 'spec'> & Partial<Pick<RawObject, 'annotations'>>;
 
 export interface SharedKind {
   /** An edit that changes this value hands the object to another controller. */

@@ -38,6 +38,8 @@ export interface RawObject extends ObjectKey {
   readonly manager?: string;
   /** It has `ownerReferences`. Only set for kinds that are selected by a label. */
   readonly owned?: true;
+  /** A bug threw while the source read the object. Compile treats the object as if that had happened in compile. */
+  readonly faulty?: true;
   /** Errors of the newest version, if this previous one is served instead. */
   readonly refusedEdit?: readonly Diagnostic[];
 }

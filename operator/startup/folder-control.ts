@@ -22,6 +22,6 @@ export async function startFolderControl(
     cluster: null,
     proxy,
   });
-  const source = await folderSource(settings.files, containingFaults(compiling, output.log));
+  const source = await folderSource(settings.files, containingFaults(compiling));
   return { control: await startControl({ source, compiling, extend: extended.start, ...output }), extended };
 }

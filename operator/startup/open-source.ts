@@ -27,7 +27,7 @@ export async function openSource(
   deps: OperatorDeps,
 ): Promise<ObjectSource> {
   const { client, cluster } = deps;
-  if (client === null || cluster === null) return folderSource(settings.files, containingFaults(compiling, deps.log));
+  if (client === null || cluster === null) return folderSource(settings.files, containingFaults(compiling));
   const objects = withCompiledPolicies(cluster, 'affected objects');
   const needsCertificate = compiling.portMode === 'fleet' && compiling.fleet.selfMade;
   return needsCertificate ? withDefaultCertificate(objects, settings, { ...deps, client }) : objects;

@@ -8,7 +8,7 @@ import {
 } from '#test/support/harness/pipeline-deps.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Deferred, RequestContext } from './filter.ts';
-import { logUnexpectedErrorsTo } from './unexpected-errors.ts';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
 import type { FlowEnd } from './context.ts';
 
 const three: PipelineText['filters'] = [{ name: 'a' }, { name: 'b' }, { name: 'c' }];
@@ -202,7 +202,7 @@ describe('a filter that fails', () => {
     ],
   ])('%s: the client gets 500 and the flow ends', async (_, script) => {
     const log = { lines: [] as unknown[], error: (fields: unknown) => void log.lines.push(fields) };
-    logUnexpectedErrorsTo(log);
+    using _bugs = logBugsTo(log);
     const { ctx, ends } = startFlow({ filters: three }, { b: script });
     await new Promise(setImmediate);
     expect(ends).toEqual(['failed']);

@@ -5,6 +5,7 @@
 // A forbidden or missing kind blocks the initial sync unless first-lists.ts can do without it. One log line names it and
 // the remedy. Afterwards, a read failure never causes an object to be reported as deleted.
 
+import { contain } from '#proxy/common/process/contain.ts';
 import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { collectionPath, objectPath, otherCollectionPaths } from '#operator/kubernetes/client/collection.ts';
@@ -14,7 +15,7 @@ import {
   type ListWatchCounts,
   type ListWatchOptions,
 } from '#operator/kubernetes/watch/list-watch.ts';
-import { readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
+import { readFaulty, readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
 import { ReferencedObjects } from '#operator/kubernetes/watch/referenced-objects.ts';
 import { troubleOf, type Trouble } from '#operator/kubernetes/watch/trouble.ts';
 import { readApiObject, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
@@ -250,7 +251,12 @@ class ClusterSource implements KubernetesSource {
         onChange: (changes) => this.referableChanged(kind, changes),
       });
     }
-    const keep = (object: ApiObject): KeptObject => readKept(kind, object);
+    const keep = (object: ApiObject): KeptObject =>
+      contain(
+        { work: 'object', object: `${kind.kind}/${object.metadata.namespace ?? ''}/${object.metadata.name}` },
+        () => readKept(kind, object),
+        () => readFaulty(kind, object),
+      );
     return new ListWatch({ ...shared, keep, onChange: (changes) => this.objectsChanged(kind, changes) });
   }
 
@@ -277,13 +283,21 @@ class ClusterSource implements KubernetesSource {
     this.flush();
   }
 
-  private put({ raw, observed }: KeptObject): void {
-    const key = keyOf(raw);
+  private put({ raw: read, observed }: KeptObject): void {
+    const key = keyOf(read);
+    const owner = { work: 'object', object: key } as const;
     if (observed !== null) {
       this.observations.set(key, observed);
-      for (const listener of this.observers) listener(key);
+      for (const listener of this.observers) contain(owner, () => listener(key));
     }
-    this.referenced.refer(key, referencesOf(raw, this.options.reading));
+    const references = contain(
+      owner,
+      () => referencesOf(read, this.options.reading),
+      () => null,
+    );
+    // After a bug, compile keeps the previous version of the object, which needs its previous references.
+    const raw: RawObject = references === null ? { ...read, faulty: true } : read;
+    if (references !== null && !raw.faulty) this.referenced.refer(key, references);
     if (this.synced && !this.referenced.isSettled(key)) {
       this.held.set(key, raw);
       return;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { autoCertAnnotation, autoCertOf } from '#operator/resources/auto-cert.ts';
 import { serviceSchema } from '#operator/resources/builtin/service.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { listOf, type Mapping } from '#proxy/common/primitives/mapping.ts';
+import { listOf, type Mapping, mappingsIn, pick } from '#proxy/common/primitives/mapping.ts';
 import type { Reading } from '#operator/resources/validation/finding.ts';
 import { terminatesTls } from './compile/gateways/listener-rules.ts';
 import { whyNotOurGatewayApi } from './not-ours.ts';
@@ -17,7 +17,7 @@ import { readBackendTlsPolicy, readListenerSet, readGateway, readGatewayClass } 
 import { readGrpcRoute, readHttpRoute } from './resources/read-route.ts';
 import { gatewayReferences } from './resources/references.ts';
 import { httpRouteKind, grpcRouteKind } from './resources/routes.ts';
-import type { KindExplanation, ReadOptions, ResourceKind } from '#operator/resources/kind.ts';
+import type { ClosedForm, KindExplanation, ReadOptions, ResourceKind } from '#operator/resources/kind.ts';
 import { entries } from '#operator/resources/references.ts';
 import { streamRouteKinds } from './resources/stream-routes.ts';
 
@@ -61,6 +61,16 @@ function autoCertified(
   };
 }
 
+/** The route's own matches, and then, in case a match triggers the bug, all requests. `filters: false` is invalid. */
+function closedRoute({ spec }: RawObject): ClosedForm[] {
+  return [mappingsIn(spec['rules'] ?? [{}]), [{}]].map((rules) => ({
+    spec: {
+      ...pick(spec, 'parentRefs', 'hostnames'),
+      rules: rules.map((rule) => ({ ...pick(rule, 'matches'), filters: false })),
+    },
+  }));
+}
+
 export const gatewayKinds: readonly ResourceKind[] = [
   {
     ...gatewayClassKind,
@@ -76,10 +86,22 @@ export const gatewayKinds: readonly ResourceKind[] = [
     ...autoCertified(readGateway),
   },
   { ...listenerSetKind, ...shared, explain, ...autoCertified(readListenerSet) },
-  { ...httpRouteKind, ...shared, explain: { ...ofRoutes, isOfOtherRoute }, read: ({ spec }) => readHttpRoute(spec) },
-  { ...grpcRouteKind, ...shared, explain: ofRoutes, read: ({ spec }) => readGrpcRoute(spec) },
+  {
+    ...httpRouteKind,
+    ...shared,
+    closed: closedRoute,
+    explain: { ...ofRoutes, isOfOtherRoute },
+    read: ({ spec }) => readHttpRoute(spec),
+  },
+  { ...grpcRouteKind, ...shared, closed: closedRoute, explain: ofRoutes, read: ({ spec }) => readGrpcRoute(spec) },
   ...streamRouteKinds.map((kind) => ({ ...kind, ...shared, explain })),
-  { ...backendTlsPolicyKind, ...shared, read: readBackendTlsPolicy },
+  {
+    ...backendTlsPolicyKind,
+    ...shared,
+    read: readBackendTlsPolicy,
+    closed: ({ spec }) => [{ spec: pick(spec, 'targetRefs') }],
+    protectsOthers: true,
+  },
 ];
 
 // A Gateway with an address of its own listens on ports that the leader allocates. Users know the ports of its Service.

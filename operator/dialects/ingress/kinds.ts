@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
+import { closedIngress } from './resources/closed-ingress.ts';
 import { ingressOfFiles } from './compile/options.ts';
 import { parseObjectName } from './nginx/annotations/keys.ts';
 import { isNginxClass, configMapOptions } from './nginx/annotations/options.ts';
@@ -66,6 +67,7 @@ export const ingressKinds: readonly ResourceKind[] = [
   {
     ...ingressKind,
     read: ({ spec, annotations }, { ingress }) => readIngress(spec, annotations, ingress?.nginx),
+    closed: closedIngress,
     usedAnnotations: readableAnnotations,
     references,
     namedObjects: namedByIngress,

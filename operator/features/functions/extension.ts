@@ -1,7 +1,7 @@
 // Functions: inline JavaScript, containers and Knative Services behind a route. Their permissions are in rbac.ts, because
 // the chart grants them per namespace and runtime.
 
-import { memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { memberOf, textOf, pick } from '#proxy/common/primitives/mapping.ts';
 import { functionSchema } from '#proxy/filters/schemas.ts';
 import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
@@ -45,6 +45,7 @@ declare module '#operator/resources/typed-object.ts' {
 const kind: ResourceKind = {
   ...functionKind,
   read: ({ spec, name }) => readBounded(spec, () => readFunction(spec, name)),
+  closed: ({ spec }) => [{ spec: { ...pick(spec, 'className', 'route'), runtime: false } }],
   sources({ runtime, source }) {
     const file = runtime === 'inline' ? textOf(memberOf(source, 'file')) : '';
     return file === '' ? [] : [{ path: ['source'], source: { file }, code: 'function', holder: 'ConfigMap' }];

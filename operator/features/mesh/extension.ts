@@ -15,6 +15,7 @@ import { discovery, pathBackends } from '#operator/compile/hooks.ts';
 import { jsonField } from '#operator/resources/json-flag.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
+import { pick } from '#proxy/common/primitives/mapping.ts';
 import { meshServices, meshClaims } from './compile/claims.ts';
 import { meshBackend } from './compile/ingress.ts';
 import { meshRouteCell } from './compile/routes.ts';
@@ -107,6 +108,8 @@ const kind: ResourceKind = {
   ...serviceMeshKind,
   enabled,
   read: ({ spec }) => readBounded(spec, () => readServiceMesh(spec)),
+  closed: ({ spec }) => [{ spec: { ...pick(spec, 'className'), services: false } }],
+  protectsOthers: true,
   explain: {
     parentServices({ kind, namespace, name, labels, spec }) {
       if (kind === 'Namespace') return labels[meshLabel] === 'enabled' ? [`${name}/*`] : [];

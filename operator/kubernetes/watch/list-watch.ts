@@ -11,6 +11,7 @@
 
 import { isBefore, latest } from '#proxy/common/primitives/resource-versions.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
+import { contain, containBug } from '#proxy/common/process/contain.ts';
 import { backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
 import { firstServed } from './first-served.ts';
@@ -42,7 +43,7 @@ export interface ListWatchOptions<T> {
   readonly labels?: string;
   /** Extracts the part of an object to keep. Throws AnswerError if the value is not an object of this kind. */
   readonly keep: (object: ApiObject) => T;
-  /** Receives the changes of one list or batch of events; for the first list, those of each page. Never empty. */
+  /** Receives the changes of one list or batch of events; for the first list, those of each page. Never empty, and repeated after an exception. */
   readonly onChange: (changes: readonly Change<T>[]) => void;
   /** Called after each list, even an empty one. */
   readonly listed: () => void;
@@ -226,7 +227,7 @@ export class ListWatch<T> implements Disposable {
         seen.add(key);
         const { resourceVersion } = object.metadata;
         if (this.known.get(key) === resourceVersion) continue;
-        changes.push({ type: 'upsert', key, version: resourceVersion, value: this.options.keep(object) });
+        changes.push(...this.upsertOf(key, object));
       }
       ({ version, next } = page);
       if (first && next !== '') this.emit(changes.splice(0), version);
@@ -249,7 +250,31 @@ export class ListWatch<T> implements Disposable {
       // For an object missing from a list, we know only that it was deleted before the list's version.
       this.emittedVersion = latest(this.emittedVersion, change.type === 'delete' ? version : change.version);
     }
-    if (changes.length > 0) this.options.onChange(changes);
+    this.deliver(changes);
+  }
+
+  /** If a bug throws in `keep`, the result is empty, and the previous version of that object stays in effect. */
+  private upsertOf(key: string, object: ApiObject): Change<T>[] {
+    try {
+      return [{ type: 'upsert', key, version: object.metadata.resourceVersion, value: this.options.keep(object) }];
+    } catch (error) {
+      if (error instanceof AnswerError) throw error;
+      containBug({ work: 'object', collection: this.path, object: key }, error);
+      return [];
+    }
+  }
+
+  /** The changes already count as known, so no relist repeats them. If a bug throws, each is delivered again alone. */
+  private deliver(changes: readonly Change<T>[]): void {
+    const [first] = changes;
+    if (first === undefined) return;
+    contain(
+      { work: 'object', collection: this.path, ...(changes.length === 1 && { object: first.key }) },
+      () => this.options.onChange(changes),
+      () => {
+        if (changes.length > 1) for (const change of changes) this.deliver([change]);
+      },
+    );
   }
 
   /** A list is never older than earlier events unless the API server's store was replaced. */
@@ -359,7 +384,7 @@ export class ListWatch<T> implements Disposable {
       for (const line of lines) this.takeLine(line, changes);
     } finally {
       // Report these even after an invalid line, because every known change must have been reported.
-      if (changes.length > 0) this.options.onChange(changes);
+      this.deliver(changes);
     }
   }
 
@@ -380,7 +405,7 @@ export class ListWatch<T> implements Disposable {
         changes.push({ type: 'delete', key });
         this.bury(key, resourceVersion);
       } else {
-        changes.push({ type: 'upsert', key, version: resourceVersion, value: this.options.keep(object) });
+        changes.push(...this.upsertOf(key, object));
         this.known.set(key, resourceVersion);
         this.gone.delete(key);
       }

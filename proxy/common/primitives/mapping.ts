@@ -33,6 +33,11 @@ export function memberOf(holder: unknown, key: string | number): unknown {
     : undefined;
 }
 
+/** A copy with only the named members. */
+export function pick(value: unknown, ...names: readonly string[]): Mapping {
+  return Object.fromEntries(Object.entries(mappingOf(value)).filter(([name]) => names.includes(name)));
+}
+
 /** Parses JSON without throwing. Undefined if the text is not JSON. */
 export function tryJson(text: string): unknown {
   try {

@@ -21,6 +21,16 @@ const ended = new Uint8Array(
 /** The running workers that this thread has started, by thread number. */
 const workers = new Map<number, Worker>();
 
+/** Whether this thread is between lock() and unlock(). */
+let isHolding = false;
+/** The last exception that left withLock(). */
+let thrownUnderLock: unknown = null;
+
+/** Whether the exception has interrupted a change of shared memory, or has skipped unlock(). */
+export function wasThrownUnderLock(thrown: unknown): boolean {
+  return isHolding || (thrown !== null && thrown === thrownUnderLock);
+}
+
 /** Starts a worker whose locks become free when it ends. */
 export function startLockingWorker(start: () => Worker): Worker {
   setEnvironmentData(endedKey, ended.buffer);
@@ -39,7 +49,11 @@ export function withLock<T>(words: Int32Array, at: number, work: () => T): T {
   lock(words, at);
   try {
     return work();
+  } catch (error) {
+    thrownUnderLock = error;
+    throw error;
   } finally {
+    isHolding = false;
     // Calling unlock() could overflow a stack that a WebAssembly module has almost used up.
     if (Atomics.exchange(words, at, 0) < 0) Atomics.notify(words, at);
   }
@@ -50,6 +64,7 @@ export function lock(words: Int32Array, at: number): void {
   const holder = Atomics.compareExchange(words, at, 0, self);
   // If an exception has skipped unlock(), this thread must not wait for itself.
   if (holder !== 0 && Math.abs(holder) !== self) tryLock(words, at, Infinity);
+  isHolding = true;
 }
 
 /** Takes the lock. False if a running thread, which may be this one, still holds the lock after `timeoutMs`. */
@@ -71,6 +86,7 @@ export function tryLock(words: Int32Array, at: number, timeoutMs = 0): boolean {
 }
 
 export function unlock(words: Int32Array, at: number): void {
+  isHolding = false;
   if (Atomics.exchange(words, at, 0) < 0) Atomics.notify(words, at);
 }
 

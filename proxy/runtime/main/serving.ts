@@ -25,6 +25,7 @@ import { checkAccessLog } from '#proxy/telemetry/access-log/access-log-settings.
 import { slotWanted } from '#proxy/telemetry/metrics/backend-series.ts';
 import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
 import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
 import {
   type BodyBufferSettings,
   createBodyBuffer,
@@ -94,6 +95,8 @@ export async function startServing(
   fatal: (error: Error) => void,
   { features, listeners }: Additions = { features: [], listeners: [] },
 ): Promise<Serving> {
+  using starting = new DisposableStack();
+  starting.use(logBugsTo(log));
   keepRequestsYoung();
   const count = threadCount(settings.threads, log);
   checkAccessLog(settings.accessLog, settings.accessLogTuning);
@@ -204,6 +207,7 @@ export async function startServing(
     sweepSeriesMs,
   ).unref();
   const freeSpace = followFreeSpace(bodyBuffer);
+  const bugs = starting.move();
   return {
     runtime,
     series,
@@ -215,11 +219,12 @@ export async function startServing(
     sharedData,
     repaired,
     clients: new ClientSlots(maxClients, runtime.memory.clients),
-    [Symbol.asyncDispose]() {
+    async [Symbol.asyncDispose]() {
+      using _bugs = bugs;
       clearInterval(rotation);
       clearInterval(sweeps);
       freeSpace[Symbol.dispose]();
-      return runtime[Symbol.asyncDispose]();
+      await runtime[Symbol.asyncDispose]();
     },
   };
 }

@@ -16,7 +16,6 @@ import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts'
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { type Log, logTo } from '#proxy/common/process/log.ts';
 import { framesOf, isBug } from '#proxy/common/process/stacks.ts';
-import { logUnexpectedErrorsTo } from '#proxy/pipeline/unexpected-errors.ts';
 import {
   addToCell,
   meterOf,
@@ -27,6 +26,7 @@ import {
   tunnelCells,
 } from '#proxy/common/process/metrics/series.ts';
 import { collectIfLarge, trimHeap } from '#proxy/common/process/trim.ts';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
 import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
 import { slotWanted } from '#proxy/telemetry/metrics/backend-series.ts';
 import { easegressCounter } from '#proxy/telemetry/metrics/easegress-counts.ts';
@@ -59,7 +59,6 @@ export function startPlane(
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
   const plane = assemblePlane(start, answer, features);
-  logUnexpectedErrorsTo(plane.log);
   const clients = new ClientSlots(start.maxClients, start.clients);
   plane.answers['warmUp'] = (request: WarmUpRequest) =>
     warmUp(request, {
@@ -74,7 +73,7 @@ function assemblePlane(
   start: ThreadStart,
   answer: (message: FromThread) => void,
   features: readonly ThreadFeature[],
-): DataPlane & Pick<DataThread, 'answers'> & { readonly log: Log } {
+): DataPlane & Pick<DataThread, 'answers'> {
   const log = logThrough(answer);
   const series = new SeriesPages(start.firstPage);
   const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
@@ -205,7 +204,6 @@ function assemblePlane(
   });
   return {
     ...bound(plane),
-    log,
     tickets: (secret) => tls.takeSecret(secret),
     meshCredentials: (credentials) => mesh.take(credentials),
     topic: (topic, values) => thread.receive(topic, values),
@@ -252,6 +250,7 @@ export function runThread(features: readonly ThreadFeature[]): void {
   const port = parentPort;
   if (port === null) throw new Error('only the main thread can start a data thread');
   const answer = (message: FromThread): void => port.postMessage(message);
+  logBugsTo(logThrough(answer));
   const plane = collectingAfterLoad(startPlane(workerData as ThreadStart, answer, features));
   const receive = hostDataPlane(plane, answer);
   port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));

@@ -8,7 +8,7 @@ import { makeObject, readName } from '#operator/resources/documents.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { DocumentReader, ResourceKind } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, mappingsIn, memberOf, textOf, pick } from '#proxy/common/primitives/mapping.ts';
 
 /** The purpose of each field, by its path below `spec`. The empty path applies to every object of the kind. */
 type Purposes = Readonly<Record<string, Purpose>>;
@@ -97,8 +97,18 @@ export const policyKinds = Object.entries(policies).flatMap(([api, kinds]) => {
     plural: `${apiKind.toLowerCase().replace(/y$/, 'ie')}s`,
     enabled: ({ gateways }) => gateways?.enabled === true,
     read: (object) => readPolicy(object, `${apiKind}/${object.name}`, purposes),
+    closed: ({ spec }) => [{ spec: closedPolicy(spec, purposes) }],
+    protectsOthers: true,
   }));
 });
+
+/** A policy with the same targets that sets every protecting field of its kind. */
+function closedPolicy(spec: Mapping, purposes: Purposes): Mapping {
+  const fields = Object.keys(purposes).map((path) =>
+    path.split('.').reduceRight<Mapping>((value, name) => ({ [name]: value }), {}),
+  );
+  return Object.assign({}, ...fields, pick(spec, 'targetRef', 'targetRefs', 'targetSelectors', 'selector'));
+}
 
 /**
  * Envoy Gateway's Backend is only read for `easegress convert`. It protects nothing, so the operator does not watch it.

@@ -7,6 +7,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { familyHead, labelText, numberText, toOpenMetrics, type Format, type MetricHelp } from './exposition.ts';
+import { bugCounts } from '../contain.ts';
 import type { Log } from '../log.ts';
 import { droppedLines } from '../output.ts';
 
@@ -37,6 +38,11 @@ const failedMetric = {
 const droppedMetric = {
   name: 'easegress_log_lines_dropped_total',
   help: 'Lines of the process log that were dropped, because nobody read them or they could not be written.',
+};
+
+const bugsMetric = {
+  name: 'easegress_internal_errors_total',
+  help: 'Unexpected exceptions, each of which ended only the work that hit it. The log has their stacks.',
 };
 
 export function createMetrics(log: Pick<Log, 'error'>): Metrics {
@@ -75,6 +81,7 @@ export function createMetrics(log: Pick<Log, 'error'>): Metrics {
       return format === 'openmetrics' ? toOpenMetrics(text) : text;
     }),
     (format) => [familyHead(droppedMetric, 'counter', format), samplesText(droppedMetric, droppedLines())],
+    (format) => [familyHead(bugsMetric, 'counter', format), samplesText(bugsMetric, bugCounts())],
     (format) => [familyHead(failedMetric, 'counter', format), samplesText(failedMetric, failed)],
     (format) => (format === 'openmetrics' ? ['# EOF\n'] : []),
   ];
