@@ -10,6 +10,7 @@ import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { RepeatableBody } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
+import type { Claims } from './claims.ts';
 import { DeferredNode } from './deferred-node.ts';
 import type { AbortListener, PipelineRequest, PipelineResponse, RequestContext, UpstreamNote } from './filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
@@ -137,6 +138,10 @@ export class Context extends SharedStateAccessors implements RequestContext {
 
   get data(): Record<string, unknown> {
     return (this.shared.data ??= { PIPELINE: this.flow?.data ?? {} });
+  }
+
+  setClaims(claims: Claims): void {
+    if (this.namespace === defaultNamespace) this.shared.claims = claims;
   }
 
   addTag(text: string): void {

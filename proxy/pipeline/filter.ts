@@ -17,6 +17,7 @@ import type { Regexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { Forwarder, ForwarderSettings, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Background } from './background.ts';
+import type { Claims } from './claims.ts';
 import type { DataThread } from './data-thread.ts';
 import type { Packet } from './packet.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -167,6 +168,14 @@ export interface RequestContext {
   readonly trace: RequestTrace | null;
   /** Null while the client is connected. */
   readonly aborted: ProxyError | null;
+  /** The claims that the request has come to depend on. Caches add them to their keys. */
+  readonly usedClaims: readonly Claims[];
+  /** For a filter that has verified a token. Has no effect outside the namespace DEFAULT. */
+  setClaims(claims: Claims): void;
+  /** The claims of the last token that was verified in DEFAULT, or null. Adds them to `usedClaims`. */
+  readClaims(): Claims | null;
+  /** Adds to `usedClaims`. */
+  noteClaimsUse(claims: Claims): void;
   addTag(text: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;

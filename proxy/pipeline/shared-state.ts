@@ -6,6 +6,7 @@
 
 import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { OriginalRequest } from './original-request.ts';
+import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
 import type { PipelineRequest, RequestContext, RoutePath } from './filter.ts';
 import type { Packet } from './packet.ts';
@@ -16,6 +17,7 @@ export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
 export type RequestOrigin = Pick<Exchange, 'peer' | 'startedAt' | 'inform'>;
 
 const noNamespaces: readonly string[] = [];
+const noClaims: readonly Claims[] = [];
 
 /** RequestContext documents the fields that filters can see. */
 export class SharedState {
@@ -42,6 +44,8 @@ export class SharedState {
   // Filters and `parallel` nodes set these.
   consumer: Consumer | null = null;
   consumerName = '';
+  claims: Claims | null = null;
+  usedClaims = noClaims;
   operationId = '';
   isLogged = true;
   loggedTarget: string;
@@ -123,6 +127,21 @@ export abstract class SharedStateAccessors {
 
   get failedNamespaces(): readonly string[] {
     return this.shared.failedNamespaces;
+  }
+
+  get usedClaims(): readonly Claims[] {
+    return this.shared.usedClaims;
+  }
+
+  readClaims(): Claims | null {
+    const { claims } = this.shared;
+    if (claims !== null) this.noteClaimsUse(claims);
+    return claims;
+  }
+
+  noteClaimsUse(claims: Claims): void {
+    const { shared } = this;
+    if (!shared.usedClaims.includes(claims)) shared.usedClaims = [...shared.usedClaims, claims];
   }
 
   get sentTarget(): string {

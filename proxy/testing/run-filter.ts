@@ -2,6 +2,7 @@
 
 import { createFilter, forgottenReturn, readDefinition, readResult } from '#proxy/filters/custom/definition.ts';
 import { OwnContext } from '#proxy/filters/custom/own-context.ts';
+import { Claims } from '#proxy/pipeline/claims.ts';
 import { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { SharedState } from '#proxy/pipeline/shared-state.ts';
@@ -14,13 +15,14 @@ import type * as Public from './testing-types.ts';
 type Content = Pick<PipelineResponse, 'headers' | 'body'>;
 
 export const runFilter: typeof Public.runFilter = async (exported, input = '/', options = {}) => {
-  const { spec = {}, clientAddress = '127.0.0.1', data, response: earlier, next, ...init } = options;
+  const { spec = {}, clientAddress = '127.0.0.1', claims, data, response: earlier, next, ...init } = options;
   const sent = await pipelineRequest(requestOf(input, init));
   const peer = { address: clientAddress, port: 0, localAddress: '127.0.0.1', localPort: 0 };
   const shared = new SharedState({ peer, startedAt: performance.now(), inform() {} }, clientAddress, sent);
   shared.requestId = sent.headers.get('x-request-id') ?? '';
   const ctx = new Context(sent, shared);
   Object.assign(ctx.data, data);
+  if (claims !== undefined) ctx.setClaims(Claims.of(claims));
   if (earlier !== undefined) ctx.response = await pipelineResponse(earlier);
 
   const definition = readDefinition(exported);

@@ -31,6 +31,8 @@ export interface FilterOptions<Spec> extends RequestInit {
   readonly spec?: Partial<Spec>;
   /** Default: 127.0.0.1. */
   readonly clientAddress?: string;
+  /** The claims of a token that an earlier filter has verified. */
+  readonly claims?: Readonly<Record<string, unknown>>;
   /** What earlier filters have put into `ctx.data`. */
   readonly data?: Readonly<Record<string, unknown>>;
   /** The response of an earlier filter, such as a Proxy. */

@@ -45,6 +45,10 @@ export class OwnContext implements Context {
     return this.ctx.sentTarget;
   }
 
+  get claims(): Readonly<Record<string, unknown>> {
+    return this.ctx.readClaims()?.parse() ?? {};
+  }
+
   get data(): Record<string, unknown> {
     return this.ctx.data;
   }

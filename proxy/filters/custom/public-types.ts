@@ -84,6 +84,11 @@ export interface Context {
   readonly requestId: string;
   /** Path and query as the client sent them, before any rewrite. */
   readonly sentTarget: string;
+  /**
+   * The claims of the last token that a Validator or OIDCAdaptor has verified; empty if there is none. Integers above
+   * 2^53 are strings. Once a filter has read the claims, later caches keep separate responses for this user.
+   */
+  readonly claims: Readonly<Record<string, unknown>>;
   /** Values for the templates of later filters. */
   readonly data: Record<string, unknown>;
   /** Responds in place of a server. Return its result, which ends the pipeline unless `jumpIf` maps it. */

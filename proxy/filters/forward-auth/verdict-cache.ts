@@ -50,7 +50,8 @@ export class VerdictCache {
     // `$uri` in the key is only one interpretation of an ambiguous path.
     const path = rawPathOf(variables.request.target);
     const spelling = isAmbiguous(path) ? path : '';
-    return digest([this.salt, session, variables.authority, spelling, method, target, this.credentialsIn(headers)]);
+    const user = [...this.credentialsIn(headers), ...variables.ctx.usedClaims.map(({ cacheKey }) => cacheKey)];
+    return digest([this.salt, session, variables.authority, spelling, method, target, user]);
   }
 
   /**

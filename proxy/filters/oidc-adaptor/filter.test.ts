@@ -36,6 +36,17 @@ describe('a user without a session', () => {
     expect(headers?.getAll('cookie')).toEqual(['cart=7']);
   });
 
+  it('has verified claims after the login, in headers and for later filters', async () => {
+    const browser = await open({ ...specFor(login), claimHeaders: { 'X-Name': 'name', 'X-Role': 'role' } });
+    const forged = { X_Name: 'root', 'X-Role': 'admin' };
+    expect((await browser.get('/', forged)).ctx.request?.headers.has('x-role')).toBe(false);
+    await browser.logIn();
+    const { ctx } = await browser.get('/', forged);
+    const sent = ['x-name', 'x_name', 'x-role'].map((name) => ctx.request?.headers.get(name));
+    expect(sent).toEqual([Buffer.from('Ada Ü.').toString('latin1'), undefined, undefined]);
+    expect(ctx.readClaims()?.parse()).toMatchObject({ iss: login.issuer, sub: 'ada' });
+  });
+
   it('returns to the host of the request if redirectURI is a path', async () => {
     const browser = await open({ ...specFor(login), redirectURI: '/callback' });
     const get = (url: string) => browser.get(url, {}, { scheme: 'https', authority: 'shop.test' });

@@ -8,10 +8,12 @@ import { randomBytes } from 'node:crypto';
 import { dropOtherSpellings } from '#proxy/protocols/exchange/copies.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
+import { Claims } from '#proxy/pipeline/claims.ts';
 import { defineFilter, type PipelineRequest, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { isOutage, LoginRefused } from './provider-requests.ts';
 import { openProvider } from './provider.ts';
 import { type SessionWithCookies, Refreshes } from './refreshes.ts';
@@ -27,6 +29,7 @@ type Result = ResultOf<typeof oidcAdaptorSchema>;
 const firstAttempt = /^[\w-]{43}$/;
 /** Changing any other field ends all sessions. The secret enters the cookie key separately, by its value. */
 const fieldsOutsideKey: ReadonlySet<string> = new Set([
+  'claimHeaders',
   'clientAuthMethod',
   'clientSecret',
   'cookieName',
@@ -56,6 +59,7 @@ export const oidcAdaptor = defineFilter({
     // Files, and Secrets made from them, usually end with a line break.
     const provider = await openProvider(spec, secret.replace(/\r?\n$/, ''), scope);
     const sizeTrouble = scope.trouble(name, 'a session is too long for cookies; request fewer scopes or claims');
+    const claimHeaders = new ClaimHeaders(spec.claimHeaders);
     const logins = scope.shared('logins', 1);
     const refreshes = new Refreshes(async (former) => {
       try {
@@ -171,6 +175,7 @@ export const oidcAdaptor = defineFilter({
       else headers.set('X-ID-Token', idToken);
       headers.set('X-User-Info', userInfo);
       headers.set('X-Origin-Request-URL', originOf(ctx) + ctx.sentTarget);
+      claimHeaders.accept(ctx, request, new Claims(userInfo));
       return '';
     }
 
@@ -178,6 +183,7 @@ export const oidcAdaptor = defineFilter({
       handle(ctx) {
         const { request } = ctx;
         if (request === null) return refuse(ctx, nothing);
+        claimHeaders.removeFrom(request);
         const session = cookies.session(request.headers);
         if (targetAt(logoutPath, ctx, request) !== null) return logOut(ctx, session);
         const callback = targetAt(redirect.pathname, ctx, request);

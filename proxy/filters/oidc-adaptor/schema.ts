@@ -7,6 +7,11 @@ import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { headerToken } from '#proxy/toolkit/fields/header-schema.ts';
+import {
+  checkClaimHeaders,
+  claimHeadersAccess,
+  claimHeadersField,
+} from '#proxy/toolkit/credentials/claim-headers-schema.ts';
 import { clientAuthMethod } from '#proxy/toolkit/credentials/oauth-client-schema.ts';
 import { isServerUrl, serverUrl } from '#proxy/toolkit/fields/url-text.ts';
 
@@ -38,6 +43,7 @@ const spec = z.strictObject({
     .meta({ description: 'Scopes to ask for. Default: `openid profile email`, or `user` without `discovery`.' })
     .optional(),
   skipUserInfo: flag('Passes on only the claims of the ID token, without asking the UserInfo endpoint.').optional(),
+  claimHeaders: claimHeadersField,
   sessionDuration: durationField(
     'How long a login lasts. With 0s, as long as its tokens are valid or can be refreshed, up to 7 days of refreshes.',
   )
@@ -71,6 +77,7 @@ export const oidcAdaptorSchema = defineFilterSchema({
     ...each(noDirection, 'scopes', 'skipUserInfo', 'authorizationParams', 'logoutPath'),
     ...each(trustedUrl, 'discovery', 'authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint', 'redirectURI'),
     sessionDuration: upperLimit,
+    claimHeaders: claimHeadersAccess,
   },
   status: 'stable',
   identifies: true,
@@ -78,9 +85,12 @@ export const oidcAdaptorSchema = defineFilterSchema({
   since: '0.1.0',
   events: ['refreshed', 'refresh_failed', 'userinfo_failed', 'too_long'],
   check: (configured) => {
-    if (configured.discovery !== undefined) return [];
-    return (['authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint'] as const)
-      .filter((field) => configured[field] === undefined)
-      .map((field) => [field, `\`${field}\` is missing; set it, or set \`discovery\` for an OpenID Connect provider`]);
+    const missing = (['authorizationEndpoint', 'tokenEndpoint', 'userinfoEndpoint'] as const)
+      .filter((field) => configured.discovery === undefined && configured[field] === undefined)
+      .map((field): [string, string] => [
+        field,
+        `\`${field}\` is missing; set it, or set \`discovery\` for an OpenID Connect provider`,
+      ]);
+    return [...missing, ...checkClaimHeaders(configured.claimHeaders)];
   },
 });

@@ -15,6 +15,7 @@ import {
   weakerIfSet,
   weakerIfUnset,
 } from '#proxy/common/contract/access.ts';
+import { claimHeadersAccess } from '#proxy/toolkit/credentials/claim-headers-schema.ts';
 import { tlsAccess } from '#proxy/toolkit/pools/pool-access.ts';
 
 /** A value is accepted if it is in `values` or matches `regexp`, so adding a `regexp` accepts more. */
@@ -41,6 +42,7 @@ export const validatorAccess = {
   // The metadata grants no access, but it decides where clients log in.
   resourceMetadata: { ...each(noDirection, 'resource', 'authorizationServers'), ...harmless('scopes') },
   headers: accepted(credentials),
+  claimHeaders: claimHeadersAccess,
   jwt: group(weakerIfUnset, token),
   signature: group(weakerIfUnset, {
     ...each(noDirection, 'accessKeyId', 'accessKeySecret', 'headerHoisting', 'literal'),

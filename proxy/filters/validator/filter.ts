@@ -3,6 +3,7 @@
 
 import { defineFilter, type FilterScope, type PipelineRequest, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { keepHeader } from '#proxy/protocols/exchange/copies.ts';
+import { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { credentialText } from '#proxy/toolkit/credentials/credential-text.ts';
 import { BasicAuthCheck } from './basic-auth-check.ts';
 import { IntrospectionCheck } from './introspection-check.ts';
@@ -19,7 +20,8 @@ type Result = ResultOf<typeof validatorSchema>;
 export const validator = defineFilter({
   schema: validatorSchema,
   create(spec, scope) {
-    const checks = checksOf(spec, scope);
+    const claimHeaders = new ClaimHeaders(spec.claimHeaders);
+    const checks = checksOf(spec, scope, claimHeaders);
     const metadata = spec.resourceMetadata && new ResourceMetadata(spec.resourceMetadata);
     const nothing = new Refusal(scope, 401, 'there is no request to check in this namespace');
 
@@ -47,6 +49,7 @@ export const validator = defineFilter({
     return {
       handle(ctx) {
         if (ctx.request === null) return refuse(ctx, nothing);
+        claimHeaders.removeFrom(ctx.request);
         if (metadata?.isAskedFor(ctx.request) !== true) return runChecks(ctx, ctx.request, 0);
         metadata.answer(ctx);
         return 'metadataServed';
@@ -55,13 +58,15 @@ export const validator = defineFilter({
   },
 });
 
-function checksOf({ headers, jwt, signature, oauth2, basicAuth }: ValidatorSpec, scope: FilterScope): Check[] {
+function checksOf(spec: ValidatorSpec, scope: FilterScope, claimHeaders: ClaimHeaders): Check[] {
+  const { headers, jwt, signature, oauth2, basicAuth } = spec;
   const checks: Check[] = [];
   if (headers !== undefined) checks.push(new HeaderCheck(headers, scope));
-  if (jwt !== undefined) checks.push(new JwtCheck(jwt, scope));
+  if (jwt !== undefined) checks.push(new JwtCheck(jwt, scope, claimHeaders));
   if (signature !== undefined) checks.push(new SignatureCheck(signature, scope));
-  if (oauth2?.tokenIntrospect !== undefined) checks.push(new IntrospectionCheck(oauth2.tokenIntrospect, scope));
-  if (oauth2?.jwt !== undefined) checks.push(new AccessTokenCheck(oauth2.jwt, scope));
+  if (oauth2?.tokenIntrospect !== undefined)
+    checks.push(new IntrospectionCheck(oauth2.tokenIntrospect, scope, claimHeaders));
+  if (oauth2?.jwt !== undefined) checks.push(new AccessTokenCheck(oauth2.jwt, scope, claimHeaders));
   if (basicAuth !== undefined) checks.push(new BasicAuthCheck(basicAuth, scope));
   // Fail closed: whatever the spec says, a filter without checks must not admit requests.
   if (checks.length === 0) throw new Error('nothing is required');

@@ -1,9 +1,11 @@
 // `oauth2.tokenIntrospect`: asks the authorization server whether a token is active (RFC 7662). Responses are cached
 // briefly, so that all requests of a page share one call.
 
-import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
+import { Claims } from '#proxy/pipeline/claims.ts';
+import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
+import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { type OAuthAnswer, OAuthClient, postForm } from '#proxy/toolkit/credentials/oauth-client.ts';
 import { credentialsOf } from './credentials.ts';
 import type { IntrospectionSpec } from './oauth2-schema.ts';
@@ -27,23 +29,27 @@ const tokenErrors: ReadonlySet<string> = new Set([
 interface TokenVerdict extends Verdict {
   readonly subject: string;
   readonly scope: string;
+  /** The members of the server's response (RFC 7662 2.2). */
+  readonly claims: Claims;
 }
 
 export class IntrospectionCheck implements Check {
   private readonly verdicts = new Verdicts<TokenVerdict>();
   private readonly ask: (token: string) => Promise<TokenVerdict | null>;
+  private readonly claimHeaders: ClaimHeaders;
   private readonly missing: Refusal;
   private readonly inactive: Refusal;
   private readonly unavailable: Refusal;
 
-  constructor(spec: IntrospectionSpec, scope: FilterScope) {
+  constructor(spec: IntrospectionSpec, scope: FilterScope, claimHeaders: ClaimHeaders) {
     this.ask = askingServer(spec, scope);
+    this.claimHeaders = claimHeaders;
     this.missing = tokenRefusal(scope, 'the request has no token', false);
     this.inactive = tokenRefusal(scope, 'the token is not active');
     this.unavailable = unavailable(scope, 'the token cannot be checked: the introspection request failed');
   }
 
-  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+  check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null> {
     const { headers } = request;
     const token = credentialsOf(headers, 'bearer') ?? '';
     if (token === '') return this.missing;
@@ -52,6 +58,7 @@ export class IntrospectionCheck implements Check {
       if (verdict === null) return this.unavailable;
       if (!verdict.isGood || !nameUser(headers, verdict)) return this.inactive;
       request.verifiedUser = verdict.subject;
+      this.claimHeaders.accept(ctx, request, verdict.claims);
       return null;
     };
     const known = this.verdicts.known(token);
@@ -86,7 +93,7 @@ function askingServer(spec: IntrospectionSpec, scope: FilterScope): (token: stri
   };
 }
 
-function readAnswer({ status, json, error }: OAuthAnswer, cacheMs: number): TokenVerdict {
+function readAnswer({ status, text, json, error }: OAuthAnswer, cacheMs: number): TokenVerdict {
   const isRefused = [200, 400, 401, 403].includes(status) && (json['active'] === false || tokenErrors.has(error));
   if (status !== 200 && !isRefused) throw statusError(status);
   const { sub, exp } = json;
@@ -95,8 +102,11 @@ function readAnswer({ status, json, error }: OAuthAnswer, cacheMs: number): Toke
   const end = typeof exp === 'number' ? exp * 1000 : Number.POSITIVE_INFINITY;
   const now = Date.now();
   const isGood = active && now < end;
+  const encoded = Buffer.from(isGood ? text : '{}').toString('base64');
   return {
     isGood,
+    claims: new Claims(encoded),
+    size: encoded.length,
     subject: typeof sub === 'string' ? sub : '',
     scope: scopeOf(json),
     until: isGood ? Math.min(end, now + cacheMs) : now + cacheMs,

@@ -163,6 +163,13 @@ describe('tokens that are introspected at the authorisation server', () => {
     expect(await gateway.status('never & seen=1')).toBe(401);
   });
 
+  it('have the members of the response as their claims', async () => {
+    const gateway = new Gateway({ ...spec(), claimHeaders: { 'X-Client': 'client_id' } });
+    const { ctx } = await gateway.send(await login.token('opaque'));
+    expect(ctx.request?.headers.get('x-client')).toBe(login.client.client_id);
+    expect(ctx.readClaims()?.parse()).toMatchObject({ scope: 'read' });
+  });
+
   it('pass if the credentials of the gateway contain line breaks from a file', async () => {
     const { client_id: id, client_secret: secret } = login.client;
     const basicAuth = btoa(`${id}:${secret}`).replace(/.{8}/g, '$&\n');

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { map } from '#proxy/common/primitives/schema/fields.ts';
+import { checkClaimHeaders, claimHeadersField } from '#proxy/toolkit/credentials/claim-headers-schema.ts';
 import { signerSchema } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { checkOneLine } from '#proxy/toolkit/fields/header-schema.ts';
 import { validatorAccess } from './access.ts';
@@ -28,6 +29,7 @@ const spec = z.strictObject({
     .meta({ description: 'Requires a user name and password.', protects: true, restricts: true })
     .optional(),
   resourceMetadata: resourceMetadataSchema.optional().meta({ since: 20 }),
+  claimHeaders: claimHeadersField,
 });
 
 export const validatorSchema = defineFilterSchema({
@@ -51,12 +53,14 @@ export const validatorSchema = defineFilterSchema({
   identifies: true,
   untrusted: 'yes',
   since: '0.1.0',
-  check: ({ headers, jwt, signature, oauth2, basicAuth, resourceMetadata }) => {
+  check: ({ headers, jwt, signature, oauth2, basicAuth, resourceMetadata, claimHeaders }) => {
     if ([headers, jwt, signature, oauth2, basicAuth].every((part) => part === undefined)) {
       return [['', 'no check is configured; set one of `headers`, `jwt`, `signature`, `oauth2` and `basicAuth`']];
     }
     if (resourceMetadata !== undefined && (jwt ?? oauth2) === undefined)
       return [['resourceMetadata', 'no token is checked; set `jwt` or `oauth2`']];
+    if (claimHeaders !== undefined && (jwt ?? oauth2) === undefined)
+      return [['claimHeaders', 'no token is checked; set `jwt` or `oauth2`']];
     // Both checks read Authorization, which has only one value.
     const bearer = oauth2 !== undefined ? 'oauth2' : jwt !== undefined && (jwt.cookieName ?? '') === '' ? 'jwt' : '';
     if (basicAuth !== undefined && bearer !== '') {
@@ -70,6 +74,7 @@ export const validatorSchema = defineFilterSchema({
         : [['signature', 'there are no keys; set `accessKeys`'] as [string, string]]),
       ...(oauth2 === undefined ? [] : checkOAuth2(oauth2)),
       ...(basicAuth === undefined ? [] : checkBasicAuth(basicAuth)),
+      ...checkClaimHeaders(claimHeaders),
     ];
   },
   checkValue: (_, field, base64) => {

@@ -1,32 +1,42 @@
 // `jwt` and `oauth2.jwt`: the client's token is verified locally.
 
-import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
+import { Claims } from '#proxy/pipeline/claims.ts';
+import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { cookiesOf } from '#proxy/protocols/exchange/cookies.ts';
 import { dropOtherSpellings, keepCookie } from '#proxy/protocols/exchange/copies.ts';
+import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
+import { encodedPayload } from '#proxy/toolkit/credentials/jwt/claims.ts';
 import { credentialsOf, headerValueOf } from './credentials.ts';
 import type { JwtSpec, TokenSpec } from './jwt-schema.ts';
 import type { OAuth2Spec } from './oauth2-schema.ts';
 import { type Check, insufficientScope, type Refusal, tokenRefusal, unavailable } from './refusals.ts';
 import { scopeClaims, type TokenFault, tokenFaults, TokenRules, type ValidToken } from './token-rules.ts';
 
+interface Subject {
+  readonly ctx: RequestContext;
+  readonly request: PipelineRequest;
+}
+
 /** Verifies tokens and maps each failure to a refusal. */
 class Tokens {
   readonly missing: Refusal;
   private readonly rules: TokenRules;
   private readonly scope: FilterScope;
+  private readonly claimHeaders: ClaimHeaders;
   private readonly refusals = new Map<TokenFault, Refusal>();
 
-  constructor(spec: TokenSpec, scope: FilterScope) {
+  constructor(spec: TokenSpec, scope: FilterScope, claimHeaders: ClaimHeaders) {
     this.rules = new TokenRules(spec, scope);
     this.missing = tokenRefusal(scope, 'the request has no token', false);
     this.scope = scope;
+    this.claimHeaders = claimHeaders;
     const [needed] = scopeClaims.flatMap((name) => spec.claims[name]?.values ?? []);
     this.refusals.set('scope', insufficientScope(scope, needed));
   }
 
   /** `accept` applies further checks to a valid token. */
   validateToken(
-    request: PipelineRequest,
+    { ctx, request }: Subject,
     token: string | null,
     accept: (valid: ValidToken) => Refusal | null,
   ): Refusal | null | Promise<Refusal | null> {
@@ -34,7 +44,9 @@ class Tokens {
     const verdict = (checked: ValidToken | TokenFault): Refusal | null => {
       if (typeof checked === 'string') return this.refusalOf(checked);
       request.verifiedToken = token;
-      return accept(checked);
+      const refusal = accept(checked);
+      if (refusal === null) this.claimHeaders.accept(ctx, request, new Claims(encodedPayload(token)));
+      return refusal;
     };
     const checked = this.rules.validateToken(token);
     return checked instanceof Promise ? checked.then(verdict) : verdict(checked);
@@ -55,16 +67,17 @@ export class JwtCheck implements Check {
   private readonly tokens: Tokens;
   private readonly cookie: string;
 
-  constructor(spec: JwtSpec, scope: FilterScope) {
-    this.tokens = new Tokens(spec, scope);
+  constructor(spec: JwtSpec, scope: FilterScope, claimHeaders: ClaimHeaders) {
+    this.tokens = new Tokens(spec, scope, claimHeaders);
     this.cookie = spec.cookieName ?? '';
   }
 
-  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+  check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null> {
     const { headers } = request;
-    if (this.cookie === '') return this.tokens.validateToken(request, credentialsOf(headers, 'bearer'), acceptAll);
+    if (this.cookie === '')
+      return this.tokens.validateToken({ ctx, request }, credentialsOf(headers, 'bearer'), acceptAll);
     const [first = '', ...others] = cookiesOf(headers, this.cookie, maxCookies);
-    return this.checkCookie(request, first, others);
+    return this.checkCookie({ ctx, request }, first, others);
   }
 
   /**
@@ -72,16 +85,16 @@ export class JwtCheck implements Check {
    * If none is valid, the refusal of the first is returned.
    */
   private checkCookie(
-    request: PipelineRequest,
+    subject: Subject,
     cookie: string,
     [next, ...others]: readonly string[],
     reason?: Refusal,
   ): Refusal | null | Promise<Refusal | null> {
-    const { headers } = request;
-    const verdict = this.tokens.validateToken(request, cookie || credentialsOf(headers, 'bearer'), acceptAll);
+    const { headers } = subject.request;
+    const verdict = this.tokens.validateToken(subject, cookie || credentialsOf(headers, 'bearer'), acceptAll);
     const decide = (refusal: Refusal | null): Refusal | null | Promise<Refusal | null> => {
       if (refusal !== null)
-        return next === undefined ? (reason ?? refusal) : this.checkCookie(request, next, others, reason ?? refusal);
+        return next === undefined ? (reason ?? refusal) : this.checkCookie(subject, next, others, reason ?? refusal);
       keepCookie(headers, this.cookie, cookie);
       return null;
     };
@@ -97,13 +110,13 @@ const acceptAll = (): null => null;
 export class AccessTokenCheck implements Check {
   private readonly tokens: Tokens;
 
-  constructor(spec: NonNullable<OAuth2Spec['jwt']>, scope: FilterScope) {
-    this.tokens = new Tokens(spec, scope);
+  constructor(spec: NonNullable<OAuth2Spec['jwt']>, scope: FilterScope, claimHeaders: ClaimHeaders) {
+    this.tokens = new Tokens(spec, scope, claimHeaders);
   }
 
-  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+  check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null> {
     const { headers } = request;
-    return this.tokens.validateToken(request, credentialsOf(headers, 'bearer'), (valid) =>
+    return this.tokens.validateToken({ ctx, request }, credentialsOf(headers, 'bearer'), (valid) =>
       nameUser(headers, valid) ? null : this.tokens.refusalOf('malformed'),
     );
   }

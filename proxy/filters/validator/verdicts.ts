@@ -7,6 +7,8 @@ export interface Verdict {
   readonly isGood: boolean;
   /** Milliseconds since 1970. */
   readonly until: number;
+  /** The characters in a verdict that may be large. */
+  readonly size?: number;
 }
 
 /** Size of each cache, in characters. */
@@ -35,7 +37,7 @@ export class Verdicts<V extends Verdict> {
   private async ask(credentials: string, ask: () => Promise<V | null>): Promise<V | null> {
     try {
       const verdict = await ask();
-      if (verdict !== null) (verdict.isGood ? this.good : this.bad).set(credentials, verdict);
+      if (verdict !== null) (verdict.isGood ? this.good : this.bad).set(credentials, verdict, verdict.size);
       return verdict;
     } finally {
       this.pending.delete(credentials);

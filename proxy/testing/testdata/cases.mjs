@@ -90,7 +90,7 @@ await test('a filter changes request and response', async () => {
     create: ({ prefix }, { count }) => ({
       async handle(ctx) {
         count('seen');
-        ctx.tag(`${ctx.data.user} ${ctx.clientAddress}`);
+        ctx.tag(`${ctx.data.user} ${ctx.claims.sub} ${ctx.clientAddress}`);
         ctx.request.target = prefix + ctx.request.normalizedPath;
         ctx.request.setBody((await ctx.request.text()).toUpperCase());
         for (const mark of ['a', 'b']) ctx.onResponse(({ headers }) => headers.append('X-Order', mark));
@@ -102,11 +102,12 @@ await test('a filter changes request and response', async () => {
     method: 'POST',
     body: 'hi',
     data: { user: 'ada' },
+    claims: { sub: 'u1' },
     next: async (sent) => new Response(`got ${await sent.text()}`),
   });
   assert.deepEqual([result, request.url, await request.text()], ['', 'http://localhost/v1/a', 'HI']);
   assert.deepEqual([await response.text(), response.headers.get('x-order')], ['got HI', 'b, a']);
-  assert.deepEqual([tags, counts], [['ada 127.0.0.1'], { seen: 1, disposed: 1, never: 0 }]);
+  assert.deepEqual([tags, counts], [['ada u1 127.0.0.1'], { seen: 1, disposed: 1, never: 0 }]);
   await assert.rejects(runFilter(filter, '/', { spec: { prefx: '' } }), /did you mean `prefix`/);
 });
 

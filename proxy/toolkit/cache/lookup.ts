@@ -51,6 +51,7 @@ export function sendCached(
   const known = ctx.namespace === defaultNamespace ? originalRequest : request;
   const facts = new CacheRequest(request, known, originalRequest, cache.policy);
   if (ctx.consumer !== null) facts.separateBy(ctx.consumer.content.name);
+  facts.separateByClaims(ctx.usedClaims);
   const { link = null } = client;
   if (link !== null && logsIn(request.headers)) loggedIn.add(link);
   if (link !== null && loggedIn.has(link)) facts.personal = 'credentials';

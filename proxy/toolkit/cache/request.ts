@@ -4,6 +4,7 @@
 
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { Claims } from '#proxy/pipeline/claims.ts';
 import type { OriginalRequest } from '#proxy/pipeline/original-request.ts';
 import { type Directives, directivesOf, nameOf, noDirectives } from './fields.ts';
 import type { CachePolicy } from './policy.ts';
@@ -85,6 +86,11 @@ export class CacheRequest {
   /** Gives a consumer its own responses, even `public` ones: the server knew its name, and may have used it. */
   separateBy(consumer: string): void {
     if (!this.policy.shareAuthenticated) this.variant += `\nconsumer ${consumer}`;
+  }
+
+  /** Gives a user its own responses, in spite of `public` and `shareAuthenticated`: claims have shaped the request. */
+  separateByClaims(used: readonly Claims[]): void {
+    for (const { cacheKey } of used) this.variant += `\nclaims ${cacheKey}`;
   }
 
   /** The key of the response that these request headers select (RFC 9111 4.1). */

@@ -12,6 +12,8 @@ type Call = Omit<Parameters<Outbound['ask']>[0], 'body'>;
 
 export interface OAuthAnswer {
   readonly status: number;
+  /** The body without a byte order mark. */
+  readonly text: string;
   /** Empty unless the body is a JSON object. */
   readonly json: Mapping;
   /** The error code of RFC 6749 5.2, or ``. */
@@ -23,6 +25,8 @@ interface Credentials {
   readonly secret: string;
   readonly method: ClientAuthMethod | undefined;
 }
+
+const byteOrderMark = /^\uFEFF/;
 
 export class OAuthClient {
   private readonly credentials: Credentials;
@@ -71,13 +75,18 @@ export async function postForm(outbound: Outbound, call: Call, form: URLSearchPa
     throw explained(error, call.signal);
   });
   const json = jsonObjectIn(body);
-  return { status, json, error: typeof json['error'] === 'string' ? json['error'] : '' };
+  return {
+    status,
+    text: body.replace(byteOrderMark, ''),
+    json,
+    error: typeof json['error'] === 'string' ? json['error'] : '',
+  };
 }
 
 /** Empty unless the text is a JSON object. */
 export function jsonObjectIn(text: string): Mapping {
   try {
-    return mappingOf(JSON.parse(text.replace(/^\uFEFF/, '')));
+    return mappingOf(JSON.parse(text.replace(byteOrderMark, '')));
   } catch {
     return {};
   }

@@ -39,7 +39,7 @@ export function checkOneLine(base64: string): ValueFinding[] {
     : [];
 }
 
-function byHeaderName<T extends z.ZodType>(value: T, description: string) {
+export function byHeaderName<T extends z.ZodType>(value: T, description: string) {
   return map(value, 64, description).superRefine((headers, ctx) => {
     for (const name of Object.keys(headers)) {
       if (headerToken.test(name)) continue;

@@ -3,13 +3,21 @@ import type { JwtClaims } from './token.ts';
 
 /** Checks nothing: checkToken() must have accepted the token, which guarantees that its payload is a JSON object. */
 export function claimsOfVerified(token: string): JwtClaims {
-  const payload = token.slice(token.indexOf('.') + 1, token.lastIndexOf('.'));
-  return JSON.parse(Buffer.from(payload, 'base64url').toString()) as JwtClaims;
+  return JSON.parse(Buffer.from(encodedPayload(token), 'base64url').toString()) as JwtClaims;
+}
+
+export function encodedPayload(token: string): string {
+  return token.slice(token.indexOf('.') + 1, token.lastIndexOf('.'));
 }
 
 /** `realm_access.roles` may be the name of a claim, or a path into a nested claim. */
+export function claimAt(claims: JwtClaims, name: string): unknown {
+  return Object.hasOwn(claims, name) ? claims[name] : nested(claims, name);
+}
+
+/** The texts that conditions on a claim are compared with. */
 export function claimValues(claims: JwtClaims, name: string): string[] {
-  const value = Object.hasOwn(claims, name) ? claims[name] : nested(claims, name);
+  const value = claimAt(claims, name);
   // RFC 8693 4.2: scopes are separated by spaces. Conditions on `scp` may also match its whole text.
   if (name === 'scp' && typeof value === 'string') return [value, ...value.split(' ')];
   return name === 'scope' && typeof value === 'string' ? value.split(' ') : textsOf(value);

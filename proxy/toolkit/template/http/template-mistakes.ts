@@ -17,7 +17,7 @@ const message = ['Header', 'ContentLength', 'RawBody', 'Body', 'JSONBody', 'YAML
 
 /** A test compares these with the objects of template-http.ts, which the operator does not load. */
 export const knownFields: Readonly<Record<Type, readonly string[]>> = {
-  root: ['data', 'namespace', 'req', 'requests', 'resp', 'responses'],
+  root: ['claims', 'data', 'namespace', 'req', 'requests', 'resp', 'responses'],
   request: [
     ...message,
     ...'Method URL RequestURI NormalizedPath SentTarget Host RemoteAddr TLS ProtoMajor ProtoMinor'.split(' '),

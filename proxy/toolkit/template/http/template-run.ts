@@ -16,6 +16,7 @@ import { type Host, spentMemory, withMemory } from '../limits.ts';
 import { type Output, type Template, type TemplateOptions, compileTemplate } from '../template.ts';
 import { fieldsOf } from '../uses.ts';
 import { type Dict, GoMap, setMember } from '../values.ts';
+import { parseJsonBody } from '../formats/json.ts';
 import { keptOfParsing } from '../formats/yaml.ts';
 import { BodyNeeded, ClientFault, RequestObject, ResponseObject, unread } from './template-http.ts';
 
@@ -170,6 +171,7 @@ class TemplateData extends GoMap {
   private readonly bodies: Bodies;
   /** One object per message whose body was read, because the object caches the parsed body. */
   private objects: Map<Message, unknown> | null = null;
+  private claims: unknown = null;
 
   constructor(ctx: RequestContext, bodies: Bodies) {
     super('map[string]interface {}', none as never, null);
@@ -194,6 +196,8 @@ class TemplateData extends GoMap {
         return dictOf(ctx.responses, (response) => this.response(response));
       case 'data':
         return ctx.data;
+      case 'claims':
+        return (this.claims ??= parseJsonBody(ctx.readClaims()?.json ?? '{}'));
       case 'namespace':
         return ctx.namespace;
       default:
@@ -219,7 +223,7 @@ class TemplateData extends GoMap {
   }
 }
 
-const names = ['data', 'namespace', 'req', 'requests', 'resp', 'responses'];
+const names = ['claims', 'data', 'namespace', 'req', 'requests', 'resp', 'responses'];
 
 function dictOf<T>(messages: ReadonlyMap<string, T>, convert: (message: T) => unknown): Dict {
   const dict: Dict = {};
@@ -255,7 +259,8 @@ function bodiesOf({ tree }: Template): BodyUse {
     else if (fromRoot && first === 'resp') responses.add('DEFAULT');
     else if (fromRoot && first === 'requests') requests.add(second);
     else if (fromRoot && first === 'responses') responses.add(second);
-    else if (!fromRoot || first !== 'data') return { reads: true, requests: null, responses: null, ...mentions };
+    else if (!fromRoot || (first !== 'data' && first !== 'claims'))
+      return { reads: true, requests: null, responses: null, ...mentions };
   }
   return { reads: requests.size + responses.size > 0, requests, responses, ...mentions };
 }
