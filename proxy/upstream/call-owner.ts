@@ -19,6 +19,10 @@ export interface CallOwner {
   readonly limitsStreams: boolean;
   /** Timeouts do not end with the response head. */
   readonly timesBody: boolean;
+  /** Retries, a circuit breaker or outlier detection act on the outcomes of calls. */
+  readonly usesOutcomes: boolean;
+  /** The queue for gRPC responses that await their trailers. */
+  readonly streams: DeadlineQueue;
   readonly callsSidecars: boolean;
   readonly keepsVersion: boolean;
   readonly selector: Selector | null;

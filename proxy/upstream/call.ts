@@ -12,11 +12,13 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isGrpc, writeTimeout } from '#proxy/protocols/exchange/grpc.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 import { takeUndelivered } from '#proxy/protocols/exchange/undelivered.ts';
 import { asksUpgrade, type ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
 import type { AwaitingCall, Withdrawal } from './health/awaited.ts';
 import type { Deadline } from './resilience/deadlines.ts';
+import { AwaitedTrailers, endByError, serverGrpcStatus } from './call-end.ts';
 import type { CallOwner } from './call-owner.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
 import { isUnanswered } from './health/silent.ts';
@@ -30,7 +32,6 @@ import {
   changesFamily,
   markSilent,
   noteAbortedConnect,
-  mayBeClientsFault,
   safeMethods,
 } from './call-failover.ts';
 import { checkProgress, startBodyTimeout } from './response-timeouts.ts';
@@ -77,6 +78,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   private taken = false;
   private sends = 0;
   headSeen = false;
+  private awaitedTrailers: AwaitedTrailers | null = null;
   /** The number of discarded responses whose exchanges have not called done() yet. */
   private discarded = 0;
   private over = false;
@@ -192,10 +194,22 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     const goesOn = body !== null || this.request.body !== null;
     if (goesOn && (this.owner.limitsStreams || (head.status !== 101 && !this.isGrpcCall(head))))
       this.owner.stalls?.add(this);
-    this.owner.failures?.responded(this.owner.name, this.endpoint, head.status);
-    this.owner.selector?.responded(this, this.request, head);
+    this.owner.selector?.responded(this.target, this.request, head.headers);
+    if (this.request.body !== null || this.owner.usesOutcomes) this.readGrpcStatus(head, body);
+    if (this.awaitedTrailers === null) this.countEnd(head);
     if (head.status === 101 && this.owner.limitsStreams) head.hasIdleTimeout = true;
     this.callbacks.head(head, body);
+  }
+
+  private readGrpcStatus(head: ResponseHead, body: Body | null): void {
+    const status = serverGrpcStatus(head.headers, this.request, this.owner);
+    if (status !== undefined) head.grpcStatus = status;
+    if (status !== undefined || body === null || head.status !== 200 || !this.isGrpcCall(head)) return;
+    head.awaitsTrailers = true;
+    this.awaitedTrailers = new AwaitedTrailers(this.owner.streams, (end) => {
+      this.countEnd(end);
+      this.callbacks.settled?.(end);
+    });
   }
 
   /** Returns true if the endpoint is a sidecar whose application is down, and another endpoint now gets the request. */
@@ -230,12 +244,21 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     }
   }
 
-  done(): void {
+  done(error: ProxyError | null, trailers: HeaderList | null = null): void {
     if (this.discarded > 0) return void this.discarded--;
     if (this.over) return;
     this.over = true;
     this.owner.stalls?.remove(this);
+    this.awaitedTrailers?.end(this.endOfStream(error, trailers));
     this.leave();
+  }
+
+  private endOfStream(error: ProxyError | null, trailers: HeaderList | null): CallEnd {
+    if (error !== null) return endByError(this, this.request, error);
+    return {
+      status: 200,
+      grpcStatus: trailers === null ? undefined : serverGrpcStatus(trailers, this.request, this.owner),
+    };
   }
 
   /** Either the response head has timed out, which upload progress postpones, or a body check is due. */
@@ -295,10 +318,16 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     else this.abandonAnswer(why);
   }
 
+  private countEnd(end: CallEnd): void {
+    this.owner.failures?.ended(this.owner.name, this.endpoint, end);
+    this.owner.selector?.ended(this.endpoint, end);
+  }
+
   private countFailure(error: ProxyError): void {
-    if (mayBeClientsFault(this, error)) return;
+    const end = endByError(this, this.request, error);
+    if (outcomeOf(end) !== 'failed') return;
     this.owner.failures?.failed(this.owner.name, this.endpoint, error);
-    this.owner.selector?.failed(this.endpoint, error);
+    this.owner.selector?.ended(this.endpoint, end);
   }
 
   addLoad(change: number): void {

@@ -4,6 +4,7 @@ import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { CallEnd } from '#proxy/protocols/exchange/outcome.ts';
 import type { ClientLink, FailedAttempt, RelayedClient, UpstreamCall, UpstreamCallbacks } from './upstream.ts';
 
 export abstract class CallbackRelay implements UpstreamCallbacks {
@@ -43,6 +44,10 @@ export abstract class CallbackRelay implements UpstreamCallbacks {
 
   inform(status: number, headers: HeaderList): void {
     this.callbacks.inform(status, headers);
+  }
+
+  settled(end: CallEnd): void {
+    this.callbacks.settled?.(end);
   }
 
   repeated(attempt: FailedAttempt): void {

@@ -3,6 +3,7 @@
 import { type IsAlive, withdrawalMs, type WithdrawalPolicy } from './health/awaited.ts';
 import type { Locality } from './balancing/endpoint-servers.ts';
 import type { BodySpace } from './buffering/body-space.ts';
+import { establishedStreamMs } from './call-end.ts';
 import { checksUntilStalled } from './response-timeouts.ts';
 import { type ConnectDeps, connectTimeoutMs } from './connections/connect.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -61,6 +62,8 @@ export interface UpstreamQueues extends WithdrawalPolicy {
   readonly connect: ConnectDeps;
   readonly stalls: DeadlineQueue | null;
   readonly idle: DeadlineQueue;
+  /** gRPC responses that await their trailers. */
+  readonly streams: DeadlineQueue;
   /** Queues for the timeouts that pools set, by milliseconds. Most pools use the same timeouts. */
   readonly byLength: Map<number, DeadlineQueue>;
   readonly silent: SilentEndpoints;
@@ -76,6 +79,7 @@ export function createQueues(deps: UpstreamDeps): UpstreamQueues {
     withdrawals: withdrawnMs > 0 ? new DeadlineQueue(withdrawalMs(withdrawnMs), deps) : null,
     isAlive,
     idle: new DeadlineQueue(idleTimeoutMs, deps),
+    streams: new DeadlineQueue(establishedStreamMs, deps),
     byLength: new Map(),
     silent: new SilentEndpoints(connect),
     failures: deps.onFailures === undefined ? null : new FailureTally(deps, deps.onFailures),
@@ -84,13 +88,14 @@ export function createQueues(deps: UpstreamDeps): UpstreamQueues {
 
 /** Disposes of the queues; their entries no longer expire. */
 export function disposeQueues(queues: UpstreamQueues): void {
-  const { connect, stalls, withdrawals, idle, byLength, silent, failures } = queues;
+  const { connect, stalls, withdrawals, idle, streams, byLength, silent, failures } = queues;
   silent.dispose();
   failures?.dispose();
   connect.deadlines.dispose();
   stalls?.dispose();
   withdrawals?.dispose();
   idle.dispose();
+  streams.dispose();
   for (const queue of byLength.values()) queue.dispose();
 }
 

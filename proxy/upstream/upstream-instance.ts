@@ -110,6 +110,14 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     return idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / checksUntilStalled, this.deps);
   }
 
+  get streams(): DeadlineQueue {
+    return this.queues.streams;
+  }
+
+  get usesOutcomes(): boolean {
+    return this.policies !== null || this.selector !== null;
+  }
+
   get limitsStreams(): boolean {
     return this.content.idleTimeout !== undefined;
   }

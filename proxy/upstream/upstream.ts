@@ -7,6 +7,7 @@ import type { Body, RequestHead, ResponseHead } from '#proxy/protocols/exchange/
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
+import type { CallEnd } from '#proxy/protocols/exchange/outcome.ts';
 import type { Destination } from '#proxy/protocols/http/client-exchange.ts';
 import type { BodyBuffer } from './buffering/body-space.ts';
 
@@ -69,6 +70,8 @@ export interface UpstreamCallbacks {
   inform(status: number, headers: HeaderList): void;
   /** The final head. `body` is null if the response has none; otherwise the receiver owns it. */
   head(head: ResponseHead, body: Body | null): void;
+  /** Called once after a head with `awaitsTrailers`, when the outcome of the call is known. */
+  settled?(end: CallEnd): void;
   /** Another attempt follows a failed one. Later calls to inform(), head() and error() refer to it. */
   repeated?(attempt: FailedAttempt): void;
   /** Called instead of head(), as the last callback. A failure after head() is reported through the body. */

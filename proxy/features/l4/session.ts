@@ -111,7 +111,7 @@ export class Session implements OpenTunnel {
     if (owner === null || this.endpoint === null) return;
     const { failures } = this.deps.backends.queues;
     const endpoint = nameOf(this.endpoint);
-    if (error === null) return failures?.responded(owner.name, endpoint, 101);
+    if (error === null) return failures?.ended(owner.name, endpoint, { status: 101 });
     failures?.failed(owner.name, endpoint, error);
     if (scheme === 'udp') this.deps.closedUdpPorts.avoid(endpoint, this.now());
   }

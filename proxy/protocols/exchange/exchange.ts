@@ -53,6 +53,10 @@ export interface RequestHead {
 export interface ResponseHead {
   /** For 101: the pool has its own idle timeout for the tunnel, which replaces that of the listener. */
   hasIdleTimeout?: boolean;
+  /** From an upstream: the gRPC status in this head, for outcomeOf(). */
+  grpcStatus?: number | undefined;
+  /** From an upstream: the outcome of the call is still open, because its gRPC status comes in the trailers. */
+  awaitsTrailers?: boolean;
   status: number;
   /** Reason phrase, only for HTTP/1.1; `` = the standard one. */
   reason: string;

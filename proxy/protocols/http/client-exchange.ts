@@ -45,8 +45,8 @@ export interface ExchangeObserver {
   head(head: ResponseHead, body: Body | null): void;
   /** Called instead of head(). */
   failed(error: ProxyError): void;
-  /** Called once after head(), when the exchange has ended. The argument is the error that aborted it, or null. */
-  done(error: ProxyError | null): void;
+  /** Called once after head(), when the exchange has ended. `error` has aborted it, or is null. */
+  done(error: ProxyError | null, trailers?: HeaderList | null): void;
 }
 
 export interface ExchangeConnection {
@@ -298,7 +298,7 @@ export class ClientExchange implements Body, BodySink {
   endBody(trailers: HeaderList | null): void {
     this.over = true;
     this.sink?.end(trailers);
-    this.observer.done(null);
+    this.observer.done(null, trailers);
   }
 
   /** The response is complete, but not the request. `head`: the response has no body. */

@@ -275,7 +275,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
     if (!this.localDone) this.owner.reset(this, errorCode.noError);
     this.stopRequest(null);
     answer?.finish(trailers);
-    this.observer.done(null);
+    this.observer.done(null, trailers);
   }
 
   private giveUp(cause: ProxyError): void {

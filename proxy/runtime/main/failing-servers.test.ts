@@ -23,7 +23,7 @@ function start() {
 it('sums over the threads, and forgets a server a minute after its last failure', () => {
   const { thread, states, seconds, lines } = start();
   for (const tally of [thread(), thread()])
-    for (const status of [503, 200, 503]) tally.responded('upstream/a', 'b:1', status);
+    for (const status of [503, 200, 503]) tally.ended('upstream/a', 'b:1', { status });
   seconds(3);
   expect(states()).toEqual(['server b:1: 4 of 6 requests failed in the last minute, the last 2 s ago (status 503)']);
   expect(lines).toMatchObject([{ message: 'server is failing', upstream: 'a', endpoint: 'b:1', reason: 'status 503' }]);
@@ -37,7 +37,7 @@ it('shows one failed connection until the server responds', () => {
   tally.failed('upstream/a', 'b:1', new ProxyError('ConnectFailed', 'refused'));
   seconds(1);
   expect(states()).toEqual(['server b:1: its last request failed 0 s ago (ConnectFailed: refused)']);
-  tally.responded('upstream/a', 'b:1', 200);
+  tally.ended('upstream/a', 'b:1', { status: 200 });
   seconds(1);
   expect(states()).toEqual([]);
 });
@@ -53,7 +53,7 @@ it('ignores rare failures, and failures caused by clients', () => {
   const { thread, states, seconds, lines } = start();
   const tally = thread();
   seconds(10, () => {
-    for (let i = 0; i < 100; i++) tally.responded('upstream/a', 'b:1', i === 0 ? 500 : 404);
+    for (let i = 0; i < 100; i++) tally.ended('upstream/a', 'b:1', { status: i === 0 ? 500 : 404 });
     tally.failed('upstream/a', 'c:1', new ProxyError('ClientAbort', 'gone'));
   });
   expect([states(), lines]).toEqual([[], []]);
@@ -62,10 +62,10 @@ it('ignores rare failures, and failures caused by clients', () => {
 it('tracks a limited number of servers, and further servers once those have recovered', () => {
   const { thread, states, seconds } = start();
   const tally = thread();
-  for (let i = 0; i < 6 * maxFailingServers; i++) tally.responded('upstream/a', `b:${Math.floor(i / 3)}`, 500);
+  for (let i = 0; i < 6 * maxFailingServers; i++) tally.ended('upstream/a', `b:${Math.floor(i / 3)}`, { status: 500 });
   seconds(1);
   expect(states()).toHaveLength(maxFailingServers);
   seconds(61);
-  seconds(3, () => tally.responded('upstream/a', 'c:1', 500));
+  seconds(3, () => tally.ended('upstream/a', 'c:1', { status: 500 }));
   expect(states()).toHaveLength(1);
 });

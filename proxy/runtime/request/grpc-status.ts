@@ -4,6 +4,7 @@
 import { BodyRelay, noBody } from '#proxy/protocols/exchange/body-relay.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { grpcStatusIn } from '#proxy/protocols/exchange/outcome.ts';
 
 export class GrpcStatus extends BodyRelay {
   /** Undefined while the response has no valid status. */
@@ -11,16 +12,11 @@ export class GrpcStatus extends BodyRelay {
 
   constructor(headers: HeaderList, body: Body | null) {
     super(body ?? noBody);
-    this.code = codeIn(headers);
+    this.code = grpcStatusIn(headers);
   }
 
   override end(trailers: HeaderList | null): void {
-    if (!this.over && trailers !== null) this.code = codeIn(trailers) ?? this.code;
+    if (!this.over && trailers !== null) this.code = grpcStatusIn(trailers) ?? this.code;
     super.end(trailers);
   }
-}
-
-function codeIn(fields: HeaderList): number | undefined {
-  const text = fields.get('grpc-status') ?? '';
-  return /^\d{1,9}$/.test(text) ? Number(text) : undefined;
 }

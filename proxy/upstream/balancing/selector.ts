@@ -4,9 +4,9 @@
 //   targets ─▶ without unhealthy ─▶ without ejected ─▶ sticky session, else policy ─▶ slow start, trial
 
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
-import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
-import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
-import { isGrpcFailure } from '#proxy/protocols/exchange/grpc.ts';
+import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import type { AwaitedCalls } from '../health/awaited.ts';
 import { type Balancer, type Choice, createBalancer } from './balancer.ts';
 import { createClientAffinity } from './client-affinity.ts';
@@ -126,21 +126,19 @@ export class Selector implements Balancer<Target> {
     return this.sticky instanceof HeaderSessions ? this.sticky.forServer(request) : request;
   }
 
-  responded(call: { target: Target; endpoint: string }, request: UpstreamRequest, head: ResponseHead): void {
-    const { status, headers } = head;
-    this.sticky?.mark(request, call.target, headers);
-    const spec = this.members.content.outliers;
-    if (spec === undefined) return;
-    const { endpoint } = call;
-    if (spec.codes.length === 0 ? status >= 500 : spec.codes.includes(status))
-      this.count(endpoint, `${status} responses`, false);
-    else if (isGrpcFailure(headers.get('grpc-status'))) this.count(endpoint, 'gRPC errors', false);
-    else if (this.outliers.some) this.outliers.succeeded(endpoint, spec, this.deps.now());
+  /** Adds the session's cookie or header to a response from `target`. */
+  responded(target: Target, request: UpstreamRequest, response: HeaderList): void {
+    this.sticky?.mark(request, target, response);
   }
 
-  failed(endpoint: string, { code }: ProxyError): void {
-    const kind = failureKinds[code];
-    if (kind !== undefined) this.count(endpoint, kind, code === 'UpstreamTimeout');
+  ended(endpoint: string, end: CallEnd): void {
+    const spec = this.members.content.outliers;
+    if (spec === undefined) return;
+    const outcome = outcomeOf(end, spec.codes);
+    const kind = outcome === 'failed' ? failureKindOf(end) : undefined;
+    if (kind !== undefined) this.count(endpoint, kind, end.error === 'UpstreamTimeout');
+    else if (outcome !== 'failed' && outcome !== 'abandoned' && this.outliers.some)
+      this.outliers.succeeded(endpoint, spec, this.deps.now());
   }
 
   /** Also for ejections by other threads. False if the endpoint is already ejected, or the pool needs it. */
@@ -220,6 +218,12 @@ export class Selector implements Balancer<Target> {
     if (policy !== 'consistentHash') return createBalancer(policy, usable, options);
     return createConsistentHash(usable, key, createBalancer('weightedRoundRobin', usable, options));
   }
+}
+
+/** Describes a failure, in the plural. Undefined for an error that another server would not avoid. */
+function failureKindOf({ status, grpcStatus, error }: CallEnd): string | undefined {
+  if (error !== undefined && error !== null) return failureKinds[error];
+  return grpcStatus === undefined ? `${status} responses` : 'gRPC errors';
 }
 
 function without(targets: readonly Target[], isOut: (endpoint: string) => boolean): Target[] {

@@ -3,6 +3,7 @@
 // that were repaired are reported the same way, but are not failures.
 
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import type { Clock } from '../resilience/deadlines.ts';
 
 /** Failures of servers beyond this number are not counted. */
@@ -33,8 +34,9 @@ export class FailureTally {
     this.report = report;
   }
 
-  responded(upstream: string, endpoint: string, status: number): void {
-    if (status >= 500) return this.add(upstream, endpoint, `status ${status}`);
+  /** Counts a call that got a response. */
+  ended(upstream: string, endpoint: string, end: CallEnd): void {
+    if (outcomeOf(end) === 'failed') return this.add(upstream, endpoint, reasonOf(end));
     if (this.size === 0) return;
     const count = this.counts.get(upstream)?.get(endpoint);
     if (count !== undefined) count.requests++;
@@ -101,6 +103,10 @@ export class FailureTally {
     if (this.size > 0) this.schedule();
     if (failures.length > 0) this.report(failures);
   }
+}
+
+function reasonOf({ status, grpcStatus, error }: CallEnd): string {
+  return error ?? (status === 200 ? `gRPC status ${grpcStatus}` : `status ${status}`);
 }
 
 /** The requests to one server since the last report. */

@@ -127,6 +127,12 @@ export class CircuitBreaker {
     });
   }
 
+  /** Whether an outcome that takes `ms` longer arrives in time. Trial calls that end too late open the circuit again. */
+  canWait(permit: number, ms: number): boolean {
+    const { trialMs } = this.policy;
+    return (permit & 3) !== state.halfOpen || trialMs === 0 || trialMs > 2 * ms;
+  }
+
   private tryOut(now: number): number {
     const { words, policy } = this;
     if (this.state === 'halfOpen' && policy.trialMs > 0 && now - this.since >= policy.trialMs) {

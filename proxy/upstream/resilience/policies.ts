@@ -6,14 +6,14 @@ import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-events.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { isGrpcFailure } from '#proxy/protocols/exchange/grpc.ts';
+import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import { breakerState } from './breaker-state.ts';
-import { mayBeClientsFault } from '../call-failover.ts';
+import { endByError, establishedStreamMs } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
 import { type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';
 import { Redirects } from './redirects.ts';
-import { isFailure, RetriedCall, type RetryOwner } from './retry.ts';
+import { RetriedCall, type RetryOwner } from './retry.ts';
 import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
 
 /** What all data threads have in common. */
@@ -91,7 +91,7 @@ export class Policies {
       callbacks.error(new ProxyError('CircuitOpen', `the circuit breaker of ${this.title} is open`));
       return noCall;
     }
-    return new GuardedCall(this, permit, callbacks).begin(request, now, waited);
+    return new GuardedCall(this, request, callbacks).begin(permit, now, waited);
   }
 
   /** Counts a request that exceeded its time limit, and returns its error. */
@@ -111,37 +111,41 @@ export class Policies {
   }
 }
 
-/** A request with a circuit breaker, a time limit or both. It ends when the response head arrives. */
+/** A request with a circuit breaker, a time limit or both. The time limit ends with the response head. */
 class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   due = 0;
   previous: Deadline | null = null;
   next: Deadline | null = null;
   private readonly policies: Policies;
-  private readonly permit: number;
+  private readonly request: UpstreamRequest;
+  private permit = notPermitted;
   private startedAt = 0;
   private over = false;
+  /** While a gRPC call awaits its trailers: the milliseconds that its response head took. */
+  private headMs: number | null = null;
   /** A separate timer for a request that has already waited, because all entries of the queue get the full time. */
   private rest: { readonly due: number; readonly isShort: boolean; cancel(): void } | null = null;
 
-  constructor(policies: Policies, permit: number, callbacks: UpstreamCallbacks) {
+  constructor(policies: Policies, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
     super(callbacks);
     this.policies = policies;
-    this.permit = permit;
+    this.request = request;
   }
 
   override get dueAt(): number {
     return this.rest?.due ?? this.due;
   }
 
-  begin(request: UpstreamRequest, now: number, waited: number): this {
+  begin(permit: number, now: number, waited: number): this {
     const { limits, owner } = this.policies;
+    this.permit = permit;
     this.startedAt = now;
     if (limits !== null && waited > 0) {
       const ms = limits.ms - waited;
       const cancel = owner.clock.timer(Math.min(Math.ceil(ms), maxTimerMs), () => this.expire());
       this.rest = { due: limits.now() + ms, isShort: ms < waited, cancel };
     } else limits?.add(this);
-    this.call = this.policies.sendInside(request, this);
+    this.call = this.policies.sendInside(this.request, this);
     return this;
   }
 
@@ -152,8 +156,14 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   head(head: ResponseHead, body: Body | null): void {
-    this.end(isFailure(this.policies.codes, head.status) || isGrpcFailure(head.headers.get('grpc-status')));
+    this.end(head, head.awaitsTrailers === true);
     this.callbacks.head(head, body);
+  }
+
+  override settled(end: CallEnd): void {
+    if (this.headMs !== null) this.record(end, this.headMs);
+    this.headMs = null;
+    super.settled(end);
   }
 
   error(cause: ProxyError): void {
@@ -170,7 +180,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   private endWith(cause: ProxyError): void {
-    this.end(cause.source === 'upstream' && !mayBeClientsFault(this.call, cause) ? true : null);
+    this.end(endByError(this.call, this.request, cause), false);
   }
 
   /** The duration of an upload depends on the client, so it does not make a call slow. */
@@ -179,16 +189,27 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     return uploadedAt === null ? now - this.startedAt : Math.max(0, this.policies.owner.clock.now() - uploadedAt);
   }
 
-  /** `failed` is null if the outcome does not depend on the server. */
-  private end(failed: boolean | null): void {
+  private end(end: CallEnd, awaitsTrailers: boolean): void {
     if (this.over) return;
     this.over = true;
     const { breaker, limits, shared } = this.policies;
     limits?.remove(this);
     this.rest?.cancel();
     if (breaker === null || this.permit === notPermitted) return;
-    const now = shared.now();
-    if (failed === null) breaker.release(this.permit);
-    else breaker.record(this.permit, { failed, ms: this.duration(now) }, now);
+    const ms = this.duration(shared.now());
+    if (awaitsTrailers && breaker.canWait(this.permit, establishedStreamMs)) {
+      // A stream must not hold a trial permit.
+      breaker.release(this.permit);
+      this.headMs = ms;
+    } else if (!this.record(end, ms)) breaker.release(this.permit);
+  }
+
+  /** Returns false if the call says nothing about the server. */
+  private record(end: CallEnd, ms: number): boolean {
+    const { breaker, codes, shared } = this.policies;
+    const outcome = outcomeOf(end, codes);
+    if (outcome === 'abandoned') return false;
+    breaker?.record(this.permit, { failed: outcome === 'failed', ms }, shared.now());
+    return true;
   }
 }

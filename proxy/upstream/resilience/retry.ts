@@ -10,7 +10,9 @@ import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-events.ts';
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { grpcCode, httpStatusOf, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import { idempotent } from '../call-failover.ts';
+import { isGrpcCancellation } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import type { Clock } from './deadlines.ts';
 import { discardAnswer } from '../discard.ts';
@@ -70,18 +72,21 @@ export class RetriedCall extends CallbackRelay implements UpstreamCall {
 
   head(head: ResponseHead, body: Body | null): void {
     const { call } = this;
-    const failed = isFailure(this.policy.codes, head.status);
+    const { codes } = this.policy;
+    const failed = outcomeOf(head, codes) === 'failed';
     if (!failed && this.attempts > 1) this.deps.count('retry_succeeded');
-    if (call === null || !failed || !this.mayRepeat(null)) {
+    // Only UNAVAILABLE says that another attempt may succeed. A handler that has thrown would throw again.
+    const isPermanent = codes.length === 0 && (head.grpcStatus ?? grpcCode.unavailable) !== grpcCode.unavailable;
+    if (call === null || !failed || isPermanent || !this.mayRepeat(null)) {
       this.callbacks.head(head, body);
       return;
     }
-    this.repeat(head.status, null);
+    this.repeat(httpStatusOf(head), null);
     discardAnswer(call, this.request, body);
   }
 
   error(cause: ProxyError): void {
-    if (this.mayRepeat(cause)) this.repeat(0, cause);
+    if (!isGrpcCancellation(this.request, cause) && this.mayRepeat(cause)) this.repeat(0, cause);
     else this.callbacks.error(cause);
   }
 
@@ -131,9 +136,4 @@ export function waitBefore({ wait, growth, jitter }: RetryPolicy, attempt: numbe
 /** The caller must have had the body buffered (`ctx.keepBody`). */
 export function canResend(body: Body | RepeatableBody | null): boolean {
   return body === null || ('copy' in body && body.repeatable);
-}
-
-/** Without `codes`, 500 and above are failures. */
-export function isFailure(codes: readonly number[], status: number): boolean {
-  return codes.length === 0 ? status >= 500 : codes.includes(status);
 }
