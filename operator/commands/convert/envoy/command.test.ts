@@ -83,6 +83,12 @@ describe('easegress convert envoy-gateway', () => {
     expect(await runCommand(validate, ['-f', '-'], input)).toMatchObject({ code: 0 });
   });
 
+  it('sends the claims of a token in the headers that the policy names', async () => {
+    const claimToHeaders = [{ header: 'x-email', claim: 'user.email' }];
+    const { code, specOf } = await convert([security({ jwt: { providers: [{ ...provider, claimToHeaders }] } })]);
+    expect([code, specOf('Pipeline')?.filters]).toMatchObject([0, [{ claimHeaders: { 'x-email': 'user.email' } }]]);
+  });
+
   it('names each field that it does not carry over, and counts the fields', async () => {
     const responseOverride = [
       { match: { statusCodes: [{ value: 404 }] }, response: { body: { inline: 'gone' } } },
@@ -111,9 +117,13 @@ describe('easegress convert envoy-gateway', () => {
     ['an invalid value', 'would be invalid', [security(allow({ clientCIDRs: ['office'] }))]],
     ['a second provider', 'providers[1].name', [security({ jwt: { providers: [provider, provider] } })]],
     [
-      'claims that a client could forge',
-      'claimToHeaders',
-      [security({ jwt: { providers: [{ ...provider, claimToHeaders: [{ header: 'a', claim: 'b' }] }] } })],
+      'two claims for one header',
+      'only one claim',
+      [
+        security({
+          jwt: { providers: [{ ...provider, claimToHeaders: ['b', 'c'].map((claim) => ({ header: 'a', claim })) }] },
+        }),
+      ],
     ],
     [
       'a symmetric key',

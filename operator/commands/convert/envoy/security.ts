@@ -161,7 +161,19 @@ function oidc(field: Field, { spec }: Scope): Part {
 
 function jwt(field: Field): Part {
   for (const name of ['optional', 'failOpen']) field.at(name).accept(false);
-  return { steps: [{ filter: { name: 'jwt', kind: 'Validator', jwt: tokenCheck(field.at('providers').first()) } }] };
+  const provider = field.at('providers').first();
+  const filter = { name: 'jwt', kind: 'Validator', jwt: tokenCheck(provider) };
+  const pairs = provider
+    .at('claimToHeaders')
+    .items()
+    .map((one) => [one.at('header').text() ?? '', one.at('claim').text()] as const);
+  if (pairs.length === 0) return { steps: [{ filter }] };
+  if (new Set(pairs.map(([header]) => header.toLowerCase())).size < pairs.length)
+    provider.at('claimToHeaders').refuse('a header can hold only one claim');
+  return {
+    steps: [{ filter: { ...filter, claimHeaders: Object.fromEntries(pairs) } }],
+    difference: 'a claim that is a list is sent with commas between its items, and an object as JSON, without base64',
+  };
 }
 
 function tokenCheck(provider: Field): Mapping {
