@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
@@ -427,4 +428,18 @@ describe('code', () => {
     expect(outcome(stranger.send())).toBe('outOfVM 503');
     server.closeAllConnections();
   });
+});
+
+it.each([
+  ['keys', 8, 19_999],
+  ['bytes', 2000, 2073],
+])('the sample of a flash sale is sold out when its shared data has no more %s', async (_, nameLength, places) => {
+  const module = readFileSync(new URL('../../../config/samples/cookbook/wasm/flash-sale.wasm', import.meta.url));
+  const parameters = { maxPermission: '25000', startTime: '2020-01-01T09:00:00Z' };
+  const bench = await FilterBench.prepared(wasmHost, specOf(module, { parameters }));
+  const order = (customer: number): string | null =>
+    bench.send('/', { headers: HeaderList.of(['Authorization', String(customer).padStart(nameLength, '0')]) }).result;
+  let admitted = 0;
+  while (order(admitted) === '') admitted++;
+  expect([admitted, order(admitted), order(0)]).toEqual([places, 'wasmResult2', '']);
 });
