@@ -6,6 +6,7 @@ import { mappingOf, listOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { facts, type KnownFilter, namesIn, type Visit, walkFlow } from './flow-walk.ts';
 import type { FlowContent } from './flow.ts';
+import { lateFailures } from './late-failures.ts';
 import type { Place } from '../engine/inputs.ts';
 
 /** `after`: the `afterPipeline` of a GlobalFilter, which runs when the route has been served. */
@@ -23,7 +24,7 @@ export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object
   const all = walkFlow(flow, filters, stage === 'after' ? facts.served : 0);
   const visited = Map.groupBy(all, ({ name }) => name);
   const namespaces = new Set(['DEFAULT', ...all.map(({ namespace }) => namespace)]);
-  return names.flatMap((name, index) => {
+  const ofFilters = names.flatMap((name, index) => {
     const at = `${path}.filters[${index}]`;
     const visits = visited.get(name);
     if (filters.get(name)?.schema.rendersErrors === true) return [];
@@ -40,6 +41,7 @@ export function flowWarnings({ flow, names, filters, stage }: Pipeline, { object
     const message = `${visits[0]?.filter?.schema.kind ?? 'filter'} ${name} can only refuse a request after a server has had it; ${remedy}`;
     return [...unknown, diagnostic('FilterRefusesTooLate', object, at, message)];
   });
+  return [...ofFilters, ...lateFailures(flow, filters, { object, path })];
 }
 
 function unknownNamespaces(

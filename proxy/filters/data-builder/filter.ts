@@ -12,6 +12,7 @@ export const dataBuilder = defineFilter({
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true }, scope);
     return {
       readsResponse: template.readsResponse,
+      states: template.states,
       handle(ctx) {
         return template.run(ctx, ({ text, inserted }) => {
           setMember(ctx.data, spec.dataKey, parseYaml(text, { inserted }));

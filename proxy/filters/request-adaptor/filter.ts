@@ -24,6 +24,7 @@ import { awsLiteral, plainLiteral } from '#proxy/toolkit/credentials/signature/s
 import { checkPrintedPath } from '#proxy/toolkit/fields/path-match.ts';
 import { Signer } from '#proxy/toolkit/credentials/signature/signer.ts';
 import { changesOf } from '#proxy/toolkit/template/http/template-changes.ts';
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { FilterTemplate } from '#proxy/toolkit/template/http/template-run.ts';
 import { type RequestChanges, applyChanges, compileChanges, mergeChanges } from './changes.ts';
 import { requestAdaptorSchema, type RequestAdaptorSpec, requestChangesSchema, type SignSpec } from './schema.ts';
@@ -62,6 +63,10 @@ class RequestAdaptor implements FilterInstance<Result> {
 
   readsResponse(namespace: string): boolean {
     return this.template?.readsResponse(namespace) === true;
+  }
+
+  states(): Iterable<LiveState> {
+    return this.template?.states() ?? [];
   }
 
   handle(ctx: RequestContext): HandleResult<Result> {

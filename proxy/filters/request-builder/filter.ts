@@ -27,6 +27,7 @@ export const requestBuilder = defineFilter({
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true }, scope);
     return {
       readsResponse: template.readsResponse,
+      states: template.states,
       handle(ctx) {
         return template.run(ctx, (output) => {
           const request = build(output, scope);

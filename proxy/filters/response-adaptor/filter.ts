@@ -26,7 +26,7 @@ export const responseAdaptor = defineFilter({
     const changesNow =
       Boolean(changes.header ?? changes.body ?? template) || Boolean(spec.compress) || Boolean(spec.decompress);
     return {
-      ...(template === null ? {} : { readsResponse: template.readsResponse }),
+      ...(template === null ? {} : { readsResponse: template.readsResponse, states: template.states }),
       preflights: 'edits',
       decorate(ctx) {
         if (onResponse !== undefined) ctx.onResponse(onResponse);

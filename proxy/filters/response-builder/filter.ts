@@ -26,6 +26,7 @@ export const responseBuilder = defineFilter({
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: false }, scope);
     return {
       readsResponse: template.readsResponse,
+      states: template.states,
       handle(ctx) {
         return template.run(ctx, (output) => {
           ctx.response = build(output);

@@ -11,6 +11,7 @@ export const resultBuilder = defineFilter({
     const template = new FilterTemplate(spec.template ?? '', { ...spec, keepsResponse: true }, scope);
     return {
       readsResponse: template.readsResponse,
+      states: template.states,
       handle(ctx) {
         return template.run(ctx, ({ text }) => {
           const plain = text.trim();

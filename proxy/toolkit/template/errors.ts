@@ -9,15 +9,19 @@ export class TemplateError extends Error {
   readonly reason: string;
 
   constructor(reason: string, source: string, offset: number, options?: ErrorOptions) {
-    const before = source.slice(0, offset);
-    const line = before.split('\n').length;
-    const column = offset - before.lastIndexOf('\n');
+    const { line, column } = positionOf(source, offset);
     super(`line ${line}, column ${column}: ${reason}`, options);
     this.name = 'TemplateError';
     this.reason = reason;
     this.line = line;
     this.column = column;
   }
+}
+
+/** Both numbers are one-based. */
+export function positionOf(source: string, offset: number): { readonly line: number; readonly column: number } {
+  const before = source.slice(0, offset);
+  return { line: before.split('\n').length, column: offset - before.lastIndexOf('\n') };
 }
 
 /** Thrown by code that does not know the position in the template. Its callers turn it into a TemplateError. */

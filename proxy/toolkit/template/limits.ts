@@ -4,6 +4,7 @@
 import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { LimitFault } from './errors.ts';
+import type { Node } from './tree.ts';
 
 /** Steps are actions, iterations, list items that a function reads, and every 64 characters of a string. */
 const maxSteps = 1_000_000;
@@ -24,6 +25,8 @@ export interface Host {
   random(): number;
   /** `debug`, `info`, `warn` or `error`. */
   log(level: string, text: string): void;
+  /** Called when an action has printed `<no value>`. */
+  onMissing?(action: Node): void;
 }
 
 let steps = 0;

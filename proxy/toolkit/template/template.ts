@@ -9,9 +9,9 @@
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { Fault, TemplateError } from './errors.ts';
 import { type Eval, Evaluator, type Run } from './evaluate.ts';
-import { printed } from './formats/format.ts';
+import { missingCount, printed } from './formats/format.ts';
 import { functionProblem, functions } from './functions/index.ts';
-import { type Host, beginRun, maxDepth, maxText, spend, spendText } from './limits.ts';
+import { type Host, beginRun, host as currentHost, maxDepth, maxText, spend, spendText } from './limits.ts';
 import { parse } from './parse.ts';
 import type { Body, Node, Operand, Pipeline, Tree } from './tree.ts';
 import { Int, isTrue, kindOf, sortedEntries, typeOf } from './values.ts';
@@ -116,16 +116,8 @@ class Compiler {
         const { text } = node;
         return (run) => emit(run, text);
       }
-      case 'action': {
-        const value = this.evaluator.pipeline(node.pipeline);
-        const authored = this.constantsOf(node.pipeline);
-        if (node.pipeline.variables.length === 0) return (run) => insert(run, printed(value(run)), authored);
-        return (run) => {
-          spend(1);
-          value(run);
-          return onward;
-        };
-      }
+      case 'action':
+        return this.action(node);
       case 'if':
         return this.condition(node.pipeline, node.body, false);
       case 'with':
@@ -139,6 +131,20 @@ class Compiler {
       case 'template':
         return this.call(node);
     }
+  }
+
+  private action(node: Extract<Node, { kind: 'action' }>): Execute {
+    const value = this.evaluator.pipeline(node.pipeline);
+    const authored = this.constantsOf(node.pipeline);
+    const prints = node.pipeline.variables.length === 0;
+    return (run) => {
+      const missing = missingCount();
+      const result = value(run);
+      if (prints) insert(run, printed(result), authored);
+      else spend(1);
+      if (missingCount() !== missing) currentHost().onMissing?.(node);
+      return onward;
+    };
   }
 
   /** Characters of the constants in a pipeline, including those of its variables. */

@@ -9,10 +9,19 @@ import { canBackquote, quote, quoteCharacter } from './quote.ts';
 import { GoObject, Int, JsonNumber, integerOf, sortedEntries, typeOf } from '../values.ts';
 import { goSyntax } from '../syntax.ts';
 
+let missingValues = 0;
+
+/** How often `<no value>` has been printed in this thread, by actions and by functions such as `urlquery`. */
+export function missingCount(): number {
+  return missingValues;
+}
+
 /** What a template prints for an action. */
 export function printed(value: unknown): string {
   if (typeof value === 'string') return value;
-  return value === undefined || value === null ? '<no value>' : sprint(value);
+  if (value !== undefined && value !== null) return sprint(value);
+  missingValues++;
+  return '<no value>';
 }
 
 /** `%v`. */

@@ -1,6 +1,7 @@
 // Runs the template of a filter on the requests, responses and data of its pipeline. Bodies are only read if the template
 // uses them, up to 4 MiB each.
 
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
@@ -18,6 +19,7 @@ import { fieldsOf } from '../uses.ts';
 import { type Dict, GoMap, setMember } from '../values.ts';
 import { parseJsonBody } from '../formats/json.ts';
 import { keptOfParsing } from '../formats/yaml.ts';
+import { MissingValues } from './missing-values.ts';
 import { BodyNeeded, ClientFault, RequestObject, ResponseObject, unread } from './template-http.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
@@ -32,6 +34,7 @@ export class FilterTemplate {
   private readonly compiled: Compiled;
   private readonly scope: FilterScope;
   private readonly failing: Failing;
+  private missing: MissingValues | null = null;
 
   constructor(source: string, options: TemplateOptions & Failing, scope: FilterScope) {
     const { leftDelim = '', rightDelim = '' } = options;
@@ -49,6 +52,9 @@ export class FilterTemplate {
     if (namespace === defaultNamespace) return mentionsResponse && responses?.has(namespace) !== false;
     return mentionsOthers || (mentionsResponse && responses?.size !== 0);
   };
+
+  /** Exposed by the filter instance. */
+  readonly states = (): Iterable<LiveState> => this.missing?.states() ?? [];
 
   run<R extends string = never>(ctx: RequestContext, use: UseOutput<R>): ResultOrToken<R | 'buildErr'> {
     const { bodies } = this.compiled;
@@ -99,7 +105,7 @@ export class FilterTemplate {
     bodies: Bodies,
     use: UseOutput<R>,
   ): ResultOrToken<R | 'buildErr'> {
-    const output = this.compiled.template.render(new TemplateData(ctx, bodies), hostOf(ctx, this.scope));
+    const output = this.compiled.template.render(new TemplateData(ctx, bodies), this.hostOf(ctx));
     const refusal = refusalToKeep(ctx, output.text.length);
     if (refusal !== null) return this.fail(ctx, refusal);
     const before = spentMemory();
@@ -108,6 +114,18 @@ export class FilterTemplate {
     for (const { length } of bodies.values()) kept -= length;
     keepBuilt(ctx, kept);
     return result;
+  }
+
+  private hostOf(ctx: RequestContext): Host {
+    const { scope, compiled } = this;
+    return {
+      now: Date.now,
+      random: () => scope.random(),
+      log(level, text) {
+        if (level !== 'debug') ctx.addTag(`${level}: ${text}`);
+      },
+      onMissing: (action) => (this.missing ??= new MissingValues(compiled.template.tree, scope)).note(ctx, action),
+    };
   }
 
   private fail(ctx: RequestContext, error: Error): 'buildErr' {
@@ -147,16 +165,6 @@ function classify(error: Error): Pick<ProxyError, 'code' | 'status'> {
   if (error instanceof ProxyError) return error;
   if (error.cause instanceof ClientFault) return { code: 'FilterRejected', status: error.cause.status };
   return { code: 'FilterFailed', status: 503 };
-}
-
-function hostOf(ctx: RequestContext, scope: FilterScope): Host {
-  return {
-    now: Date.now,
-    random: () => scope.random(),
-    log(level, text) {
-      if (level !== 'debug') ctx.addTag(`${level}: ${text}`);
-    },
-  };
 }
 
 // ── data ──

@@ -4,7 +4,7 @@ import { text } from '#proxy/common/primitives/schema/fields.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { TemplateError } from '../errors.ts';
 import { compileTemplate } from '../template.ts';
-import type { Node } from '../tree.ts';
+import type { Node, Tree } from '../tree.ts';
 import { fieldsOf } from '../uses.ts';
 import { mistakesIn } from './template-mistakes.ts';
 
@@ -26,13 +26,17 @@ interface TemplateSpec {
 
 type Findings = [path: string, message: string, code?: 'SuspiciousValue'][];
 
+/** Finds a mistake that only one kind of filter can make. */
+type OwnCheck = (tree: Tree) => string | null;
+
 /** Reports mistakes with their line and column in the template. `fields` are those that the filter reads from the output. */
-export function checkTemplate(spec: TemplateSpec, fields: readonly string[] = []): Findings {
+export function checkTemplate(spec: TemplateSpec, fields: readonly string[] = [], ownCheck?: OwnCheck): Findings {
   if (spec.template === undefined) return [];
   try {
     const { tree } = compileTemplate(spec.template, spec);
+    const mistakes = mistakesIn(tree, fields).concat(ownCheck?.(tree) ?? []);
     return [
-      ...mistakesIn(tree, fields).map((message): Findings[number] => ['template', message, 'SuspiciousValue']),
+      ...mistakes.map((message): Findings[number] => ['template', message, 'SuspiciousValue']),
       ...[...new Set(printedFields(tree.root, spec.template))].flatMap((name) => misspelt(name, fields)),
     ];
   } catch (error) {
@@ -73,6 +77,7 @@ function misspelt(name: string, fields: readonly string[]): Findings {
 export function checkSource(
   spec: TemplateSpec & { readonly sourceNamespace?: string | undefined },
   fields: readonly string[],
+  ownCheck?: OwnCheck,
 ): Findings {
   const hasTemplate = (spec.template ?? '') !== '';
   const hasSource = (spec.sourceNamespace ?? '') !== '';
@@ -80,7 +85,7 @@ export function checkSource(
     return [['sourceNamespace', '`template` and `sourceNamespace` are mutually exclusive; remove one of them']];
   }
   if (!hasTemplate && !hasSource) return [['template', 'set either `template` or `sourceNamespace`']];
-  return checkTemplate(spec, fields);
+  return checkTemplate(spec, fields, ownCheck);
 }
 
 export function checkRequiredTemplate(spec: TemplateSpec): Findings {
