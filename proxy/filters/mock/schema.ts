@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { type Direction, weakerIf } from '#proxy/common/contract/access.ts';
+import { listOf } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { flag, list, map, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
@@ -66,8 +67,8 @@ function refuses({ code, match }: Rule): boolean {
 
 /** For `easegress diff`: a change is weaker unless each old denying rule is covered by a new one. */
 function refusingRules(before: unknown, after: unknown): Direction {
-  // `diff` only passes values that the schema has accepted.
-  const matchesOf = (rules: unknown) => (rules as Rule[]).filter(refuses).map(({ match }) => match);
+  // The schema has accepted both values. The rules of a filter that is added or removed are undefined on one side.
+  const matchesOf = (rules: unknown) => (listOf(rules) as Rule[]).filter(refuses).map(({ match }) => match);
   return weakerIf(matchesOf(before).some((old) => !matchesOf(after).some((now) => covers(now, old))));
 }
 

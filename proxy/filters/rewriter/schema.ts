@@ -14,6 +14,7 @@ import {
   statusCode,
   text,
 } from '#proxy/common/primitives/schema/fields.ts';
+import { listOf } from '#proxy/common/primitives/mapping.ts';
 import { boundaryAddresses } from '#proxy/common/primitives/net/boundaries.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { overwrittenHeaders } from '#proxy/toolkit/fields/header-access.ts';
@@ -180,8 +181,8 @@ function refuses(one: z.infer<typeof step>): boolean {
 }
 
 function stepsDirection(before: unknown, after: unknown, parents: Parents): Direction {
-  // `diff` only passes values that the schema has accepted.
-  const [old, now] = [protectionsOf(before as Step[]), protectionsOf(after as Step[])];
+  // The schema has accepted both values. The steps of a filter that is added or removed are undefined on one side.
+  const [old, now] = [protectionsOf(listOf(before) as Step[]), protectionsOf(listOf(after) as Step[])];
   const headers = overwrittenHeaders(old.headers, now.headers, parents);
   const admitsMore = boundaryAddresses([...old.networks, ...now.networks]).some(
     (ip) => old.blocks(ip) && !now.blocks(ip),
