@@ -121,16 +121,18 @@ export function isRenamed({ name }: ServicePort, called: string): boolean {
 }
 
 export function spokenOf({ appProtocol }: ServicePort): Pick<EndpointsContent, 'scheme' | 'protocol'> {
-  return appProtocols[appProtocol] ?? { scheme: 'http' };
+  return appProtocols.get(appProtocol) ?? { scheme: 'http' };
 }
 
 /** Names defined by Kubernetes (KEP-3726) and IANA. Other values are ignored. */
-const appProtocols: Readonly<Record<string, Pick<EndpointsContent, 'scheme' | 'protocol'>>> = {
-  https: { scheme: 'https' },
-  'kubernetes.io/wss': { scheme: 'https' },
-  'kubernetes.io/h2c': { scheme: 'http', protocol: 'http2' },
-  grpc: { scheme: 'http', protocol: 'http2' },
-};
+const appProtocols = new Map<string, Pick<EndpointsContent, 'scheme' | 'protocol'>>(
+  Object.entries({
+    https: { scheme: 'https' },
+    'kubernetes.io/wss': { scheme: 'https' },
+    'kubernetes.io/h2c': { scheme: 'http', protocol: 'http2' },
+    grpc: { scheme: 'http', protocol: 'http2' },
+  }),
+);
 
 export function portsWith<P extends { readonly protocol: string }>(
   protocol: string,

@@ -110,8 +110,10 @@ function pairsOf(fields: Fields, unreadable: ReadonlySet<string>, findings: Find
   } else if (keyBase64 !== '' && !unreadable.has('certBase64')) {
     findings.push(lacking(keyAt, '`keyBase64` has no certificate; set `certBase64`'));
   }
+  // A label such as `constructor` would find an inherited property in the object itself.
+  const keysByLabel = new Map(Object.entries(keys));
   for (const label of Object.keys(certs).toSorted()) {
-    const [at, certificate, key] = [['spec', 'certs', label], certs[label] ?? '', keys[label]];
+    const [at, certificate, key] = [['spec', 'certs', label], certs[label] ?? '', keysByLabel.get(label)];
     if (key !== undefined) {
       const pair = { label: `certs/${label}`, certificate: plain(certificate), key: plain(key) };
       pairs.push({ ...pair, certificateAt: at, keyAt: ['spec', 'keys', label] });

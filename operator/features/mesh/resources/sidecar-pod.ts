@@ -11,7 +11,7 @@ const sidecarPodSchema = z.object({
   account: z.string().default('default'),
   /** Empty before the Pod has started and after it has ended. */
   addresses: z.array(z.string()).default([]),
-  ports: z.array(z.object({ name: z.string(), port: z.int() })).default([]),
+  ports: z.array(z.object({ name: z.string(), port: z.int().min(1).max(65_535) })).default([]),
   /** Incoming ports that are not intercepted. */
   skippedPorts: z.array(z.int()).default([]),
   /**
