@@ -3,7 +3,7 @@
 // because rejecting the unit is better than serving it without them.
 
 import type { z } from 'zod';
-import { metaOf, shapeOf, walkFields } from '#proxy/common/primitives/schema/shape.ts';
+import { metaOf, shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 import { protocolVersion } from '../messages.ts';
 import { unitKinds, type UnitContent, type UnitKind } from './units.ts';
 
@@ -11,17 +11,11 @@ import { unitKinds, type UnitContent, type UnitKind } from './units.ts';
 type Reduce = (value: unknown) => unknown;
 
 /**
- * The minor versions that added removable fields, in ascending order. The current version always counts, because it may
- * have added fields only to filters, whose schemas are not known here.
+ * The version to which a proxy's units are reduced, or null if the proxy knows all fields. Two versions never share
+ * their units, because a version may have added fields only to filters, whose schemas are not known here.
  */
-const fieldVersions = [
-  ...new Set([protocolVersion.minor, ...Object.values(unitKinds).flatMap(({ content }) => versionsIn(content))]),
-].toSorted((a, b) => a - b);
-
-/** The oldest version with the same fields, so that such proxies share units. Null = all fields are known. */
 export function fieldsKnownTo(minor: number): number | null {
-  const next = fieldVersions.findIndex((version) => version > minor);
-  return next === -1 ? null : (fieldVersions[next - 1] ?? 0);
+  return minor < protocolVersion.minor ? minor : null;
 }
 
 /** Returns the same object if the proxy knows all of its fields. */
@@ -33,12 +27,6 @@ export function contentFor<K extends UnitKind>(kind: K, content: UnitContent<K>,
 /** Removes the fields added after `minor`. Returns the same value if there are none. */
 export function withoutNewer(schema: z.ZodType, value: unknown, minor: number): unknown {
   return reducer(schema, minor)?.(value) ?? value;
-}
-
-function versionsIn(content: z.ZodType): number[] {
-  const versions: number[] = [];
-  for (const { meta } of walkFields(content)) if (meta.since > 0 && !meta.protects) versions.push(meta.since);
-  return versions;
 }
 
 const reducers = new Map<number, WeakMap<z.ZodType, Reduce | null>>();
