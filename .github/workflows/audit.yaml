@@ -15,6 +15,7 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with: { node-version: 24 }
+      # This also fails if Node has a newer security release than the pinned version, or if a check gets no answer.
       - run: npm ci && npm run audit
   crates:
     runs-on: ubuntu-24.04

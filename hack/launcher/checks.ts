@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { reservePort } from '#test/support/ports.ts';
-import { nodeVersion } from './downloads.js';
+import nodePins from './node-pins.json' with { type: 'json' };
 
 const run = promisify(execFile);
 const manifest = (port: number): string =>
@@ -44,8 +44,9 @@ export async function checkFetching(bin: string, work: string): Promise<void> {
 
   for (const { stderr } of await Promise.all([run(bin, ['version']), run(bin, ['version'])]))
     assert.match(stderr, /^$|this is Node 20\.20\.2\. Fetching Node/);
-  assert.deepEqual(readdirSync(cache), [`node-${nodeVersion}-${process.platform}-${process.arch}`]);
-  assert.equal(nodeVersion, process.versions.node, 'the launcher pins another Node than package-lock.json');
+  const platform = `${process.platform}-${process.arch}`;
+  const pin = new Map(Object.entries(nodePins)).get(platform);
+  assert.deepEqual(readdirSync(cache), [`node-${pin?.version}-${platform}`]);
   assert.equal(version({}).stderr, '');
   assert.equal((await run('node', ['--version'])).stdout, 'v20.20.2\n');
   console.log('launcher: fetches Node once, checks its digest, and can be turned off');

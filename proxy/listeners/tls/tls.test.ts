@@ -280,7 +280,7 @@ describe('session tickets', () => {
   });
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'CVE-2025-23419: a ticket of host A resumed on host B gives no access that a handshake would not (%s)',
+    'CVE-2025-23419: a ticket of host A gives no access on host B that a handshake would not (%s)',
     async (maxVersion) => {
       await using harness = await startTls(both, { defaultCertificate: 'c/a', maxVersion });
       const { port } = harness.listener;
@@ -288,10 +288,9 @@ describe('session tickets', () => {
       const again = await askTls({ port, servername: 'x.b.test', session: bare(session) });
       const [first, second] = harness.exchanges.map(({ peer }) => peer.tls);
       expect(first).toMatchObject({ servername: 'a.test', authorized: false, certificate: null });
-      expect(again).toMatchObject({ error: '', resumed: true });
-      // In a resumed TLS 1.2 session, the host that the client requested this time is unknown.
-      expect(second?.servername).toBe(maxVersion === 'TLSv1.2' ? '' : 'x.b.test');
-      expect(second).toMatchObject({ authorized: false, certificate: null });
+      // Node refuses to resume a session under another name, so the client gets a full handshake with B's certificate.
+      expect(again).toMatchObject({ error: '', resumed: false, names: '*.b.test' });
+      expect(second).toMatchObject({ servername: 'x.b.test', authorized: false, certificate: null });
     },
   );
 
