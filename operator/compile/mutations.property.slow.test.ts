@@ -1,5 +1,5 @@
 // Whatever is written into an object of one namespace, compile terminates, and no unit or finding of another namespace
-// changes.
+// changes. No valid edit of any kind causes an exception in compile, in status or in the history of changes.
 
 import { fc } from '#test/support/property.ts';
 import { describe, expect, it } from 'vitest';
@@ -12,7 +12,12 @@ import { rawObject } from '#test/support/fixtures/objects.ts';
 import { type Json, mutated } from '#test/support/fixtures/mutations.ts';
 import { type Compiler } from './compile.ts';
 import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
-import { createCompiler } from '#test/support/extensions.ts';
+import { kinds } from '#operator/startup/extensions.ts';
+import { createCompiler, parseObject } from '#test/support/extensions.ts';
+import { type OddEdit, oddEdits, readScenes } from '#test/support/fixtures/odd-edits.ts';
+import { isFullRun } from '#test/support/full-run.ts';
+import { startEditedControl } from '#test/support/harness/edited-control.ts';
+import { takeUnexpectedErrors } from '#test/support/logged-errors.ts';
 
 const read = readFleetPorts('');
 if ('faults' in read) throw new Error(read.faults.join());
@@ -90,7 +95,7 @@ describe('a mutated object', () => {
         for (const { unit } of upserts) unitKinds[unit.kind].content.parse(unit.content);
         expect(seenByThem(compiler), keyOf(object)).toBe(before);
       }),
-      { numRuns: 1000 },
+      { numRuns: isFullRun ? 1000 : 200 },
     );
     // Each object still has its last mutation. Restoring the originals must clear all findings.
     compiler.update(ours.map((object) => ({ type: 'upsert', object })));
@@ -119,7 +124,67 @@ describe('a mutated object', () => {
         }
         expect(bytes(compiler)).toBe(bytes(compilerOf(structuredClone([...left.values()].toReversed()))));
       }),
-      { numRuns: 50 },
+      { numRuns: isFullRun ? 50 : 15 },
     );
   }, 120_000);
+});
+
+describe('an odd but valid edit', () => {
+  const scenes = readScenes();
+  const schemaErrors = (object: RawObject): number =>
+    parseObject(object).diagnostics.filter(({ code }) => /^(?:Invalid|Unknown\w*)Field$|^Misspelt/.test(code)).length;
+
+  it('has an object of every kind to start from', () => {
+    const found = new Set(scenes.flatMap(({ objects }) => objects.map(({ kind }) => kind)));
+    // The policies of other controllers share one reader, so one of them stands for all.
+    expect(
+      kinds.all.filter(({ kind, foreign }) => !found.has(kind) && foreign !== true).map(({ kind }) => kind),
+    ).toEqual([]);
+  });
+
+  it('passes compile, status and the history of changes, and leaves no trace when it is undone', () => {
+    // The short run tries each sort of edit on one object, and the full run on five.
+    const chosen = [...Map.groupBy(oddEdits(scenes), ({ sort }) => sort).values()].flatMap((edits) =>
+      fc
+        .sample(fc.shuffledSubarray(edits, { minLength: 1, maxLength: Math.min(edits.length, isFullRun ? 5 : 1) }), 1)
+        .flat(),
+    );
+    const faults: string[] = [];
+    const counts = { valid: 0, recorded: 0 };
+    for (const [scene, edits] of Map.groupBy(chosen, (edit: OddEdit) => edit.scene)) {
+      let control = startEditedControl(scene.objects);
+      const before = bytes(control.compiler);
+      for (const { original, sort, edited } of edits) {
+        const place = `${scene.file}: ${keyOf(original)}: ${sort}`;
+        try {
+          const object = edited();
+          if (schemaErrors(object) > schemaErrors(original)) continue;
+          counts.valid++;
+          control.apply([{ type: 'upsert', object }]);
+          control.apply([{ type: 'upsert', object: original }]);
+          faults.push(...takeUnexpectedErrors().map((line) => `${place}: ${line}`));
+        } catch (error) {
+          faults.push(`${place}: ${(error as Error).stack}`);
+          control = startEditedControl(scene.objects);
+        }
+      }
+      counts.recorded += control.history.list().length;
+      if (bytes(control.compiler) !== before) faults.push(`${scene.file}: the edits have left a trace`);
+    }
+    expect(faults).toEqual([]);
+    expect(counts.valid).toBeGreaterThan(chosen.length / 3);
+    expect(counts.recorded).toBeGreaterThan(scenes.length / 2);
+  }, 600_000);
+
+  it('of deleting and creating any object passes the same stages', () => {
+    for (const { file, objects } of scenes) {
+      using control = startEditedControl(objects);
+      const before = bytes(control.compiler);
+      for (const object of objects) {
+        control.apply([{ type: 'delete', key: keyOf(object) }]);
+        control.apply([{ type: 'upsert', object }]);
+      }
+      expect(bytes(control.compiler), file).toBe(before);
+    }
+  });
 });

@@ -4,6 +4,8 @@ import { serviceMeshAccess } from '#operator/features/mesh/resources/access.ts';
 import { serviceMeshSchema } from '#operator/features/mesh/resources/service-mesh.ts';
 import { type Access, harmless } from '#proxy/common/contract/access.ts';
 import { upstreamContent } from '#proxy/common/contract/units/units.ts';
+import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
+import { readScenes } from '#test/support/fixtures/odd-edits.ts';
 import { shapeOf } from '#proxy/common/primitives/schema/shape.ts';
 import { filterSchemas, upstreamAccess, wafSchema } from '#proxy/filters/schemas.ts';
 import { fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
@@ -35,6 +37,26 @@ it('does not take a field without a declaration for harmless', () => {
   const field = { schema: z.object({ known: z.int(), added: z.int() }), access: harmless('known'), path: '' };
   expect(undeclared(field.schema, field.access, 'Kind')).toEqual(['Kind.added']);
   expect(fieldChanges(field, [{}, { known: 1, added: 1 }])).toEqual([{ path: 'added', direction: 'unknown' }]);
+});
+
+it('judges each filter of the samples against an absent filter, as when an edit adds or removes the filter', () => {
+  const filters = readScenes().flatMap(({ objects }) => objects.flatMap(({ spec }) => mappingsIn(spec['filters'])));
+  const judged = filters.flatMap((filter) => {
+    const { name: _, kind, ...fields } = filter;
+    const { spec: schema, access } = filterSchemas.get(String(kind)) ?? {};
+    const spec = schema?.safeParse(fields).data;
+    if (schema === undefined || spec === undefined) return [];
+    fieldChanges({ schema, access, path: '' }, [undefined, spec]);
+    fieldChanges({ schema, access, path: '' }, [spec, undefined]);
+    return [kind];
+  });
+  expect(new Set(judged).size).toBeGreaterThan(35);
+});
+
+it('takes a new Rewriter that refuses nothing for harmless', () => {
+  const { spec: schema, access } = filterSchemas.get('Rewriter') ?? wafSchema;
+  const added = schema.parse({ steps: [{ do: [{ path: '/new' }] }] });
+  expect(fieldChanges({ schema, access, path: '' }, [undefined, added])).toEqual([]);
 });
 
 const denial = 'SecRule ARGS "@streq a" "id:1,deny"';
