@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
 import type { UnitSink, UnitSource } from '#proxy/runtime/sources/source.ts';
 import { cli } from '#test/support/command.ts';
@@ -56,7 +56,7 @@ class TestSource implements UnitSource {
 async function start(source: UnitSource, flags: string[] = []): Promise<Proxy> {
   const fixed = ['--threads', '0', '--admin', '127.0.0.1:0', '--debug-port', '0', '--grace', '0s'];
   const settings = readProxySettings([...fixed, '--access-log', path.join(dir, 'access.log'), ...flags], {});
-  const proxy = await startProxy(settings, { source: () => source, log: logTo(() => undefined) });
+  const proxy = await startProxy(settings, { source: () => source, log: watchedLog() });
   open.push(proxy);
   return proxy;
 }
@@ -138,7 +138,7 @@ describe('a proxy', () => {
 
   it('names the missing flags', async () => {
     const settings = readProxySettings(['--admin', '127.0.0.1:0', '--threads', '0'], {});
-    await expect(startProxy(settings, { log: logTo(() => undefined) })).rejects.toThrow(
+    await expect(startProxy(settings, { log: watchedLog() })).rejects.toThrow(
       'one of --operator and --units is needed',
     );
   });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import { withDefaults } from '#operator/startup/settings/settings.ts';
 import { type Control } from '#operator/control/control.ts';
 import { startFolderControl } from '#operator/startup/folder-control.ts';
@@ -39,7 +39,7 @@ beforeAll(async () => {
     ...service('a', 8000, { namespace: 'a' }),
   ];
   writeFileSync(path.join(folder, 'all.yaml'), manifest(...objects));
-  const log = logTo(() => undefined);
+  const log = watchedLog();
   ({ control } = await startFolderControl(withDefaults({ files: folder }), {
     proxy: null,
     log,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { silent } from '#test/support/gateway/push-operator.ts';
 import { endpointsUnit, ruleUnit } from '#test/support/fixtures/units.ts';
 import { encodeMessage } from '#proxy/common/contract/framing.ts';
@@ -153,6 +154,7 @@ describe('the proxy in the conversation', () => {
   });
 
   it('continues after its sink has failed, and compares tables on the next connection', async () => {
+    allowLoggedError('cannot apply a change');
     const { conversation, talk, sink } = await opened();
     sink.gate = Promise.reject(new Error('broken'));
     for (const message of change('v1', [rule])) conversation.receive(message);

@@ -4,7 +4,7 @@ import { mkdtempDisposable, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import { ListenSockets } from '#proxy/listeners/listen-sockets.ts';
 import { startProxy } from '#proxy/main.ts';
 import { readProxySettings } from '#proxy/settings.ts';
@@ -25,7 +25,7 @@ async function start(run: AsyncDisposableStack, warmsUp = false) {
     await startProxy(readProxySettings([...flags.split(' '), '--access-log', accessLog], {}), {
       warmsUp,
       source: () => ({ start: async () => {}, [Symbol.asyncDispose]: async () => {} }),
-      log: logTo((_level, _fields, message) => void messages.push(message)),
+      log: watchedLog((_level, _fields, message) => void messages.push(message)),
     }),
   );
   const upserts = [wire(listenerUnit(listener, { address: '127.0.0.1', port: 0 }))];

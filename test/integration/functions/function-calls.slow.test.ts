@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { startProxy } from '#proxy/main.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
@@ -31,7 +31,7 @@ import { portStep, reservePort } from '#test/support/ports.ts';
 const container = { runtime: 'container', image: 'app' };
 const run = new AsyncDisposableStack();
 const logged: string[] = [];
-const log = logTo((_level, { reason }, message) => void logged.push(`${message}: ${String(reason)}`));
+const log = watchedLog((_level, { reason }, message) => void logged.push(`${message}: ${String(reason)}`));
 const sessions = new Sessions({ log, build: 'test', onAcks() {} });
 const proxies: Proxy[] = [];
 /** Called with the function whose revisions need a different number of replicas. */

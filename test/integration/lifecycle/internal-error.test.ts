@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { extensions } from '#operator/startup/extensions.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 const responding = (name: string, code: number, labels = {}) =>
@@ -13,6 +14,7 @@ const responding = (name: string, code: number, labels = {}) =>
   });
 
 it('keeps the previous version of the object, reports it, and updates the others', async () => {
+  allowLoggedError('a bug');
   const port = await reservePort();
   await using world = await startWorld({
     manifests: {

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startProxy } from '#proxy/main.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import { ConsoleClient } from '#test/support/clients/console-client.ts';
 import { until } from '#test/support/gateway/fleet.ts';
@@ -62,7 +62,7 @@ beforeAll(async () => {
   original = await mesh.instance('stock');
   shadow = await mesh.instance('stock', { name: 'shadow', labels: 'copy=s1' });
   const flags = ['--threads=0', '--admin=127.0.0.1:0', '--access-log=off', ...mesh.access];
-  run.use(await startProxy(readProxySettings(flags, {}), { log: logTo(() => undefined) }));
+  run.use(await startProxy(readProxySettings(flags, {}), { log: watchedLog() }));
   await until(
     'the proxy reaches the service',
     async () => (await call(serverPort).catch(() => null))?.status === 200,

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { sidecarTokenAudience } from '#proxy/common/contract/mesh-identity.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import { startSidecar, type Sidecar } from '#proxy/features/mesh/sidecar/main.ts';
 import { readSidecarSettings } from '#proxy/features/mesh/sidecar/settings.ts';
 import { meshRules } from '#operator/features/mesh/rbac.ts';
@@ -77,12 +77,7 @@ async function sidecarOf({ metadata: { name, labels }, spec }: Pod, incoming = '
   ];
   const env = Object.fromEntries((container?.env ?? []).map((variable) => [variable.name, variable.value]));
   const settings = { ...readSidecarSettings(flags, env), inPod: true };
-  const sidecar = run.use(
-    await startSidecar(
-      settings,
-      logTo(() => undefined),
-    ),
-  );
+  const sidecar = run.use(await startSidecar(settings, watchedLog()));
   await expect.poll(() => sidecar.notReady(), { timeout: 30_000 }).toBeNull();
   return sidecar;
 }

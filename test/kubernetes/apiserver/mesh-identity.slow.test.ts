@@ -8,7 +8,7 @@ import { sidecarTokenAudience } from '#proxy/common/contract/mesh-identity.ts';
 import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
 import { requestCertificate, type Signed } from '#proxy/features/mesh/identity/signing-client.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import { startSidecar, type Sidecar } from '#proxy/features/mesh/sidecar/main.ts';
 import { readSidecarSettings } from '#proxy/features/mesh/sidecar/settings.ts';
 import { meshRules } from '#operator/features/mesh/rbac.ts';
@@ -97,7 +97,7 @@ async function startStock(folder: string): Promise<Sidecar> {
     ...Object.fromEntries(['incoming', 'outgoing', 'admin'].map((flag) => [flag, '127.0.0.1:0'])),
   };
   const argv = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  return startSidecar(readSidecarSettings(argv, { EASEGRESS_CA: injectedCa }), logTo(ignore));
+  return startSidecar(readSidecarSettings(argv, { EASEGRESS_CA: injectedCa }), watchedLog(ignore));
 }
 
 async function connectsAndRenews({ metrics, identity }: Sidecar): Promise<void> {

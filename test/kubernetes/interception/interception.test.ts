@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { topCommand } from '#operator/commands/top/top.ts';
 import { gatewayId, workloadId } from '#proxy/common/contract/mesh-identity.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '#test/support/logged-errors.ts';
 import { startProxy } from '#proxy/main.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import { ConsoleClient } from '#test/support/clients/console-client.ts';
@@ -155,7 +155,7 @@ beforeAll(async () => {
     legacy.startSidecar(mesh),
   ]);
   const flags = ['--threads=0', '--admin=127.0.0.1:0', '--access-log=off', ...mesh.access];
-  run.use(await startProxy(readProxySettings(flags, {}), { log: logTo(() => undefined) }));
+  run.use(await startProxy(readProxySettings(flags, {}), { log: watchedLog() }));
 }, 240_000);
 
 afterAll(() => run.disposeAsync());

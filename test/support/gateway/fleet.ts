@@ -6,6 +6,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accepts } from '#test/bench/processes.ts';
 import { cli } from '../command.ts';
+import { watchLogFile } from '../logged-errors.ts';
 import { reservePort } from '../ports.ts';
 
 export interface FleetOptions {
@@ -121,7 +122,9 @@ export class Fleet {
   async start(name: string, args: readonly string[]): Promise<Member> {
     const [adminPort, debugPort] = [await reservePort(), await reservePort()];
     const { dir, core, nodeFlags = [], command = cli, debug = true } = this.options;
-    const log = openSync(path.join(dir, `${name}.log`), 'a');
+    const logFile = path.join(dir, `${name}.log`);
+    const log = openSync(logFile, 'a');
+    watchLogFile(logFile);
     const ports = ['--admin', `127.0.0.1:${adminPort}`, ...(debug ? ['--debug-port', String(debugPort)] : [])];
     const node = [process.execPath, ...nodeFlags, command, ...args, ...ports];
     const [program = '', ...rest] = core === null ? node : ['taskset', '-c', String(core), ...node];

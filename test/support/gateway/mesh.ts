@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { startOperator, type Operator } from '#operator/main.ts';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
-import { logTo, type Log } from '#proxy/common/process/log.ts';
+import type { Log } from '#proxy/common/process/log.ts';
+import { watchedLog } from '../logged-errors.ts';
 import { startSidecar, type Sidecar } from '#proxy/features/mesh/sidecar/main.ts';
 import { readSidecarSettings, sidecarSettingsSchema } from '#proxy/features/mesh/sidecar/settings.ts';
 import { until } from './fleet.ts';
@@ -219,7 +220,7 @@ export class Mesh implements AsyncDisposable {
   }
 
   private logOf(who: string): Log {
-    return logTo((level, fields, message) => {
+    return watchedLog((level, fields, message) => {
       if (level === 'warn' || level === 'error') this.note(`${who}: ${message} ${JSON.stringify(fields)}`);
     });
   }

@@ -9,10 +9,10 @@ import { tokenFileVerifier } from '#operator/fleet/identity/token-file.ts';
 import { startPushServer, type PushServer, type PushServerOptions } from '#operator/fleet/publish/server.ts';
 import { Sessions, type SessionsOptions } from '#operator/fleet/publish/sessions/sessions.ts';
 import { operatorName } from '#proxy/common/contract/messages.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '../logged-errors.ts';
 import { StreamSource, streamTimes, type StreamSourceOptions } from '#proxy/runtime/sources/stream.ts';
 
-export const silent = logTo(() => {});
+export const silent = watchedLog();
 
 export const tokens = {
   default: 'token-of-audience-default',

@@ -2,7 +2,7 @@
 
 import { functionUnitName, revisionHeader, type FunctionContent } from '#proxy/common/contract/units/function-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '../logged-errors.ts';
 import { startRunner, type Runner } from '#proxy/features/functions/main.ts';
 import { readRunnerSettings } from '#proxy/features/functions/settings.ts';
 import type { UnitSink } from '#proxy/runtime/sources/source.ts';
@@ -55,7 +55,7 @@ export async function startTestRunner(...flags: string[]): Promise<TestRunner> {
   const started = Promise.withResolvers<UnitSink>();
   const settings = readRunnerSettings(['--listen=127.0.0.1:0', '--admin=127.0.0.1:0', ...flags], {});
   const runner = await startRunner(settings, {
-    log: logTo((level, fields, message) => void logs.push({ level, message, ...fields })),
+    log: watchedLog((level, fields, message) => void logs.push({ level, message, ...fields })),
     source: () => ({ start: async (sink) => started.resolve(sink), [Symbol.asyncDispose]: async () => {} }),
     restart: () => void logs.push({ message: 'restart' }),
   });

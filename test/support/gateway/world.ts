@@ -12,7 +12,7 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 import { startProxy } from '#proxy/main.ts';
 import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
-import { logTo, type Log, type LogLevel } from '#proxy/common/process/log.ts';
+import type { Log, LogLevel } from '#proxy/common/process/log.ts';
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
 import { readProxySettings } from '#proxy/settings.ts';
@@ -26,6 +26,7 @@ import { localSource } from '#operator/commands/run/local-source.ts';
 import type { Condition } from '#operator/control/status/conditions.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import { ask, get, type Answer } from '../clients/answers.ts';
+import { watchedLog } from '../logged-errors.ts';
 import { portStep, reservePort } from '../ports.ts';
 import { loadRouter } from '../harness/router.ts';
 
@@ -94,7 +95,7 @@ export class World implements AsyncDisposable {
 
   constructor(options: WorldOptions) {
     this.options = options;
-    this.log = logTo((level, fields, message) => {
+    this.log = watchedLog((level, fields, message) => {
       this.logs.push({ level, message, fields });
       this.changed();
     });

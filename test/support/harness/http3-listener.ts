@@ -2,7 +2,7 @@
 
 import type { FleetValues } from '#proxy/common/contract/reports/fleet-topics.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { watchedLog } from '../logged-errors.ts';
 import { createMetrics } from '#proxy/common/process/metrics/metrics.ts';
 import { registerStats } from '#proxy/features/http3/stats.ts';
 import { loadHttp3 } from '#proxy/features/http3/transport/load.ts';
@@ -32,7 +32,7 @@ interface Http3Options extends TlsListenerOptions {
 
 export async function startHttp3(options: Http3Options = {}, tls: Partial<TlsContent> = {}): Promise<Http3Listener> {
   const logs: string[] = [];
-  const log = logTo((_level, _fields, message) => logs.push(message));
+  const log = watchedLog((_level, _fields, message) => logs.push(message));
   const memory = createArena(100_000);
   const arena = new SharedArena(memory, () => {});
   const metrics = createMetrics(log);
