@@ -250,6 +250,34 @@ spec:
                   type: string
                   maxLength: 16
                   description: Closing delimiter of actions; the default is `}}`.
+                header:
+                  type: object
+                  description: Header changes, applied in the order `del`, `set`, `add`.
+                  x-kubernetes-preserve-unknown-fields: true
+                  properties:
+                    set:
+                      type: object
+                      description: Headers to set. Existing headers of the same name are replaced.
+                      maxProperties: 64
+                      additionalProperties:
+                        description: Depends on the filter kind.
+                        x-kubernetes-preserve-unknown-fields: true
+                    add:
+                      type: object
+                      description: Headers to add. Existing headers of the same name are kept.
+                      maxProperties: 64
+                      additionalProperties:
+                        description: Depends on the filter kind.
+                        x-kubernetes-preserve-unknown-fields: true
+                    del:
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                        description: Header name, case-insensitive.
+                      description: Headers to remove.
+                      x-kubernetes-list-type: atomic
                 mockCode:
                   type: integer
                   description: Status code of the response.
@@ -1439,34 +1467,6 @@ spec:
                   type: string
                   maxLength: 253
                   description: New value of the `Host` header.
-                header:
-                  type: object
-                  description: Header changes, applied in the order `del`, `set`, `add`.
-                  x-kubernetes-preserve-unknown-fields: true
-                  properties:
-                    del:
-                      maxItems: 64
-                      type: array
-                      items:
-                        type: string
-                        maxLength: 1024
-                        description: Header name, case-insensitive.
-                      description: Headers to remove.
-                      x-kubernetes-list-type: atomic
-                    set:
-                      type: object
-                      description: Headers to set. Existing headers of the same name are replaced.
-                      maxProperties: 64
-                      additionalProperties:
-                        description: Depends on the filter kind.
-                        x-kubernetes-preserve-unknown-fields: true
-                    add:
-                      type: object
-                      description: Headers to add. Existing headers of the same name are kept.
-                      maxProperties: 64
-                      additionalProperties:
-                        description: Depends on the filter kind.
-                        x-kubernetes-preserve-unknown-fields: true
                 body:
                   type: string
                   maxLength: 1048576
@@ -1603,6 +1603,9 @@ spec:
                       onResponse:
                         type: boolean
                         description: Tests the conditions when the response is known. Only for changes of response headers.
+                      reroute:
+                        type: boolean
+                        description: After the actions, hands the request to the route of its current path, with result `rerouted`.
                   description: Steps, in order.
                   x-kubernetes-list-type: atomic
                 replacements:

@@ -38,7 +38,7 @@ const jobs: Readonly<Record<string, RegExp>> = {
   'Send requests to servers': /Proxy$|^(?:Mirror|Kafka)$/,
   'Check who may call': /^(?:Validator|ConsumerAuth|ForwardAuth|OIDCAdaptor|OPAFilter|OpenAPIValidator|WAF)$/,
   'Limit and cache': /Limiter$|^Cache$/,
-  'Change requests and responses': /Adaptor$|^(?:Rewriter|BodyReplacer|CertExtractor|Header|GRPCWeb)/,
+  'Change requests and responses': /Adaptor$|^(?:Rewriter|EnvoyEdge|BodyReplacer|CertExtractor|Header|GRPCWeb)/,
   'Answer without a server': /^(?:FileServer|Mock|ErrorPages|Fallback|Redirector)/,
   'Combine several calls': /Builder$|Merge|Aggregat/,
   'Run your own code': /^(?:Custom|Function|WasmHost|RemoteFilter)$/,

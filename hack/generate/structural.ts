@@ -5,7 +5,7 @@
 
 import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { metaOf, walkFields } from '#proxy/common/primitives/schema/shape.ts';
+import { metaOf, shapeOf, walkFields } from '#proxy/common/primitives/schema/shape.ts';
 import { flagOrListFormat } from '#proxy/filters/open-api-validator/schema.ts';
 import { openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { filterSchema } from '#operator/resources/pipeline/filter.ts';
@@ -189,7 +189,23 @@ function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.Z
   const late = Object.entries(fields).flatMap(([name, field]) =>
     metaOf(field).since > (metaOf(field).protects ? 21 : 20) ? [name] : [],
   );
-  const listed = Object.entries(node['properties'] ?? {}).filter(([name]) => !late.includes(name));
+  const listed = Object.entries((node['properties'] ?? {}) as Record<string, Structural>).filter(
+    ([name]) => !late.includes(name),
+  );
+  return {
+    ...node,
+    properties: Object.fromEntries(listed.map(([name, one]) => [name, withoutNewest(one, fields[name])])),
+  };
+}
+
+/** Since version 1.23, the same goes for new fields inside a mapping. */
+function withoutNewest(node: Structural, schema: z.ZodType | undefined): Structural {
+  const shape = schema && shapeOf(schema);
+  if (shape?.type !== 'object' || node['properties'] === undefined) return node;
+  const listed = Object.entries(node['properties'] as Record<string, Structural>).flatMap(([name, inner]) => {
+    const field = shape.fields[name];
+    return field !== undefined && metaOf(field).since >= 23 ? [] : [[name, withoutNewest(inner, field)] as const];
+  });
   return { ...node, properties: Object.fromEntries(listed) };
 }
 

@@ -18,6 +18,7 @@ const loaders: Readonly<Record<string, () => Promise<FilterDefinition>>> = {
   CORSAdaptor: async () => (await import('./cors-adaptor/filter.ts')).corsAdaptor,
   Custom: async () => (await import('./custom/filter.ts')).custom,
   DataBuilder: async () => (await import('./data-builder/filter.ts')).dataBuilder,
+  EnvoyEdge: async () => (await import('./envoy-edge/filter.ts')).envoyEdge,
   ErrorPages: async () => (await import('./error-pages/filter.ts')).errorPages,
   Fallback: async () => (await import('./fallback/filter.ts')).fallback,
   FileServer: async () => (await import('./file-server/filter.ts')).fileServer,

@@ -10,6 +10,7 @@ import { consumerAuthSchema } from './consumer-auth/schema.ts';
 import { corsAdaptorSchema } from './cors-adaptor/schema.ts';
 import { customSchema } from './custom/schema.ts';
 import { dataBuilderSchema } from './data-builder/schema.ts';
+import { envoyEdgeSchema } from './envoy-edge/schema.ts';
 import { errorPagesSchema } from './error-pages/schema.ts';
 import { fallbackSchema } from './fallback/schema.ts';
 import { fileServerSchema } from './file-server/schema.ts';
@@ -88,6 +89,7 @@ const list = [
   corsAdaptorSchema,
   customSchema,
   dataBuilderSchema,
+  envoyEdgeSchema,
   errorPagesSchema,
   fallbackSchema,
   fileServerSchema,

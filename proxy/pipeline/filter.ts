@@ -15,6 +15,7 @@ import type { HasStates } from '#proxy/common/contract/reports/live-state.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Regexp } from '#proxy/common/primitives/text/regexp.ts';
 import type { Forwarder, ForwarderSettings, Upstream, UpstreamRequest } from '#proxy/upstream/upstream.ts';
+import type { Edge } from './edge.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Background } from './background.ts';
 import type { Claims } from './claims.ts';
@@ -46,6 +47,8 @@ export interface PipelineResponse extends ResponseHead {
   readonly upstreamSecurityPolicies?: readonly string[] | undefined;
   /** Created only for a WebAssembly module to change. While it is an empty 200, the request still goes to its backend. */
   isPlaceholder?: true;
+  /** The request is routed again by its current path. The response is only sent where that is impossible. */
+  reroutes?: true;
 }
 
 /**
@@ -315,8 +318,15 @@ export interface FilterInstance<R extends string = string> extends HasStates {
   readonly maxBodySize?: number;
   /** The filter caches responses, and needs `ctx.originalRequest`. */
   readonly caches?: boolean;
-  /** It `answers` CORS preflights or `edits` their response. No other filter runs if OPTIONS has no route. */
-  readonly preflights?: 'answers' | 'edits';
+  /** The routes of its pipeline treat requests as Envoy would. */
+  readonly edge?: Edge | undefined;
+  /** It may respond with `reroutes`, so the client's headers must be kept for the next route. */
+  readonly reroutes?: boolean;
+  /**
+   * It `answers` CORS preflights, `edits` their response, or `selects` the filters that apply to a route. No other
+   * filter runs if OPTIONS has no route.
+   */
+  readonly preflights?: 'answers' | 'edits' | 'selects' | undefined;
   /** Milliseconds that it allows for the whole request, including `ctx.waited`; 0 = no limit. */
   readonly requestTimeout?: number;
 }

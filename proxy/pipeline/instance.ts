@@ -13,6 +13,7 @@ import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { type Context, defaultNamespace, type FlowEnd, type RunningFlow } from './context.ts';
 import { DeferredNode } from './deferred-node.ts';
+import { type Edge, prevailingEdge } from './edge.ts';
 import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
@@ -55,6 +56,8 @@ export class PipelineInstance implements RunningFlow {
   readonly hash: string;
   readonly identifies: boolean;
   readonly caches: boolean;
+  readonly edge: Edge | null;
+  readonly reroutes: boolean;
   /** As in FilterInstance; 0 = the usual default. */
   readonly maxBodySize: number;
   /** Exposed so that the next instance can reuse them. */
@@ -71,6 +74,8 @@ export class PipelineInstance implements RunningFlow {
     this.hash = parts.hash ?? '';
     this.identifies = parts.identifies ?? false;
     this.caches = parts.filters.some(({ instance }) => instance.caches === true);
+    this.edge = parts.filters.map(({ instance }) => instance.edge).reduce(prevailingEdge, null);
+    this.reroutes = parts.filters.some(({ instance }) => instance.reroutes === true);
     this.maxBodySize = Math.max(0, ...parts.filters.map(({ instance }) => instance.maxBodySize ?? 0));
     this.nodes = parts.nodes;
     this.now = parts.now;

@@ -59,7 +59,7 @@ function messageOf({ status, headers }: ResponseHead, data: Buffer, trailers: He
 
 function denial(response: Buffer): CheckVerdict {
   const code = numberField(lastField(response, 1), 1);
-  const edits = headerEdits(response, 2, 'append');
+  const edits = headerEdits(response, 2, 'response');
   const headers = HeaderList.of(...edits.map(({ name, value }) => [name, value] as const));
   const body = lastField(response, 3);
   // Envoy sets the same default. Without a type, a browser could take a body that quotes the request for HTML.
@@ -71,20 +71,16 @@ function admission(response: Buffer): Admission {
   const names = (number: number): string[] => repeated(response, number).map((name) => name.toString('latin1'));
   return {
     kind: 'admitted',
-    // A request's header is replaced by default, so that the client's own value does not reach the backend.
-    requestHeaders: headerEdits(response, 2, 'set'),
+    requestHeaders: headerEdits(response, 2, 'request'),
     removedHeaders: names(5).filter(isEditable),
-    responseHeaders: headerEdits(response, 6, 'append'),
+    responseHeaders: headerEdits(response, 6, 'response'),
     parameters: repeated(response, 7).map((pair) => [bytesOf(pair, 1), bytesOf(pair, 2)]),
     removedParameters: names(8),
   };
 }
 
-/**
- * Reads a list of `HeaderValueOption`. In protobuf, action 0 looks the same as an absent action, so both mean
- * `byDefault`.
- */
-function headerEdits(message: Buffer, number: number, byDefault: HeaderEdit['action']): HeaderEdit[] {
+/** Reads a list of `HeaderValueOption`. */
+function headerEdits(message: Buffer, number: number, side: 'request' | 'response'): HeaderEdit[] {
   return repeated(message, number).flatMap((option): HeaderEdit[] => {
     const header = lastField(option, 1);
     const name = bytesOf(header, 1);
@@ -95,8 +91,10 @@ function headerEdits(message: Buffer, number: number, byDefault: HeaderEdit['act
     // The deprecated flag `append` takes precedence over `append_action`.
     const [append] = bytesFields(option, 2);
     if (append !== undefined) return [{ name, value, action: numberField(append, 1) === 0 ? 'set' : 'append' }];
+    // Envoy ignores `append_action` for a request, so servers count on the client's own value being replaced.
+    if (side === 'request') return [{ name, value, action: 'set' }];
     const index = numberField(option, 3);
-    const action = index === 0 ? byDefault : actions[index];
+    const action = actions[index];
     if (action === undefined) throw new Error(`the header ${name.slice(0, 80)} has the unknown action ${index}`);
     return [{ name, value, action }];
   });

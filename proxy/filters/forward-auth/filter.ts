@@ -13,6 +13,7 @@ import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { BrokenBody, maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import type { Edge } from '#proxy/pipeline/edge.ts';
 import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import {
   defineFilter,
@@ -42,12 +43,22 @@ type Result = ResultOf<typeof forwardAuthSchema>;
 
 const maxDepth = 3;
 
+/** Envoy Gateway's defaults. Underscores are allowed, because this filter removes other spellings of the headers that it sets. */
+const envoyEdge: Edge = {
+  escapedSlashes: 'redirect',
+  mergeSlashes: true,
+  underscores: 'allow',
+  editHeaders: null,
+  overridable: true,
+};
+
 export const forwardAuth = defineFilter({
   schema: forwardAuthSchema,
   create: (spec, scope) => new ForwardAuth(spec, scope),
 });
 
 class ForwardAuth implements FilterInstance<Result> {
+  readonly edge: Edge | undefined;
   private readonly scope: FilterScope;
   private readonly upstream: Upstream;
   private readonly requestOf: BuildRequest;
@@ -67,6 +78,7 @@ class ForwardAuth implements FilterInstance<Result> {
     this.scope = scope;
     this.upstream = scope.upstream('url');
     this.usesGrpc = spec.protocol === 'grpc';
+    this.edge = this.usesGrpc || spec.envoy === true ? envoyEdge : undefined;
     this.requestOf = (this.usesGrpc ? compileCheckRequest : compileAuthRequest)(spec, scope);
     this.maxForwardedBody = spec.forwardBody?.maxSize ?? 0;
     this.timeout = timeoutOf(spec);

@@ -111,7 +111,7 @@ describe('ForwardAuth with gRPC', () => {
       (name) => [name, 'a'] as const,
     );
     const { request } = setUp({ copyHeaders: ['X-Group'] }, reply).send('/a?token=1&%74enant=2&b&token=3', sent);
-    expect(linesOf(request?.headers)).toEqual(['X-User: ann', 'X-Role: a, b', 'X-Kept: a']);
+    expect(linesOf(request?.headers)).toEqual(['X-User: ann', 'X-Role: a, b', 'X-Kept: new', 'x-absent: new']);
     expect(request?.target).toBe('/a?b&tenant=%C3%A9%26x%3D1');
   });
 

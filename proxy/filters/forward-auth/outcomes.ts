@@ -1,6 +1,6 @@
 // Applies a verdict of the authentication server to the client's request and response.
 
-import { normalName } from '#proxy/protocols/exchange/copies.ts';
+import { deleteRequestHeader, normalName } from '#proxy/protocols/exchange/copies.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -104,6 +104,7 @@ export class Outcomes {
         if (value !== '' && copiedName !== undefined) addValue(headers, copiedName, value);
       });
     }
+    for (const name of removalsIn(identity)) deleteRequestHeader(headers, name);
     // The flow has jumped here as an alternative to a filter that refused the request.
     if ((ctx.response?.status ?? 0) >= 400) {
       ctx.response = null;
@@ -140,6 +141,15 @@ export class Outcomes {
       for (const cookie of cookies) headers.append('Set-Cookie', cookie);
     });
   }
+}
+
+const removalHeader = 'x-envoy-auth-headers-to-remove';
+
+/** The headers that an HTTP server wants to keep from the backend, such as the client's credential. */
+function removalsIn(identity: HeaderList | null): string[] {
+  if (identity?.has(removalHeader) !== true) return [];
+  const names = identity.joined(removalHeader).toLowerCase().split(',');
+  return [removalHeader, ...names.map((name) => name.trim()).filter((name) => !framingHeaders.includes(name))];
 }
 
 /** Copying these would change what the client's own request means. */

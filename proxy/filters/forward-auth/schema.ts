@@ -52,6 +52,12 @@ const spec = z.strictObject({
     .meta({ description: "`grpc` is Envoy's external authorization protocol, version 3. Default: `http`." })
     .optional()
     .meta(protectsSince22),
+  // An older proxy ignores this field, so that routes with `ExternalAuth` keep working during an upgrade.
+  envoy: flag(
+    'The server was written for Envoy, so paths and headers are cleaned as by EnvoyEdge. `grpc` implies this.',
+  )
+    .optional()
+    .meta({ since: 23 }),
   forwardBody: z
     .strictObject({ maxSize: integer('Maximum size in bytes. A larger body gets 413.', 1, maxForwardedBody) })
     .meta({ description: 'Also sends the body of the request to the server.' })
@@ -108,7 +114,7 @@ export const forwardAuthSchema = defineFilterSchema({
     ...harmless('signIn', 'relayRefusals', 'timeout', 'failureStatus'),
     ...each(noDirection, 'service', 'method', 'headers', 'sendHeaders', 'variables', 'afterRewrites', 'setCookies'),
     ...each(noDirection, 'protocol', 'contextExtensions', 'removeOnly'),
-    ...each(weakerIfUnset, 'copyAllHeaders', 'requireOk'),
+    ...each(weakerIfUnset, 'copyAllHeaders', 'requireOk', 'envoy'),
     forwardBody: group(weakerIfUnset, { maxSize: upperLimit }),
     url: trustedUrl,
     copyHeaders: weakerIfRemoved,

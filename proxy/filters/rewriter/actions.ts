@@ -14,7 +14,7 @@ import type { Run } from './run.ts';
 import type { Action } from './schema.ts';
 
 /** Returns the filter's result if the action ends the filter. */
-export type Effect = (run: Run) => Action['result'] | 'responded' | void;
+export type Effect = (run: Run) => Action['result'] | 'responded' | 'rerouted' | void;
 
 export function compileAction(action: Action): Effect {
   const { set, path, query, method, requestHeader, respond, result } = action;
@@ -42,6 +42,11 @@ export function compileAction(action: Action): Effect {
   }
   return action.dropBody === true ? dropBody : () => result;
 }
+
+export const reroute: Effect = ({ variables: { ctx } }) => {
+  ctx.response = { status: 404, reason: '', headers: new HeaderList(), body: null, reroutes: true };
+  return 'rerouted';
+};
 
 export function compileResponseEdit({ responseHeader, replaceInResponseHeader }: Action): ResponseEdit | null {
   if (responseHeader !== undefined) return responseEdit(responseHeader);

@@ -11,7 +11,7 @@ import {
 import { beginEffort } from '#proxy/common/primitives/text/regexp.ts';
 import { copyRemovers } from '#proxy/toolkit/variables/checked.ts';
 import { variablesOf } from '#proxy/toolkit/variables/variables.ts';
-import { compileAction, compileResponseEdit, type Effect } from './actions.ts';
+import { compileAction, compileResponseEdit, type Effect, reroute } from './actions.ts';
 import { compileCondition, type Test } from './conditions.ts';
 import { Run } from './run.ts';
 import { type Condition, fromServer, rewriterSchema, type Step } from './schema.ts';
@@ -21,7 +21,7 @@ type Result = ResultOf<typeof rewriterSchema>;
 
 export const rewriter = defineFilter({
   schema: rewriterSchema,
-  create: ({ steps }, scope) => new Rewriter(steps.map(compileStep), scope),
+  create: ({ steps }, scope) => new Rewriter(steps, scope),
 });
 
 interface CompiledStep {
@@ -30,11 +30,15 @@ interface CompiledStep {
 }
 
 class Rewriter implements FilterInstance<Result> {
+  readonly reroutes: boolean;
+  readonly preflights: 'selects' | undefined;
   private readonly steps: readonly CompiledStep[];
   private readonly scope: FilterScope;
 
-  constructor(steps: readonly CompiledStep[], scope: FilterScope) {
-    this.steps = steps;
+  constructor(steps: readonly Step[], scope: FilterScope) {
+    this.reroutes = steps.some((step) => step.reroute === true);
+    this.preflights = steps.every(selectsByRoute) ? 'selects' : undefined;
+    this.steps = steps.map(compileStep);
     this.scope = scope;
   }
 
@@ -60,6 +64,12 @@ class Rewriter implements FilterInstance<Result> {
   }
 }
 
+/** Whether the step only decides which later filters apply to a route. A CORS preflight must take the same way. */
+function selectsByRoute({ when = [], do: actions }: Step): boolean {
+  const isOfRoute = ({ value }: Condition): boolean => value === '$easegress_route' || value === '$easegress_listener';
+  return when.every(isOfRoute) && actions.every(({ result }) => result !== undefined);
+}
+
 function allHold(tests: readonly Test[], run: Run): boolean {
   for (const test of tests) if (!test(run)) return false;
   return true;
@@ -74,7 +84,8 @@ function compileStep(step: Step): CompiledStep {
   const known = recent.get(text);
   if (known !== undefined) return known;
   const tests = (step.when ?? []).map((condition) => compileStepCondition(condition, step));
-  const compiled = step.onResponse === true ? postponed(tests, step) : { tests, effects: step.do.map(compileAction) };
+  const effects = (): Effect[] => [...step.do.map(compileAction), ...(step.reroute === true ? [reroute] : [])];
+  const compiled = step.onResponse === true ? postponed(tests, step) : { tests, effects: effects() };
   if (recent.size >= maxRecent) recent.clear();
   recent.set(text, compiled);
   return compiled;

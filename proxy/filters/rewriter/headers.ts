@@ -107,10 +107,13 @@ function writerOf(name: string, append: boolean): (headers: HeaderList, value: s
   if (ownHeaders.test(lower)) return () => undefined;
   if (lower.includes('*')) return removerOf(lower.split('*'));
   const isVary = append && lower === 'vary';
+  // Unlike appendValid(), append() lets `Forwarded` follow the change.
+  const isForwarding = lower.includes('forwarded');
   return (headers, value) => {
     if (!append) headers.delete(lower);
     if (value === '') return;
     if (isVary) addVary(headers, value);
+    else if (isForwarding) headers.append(name, value);
     else headers.appendValid(name, value);
   };
 }

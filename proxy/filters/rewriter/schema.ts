@@ -136,6 +136,10 @@ const step = z
     onResponse: flag(
       'Tests the conditions when the response is known. Only for changes of response headers.',
     ).optional(),
+    // An older proxy ignores this field and goes on with the next step, so those steps can hold a substitute.
+    reroute: flag('After the actions, hands the request to the route of its current path, with result `rerouted`.')
+      .optional()
+      .meta({ since: 23 }),
   })
   .refine(
     (fields) =>
@@ -158,8 +162,8 @@ export const rewriterSchema = defineFilterSchema({
   kind: 'Rewriter',
   description: 'Rewrites, redirects or refuses requests and sets headers, by conditions on variables such as `$uri`.',
   spec: z.strictObject({ steps: list(step, maxSteps, 'Steps, in order.') }),
-  results: ['responded', ...ownResults],
-  answers: ['responded'],
+  results: ['responded', 'rerouted', ...ownResults],
+  answers: ['responded', 'rerouted'],
   decorates: 'reached',
   refusals: ({ steps }) => steps.filter(refuses),
   refusedPaths({ steps }) {

@@ -12,6 +12,7 @@ import {
   upperLimit,
   weakerIfAdded,
   weakerIfHigher,
+  weakerIfRemoved,
   weakerIfSet,
   weakerIfUnset,
 } from '#proxy/common/contract/access.ts';
@@ -27,6 +28,7 @@ const token = {
   jwksUrl: trustedUrl,
   audiences: emptyAllowsAll(weakerIfAdded),
   claims: accepted(weakerIfAdded),
+  scopes: weakerIfRemoved,
   clockTolerance: weakerIfHigher,
 };
 

@@ -56,6 +56,13 @@ export const jwtSchema = z.strictObject({
     64,
     'Conditions on other claims, by name. Use dots for nested claims, as in `realm_access.roles`.',
   ).default({}),
+  scopes: list(
+    requiredText('Scope.', 2048),
+    64,
+    'Scopes that a token must all have, each in the claim `scope` or `scp`.',
+  )
+    .optional()
+    .meta({ since: 23, protects: true }),
   clockTolerance: durationField("Maximum difference between the issuer's clock and ours.")
     .default('0s')
     .meta({ restricts: false }),

@@ -31,7 +31,7 @@ class Tokens {
     this.scope = scope;
     this.claimHeaders = claimHeaders;
     const [needed] = scopeClaims.flatMap((name) => spec.claims[name]?.values ?? []);
-    this.refusals.set('scope', insufficientScope(scope, needed));
+    this.refusals.set('scope', insufficientScope(scope, spec.scopes?.join(' ') || needed));
   }
 
   /** `accept` applies further checks to a valid token. */

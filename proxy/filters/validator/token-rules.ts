@@ -44,6 +44,7 @@ export class TokenRules {
   private readonly issuer: string;
   private readonly audiences: readonly string[];
   private readonly claims: readonly (readonly [name: string, test: ValueTest])[];
+  private readonly scopes: readonly string[];
   private readonly tolerance: number;
 
   constructor(spec: TokenSpec, scope: FilterScope) {
@@ -51,6 +52,7 @@ export class TokenRules {
     this.issuer = spec.issuer ?? '';
     this.audiences = spec.audiences;
     this.claims = Object.entries(spec.claims).map(([name, values]) => [name, compileValues(values)]);
+    this.scopes = spec.scopes ?? [];
     this.tolerance = durationMs(spec.clockTolerance) / 1000;
   }
 
@@ -92,7 +94,8 @@ export class TokenRules {
       this.audiences.length === 0 || claimValues(claims, 'aud').some((each) => this.audiences.includes(each));
     if (!isForUs) return 'audience';
     const unmet = this.claims.filter(([name, test]) => !claimValues(claims, name).some(test));
-    if (unmet.length === 0) return null;
+    const isGranted = (scope: string): boolean => scopeClaims.some((name) => claimValues(claims, name).includes(scope));
+    if (unmet.length === 0 && this.scopes.every(isGranted)) return null;
     return unmet.every(([name]) => scopeClaims.includes(name)) ? 'scope' : 'claims';
   }
 }

@@ -89,11 +89,9 @@ function lastLines(request: RequestHead, length: number): string {
 
 /**
  * Whether a request without a body is sent with `Content-Length: 0`. Methods that normally have a body always get the
- * field (RFC 9110 8.6). Other methods, except GET and HEAD, keep the field if the client sent it, because it may be
- * part of a signature.
+ * field (RFC 9110 8.6). Other methods keep the field if the client sent it, because it may be part of a signature.
  */
 export function statesEmptyBody({ method, headers }: RequestHead): boolean {
-  if (method === 'GET' || method === 'HEAD') return false;
   return method === 'POST' || method === 'PUT' || method === 'PATCH' || headers.get('content-length') === '0';
 }
 

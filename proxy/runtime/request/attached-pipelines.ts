@@ -4,9 +4,21 @@
 
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 
 type Path = Pick<CompiledPath<PipelineInstance>, 'through' | 'after'>;
+
+/** The filters of a Gateway's listener, which run before the request is routed. */
+export interface ListenerFilters {
+  /** The name of the owner unit that has the filters. */
+  readonly name: string;
+  readonly pipelines: AttachedPipelines;
+  /** The request before the filters changed it. */
+  readonly sent: RequestHead;
+  /** Called if all filters let the request continue. */
+  readonly route: () => void;
+}
 
 export class AttachedPipelines {
   readonly through: readonly PipelineInstance[];

@@ -2,6 +2,7 @@
 // of the exchange is modified in place, because nothing else reads it afterwards.
 
 import type { Exchange, Scheme } from '#proxy/protocols/exchange/exchange.ts';
+import type { Edge } from '#proxy/pipeline/edge.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
@@ -15,6 +16,9 @@ import type { RouteMatch } from '#proxy/router/route-match.ts';
 export interface RequestIdentity {
   readonly realIp: string;
   readonly requestId: string;
+  /** If a former route has read the body of the exchange, this has its replacement. */
+  readonly rerouting?: Pick<PipelineRequest, 'body'> | null;
+  readonly edge?: Edge | null;
 }
 
 /** Builds the request for the pipeline, with the route's changes. Null if the rewritten path would leave its prefix. */
@@ -33,7 +37,7 @@ export function prepareRequest<T>(
 /** The request with forwarding headers, but without the changes of a route. */
 export function forwardedRequest(
   exchange: Exchange,
-  { requestId }: RequestIdentity,
+  { requestId, rerouting, edge }: RequestIdentity,
   trusted: CidrSet,
 ): PipelineRequest {
   const { head, body, peer, tunnel } = exchange;
@@ -46,7 +50,7 @@ export function forwardedRequest(
     scheme,
     headers,
     version: exchange.version,
-    body,
+    body: rerouting?.body ?? body,
     tunnel,
   };
   removeMeshCaller(headers);
@@ -55,6 +59,7 @@ export function forwardedRequest(
   if (head.destination === undefined)
     writeForwarded(headers, { peer: peer.address, scheme: received, host, requestId }, trusted);
   else if (requestId !== '' && !headers.has('x-request-id')) headers.set('X-Request-Id', requestId);
+  edge?.editHeaders?.(headers);
   return request;
 }
 

@@ -15,6 +15,7 @@ import { isGrpc, readTimeout } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type OriginalRequest, originalRequestOf } from '#proxy/pipeline/original-request.ts';
 import { Context, defaultNamespace, type FlowEnd } from '#proxy/pipeline/context.ts';
+import type { Edge } from '#proxy/pipeline/edge.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
 import { reportUnexpected } from '#proxy/pipeline/unexpected-errors.ts';
@@ -24,7 +25,7 @@ import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite
 import type { OwnerPolicy } from '#proxy/router/owner.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
-import type { AttachedPipelines } from './attached-pipelines.ts';
+import type { AttachedPipelines, ListenerFilters } from './attached-pipelines.ts';
 import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 import { decorate, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
@@ -34,6 +35,7 @@ import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 import { recordOf } from './request-record.ts';
+import type { Rerouting } from './rerouting.ts';
 import { sendResponse } from './send-response.ts';
 
 /** The limit that 0 selects, as in Easegress. gRPC calls have none by default, since they may stream forever. */
@@ -47,17 +49,6 @@ const noPipelines: readonly PipelineInstance[] = [];
 interface Fallthrough {
   readonly beforePipeline: boolean;
   readonly pipeline: boolean;
-}
-
-/** The filters of a Gateway's listener, which run before the request is routed. */
-export interface ListenerFilters {
-  /** The name of the owner unit that has the filters. */
-  readonly name: string;
-  readonly pipelines: AttachedPipelines;
-  /** The request before the filters changed it. */
-  readonly sent: RequestHead;
-  /** Called if all filters let the request continue. */
-  readonly route: () => void;
 }
 
 export class RequestRun {
@@ -76,6 +67,11 @@ export class RequestRun {
    */
   head: RequestHead;
   private listenerFilters: ListenerFilters | null = null;
+  /** The rules of Envoy that the request has passed last. */
+  edge: Edge | null = null;
+  rerouting: Rerouting | null = null;
+  /** How often the request was routed again. */
+  reroutes = 0;
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;
   readonly method: string;
@@ -87,7 +83,7 @@ export class RequestRun {
   private settersKey = '';
   ownerPolicy: OwnerPolicy | null = null;
   path: CompiledPath<PipelineInstance> | null = null;
-  private settledTarget: string | null = null;
+  settledTarget: string | null = null;
   private matchesAsSent = false;
   accessLogFormat = '';
   ownerLog: RequestRecord['ownerLog'] = undefined;
@@ -178,7 +174,7 @@ export class RequestRun {
     const through = filters === null ? own : [...filters.pipelines.through, ...own];
     const cachesEarlier = through !== noPipelines && through.some(({ caches }) => caches);
     if (main.caches || cachesEarlier || before?.caches === true || after?.caches === true) {
-      const sent = { head: filters?.sent ?? exchange.head, peer: exchange.peer };
+      const sent = { head: { ...(filters?.sent ?? exchange.head), target: this.target }, peer: exchange.peer };
       this.originalRequest = originalRequestOf(sent, `${this.owner} ${this.settersKey}`, [
         before,
         ...through,
@@ -310,7 +306,9 @@ export class RequestRun {
     const shared = new SharedState(this.exchange, this.realIp, this);
     shared.requestId = this.requestId;
     this.shareRoute(shared);
-    return new Context(request, shared);
+    const ctx = new Context(request, shared);
+    this.rerouting?.resume(ctx, request);
+    return ctx;
   }
 
   private shareRoute(shared: SharedState): void {
@@ -342,6 +340,8 @@ export class RequestRun {
   private next(end: FlowEnd): void {
     const passed = end === 'passed';
     if (end === 'aborted' || this.stage === 'after') return this.finish();
+    if (this.rerouting !== null && this.ctx?.answer?.reroutes === true && this.listenerFilters === null)
+      return this.rerouting.leave(this, this.ctx);
     if (this.stage === 'listener') {
       const filters = this.listenerFilters;
       const continues = passed && filters?.pipelines.advance(this.ctx?.answer ?? null) === true;
@@ -444,6 +444,13 @@ export class RequestRun {
     if (this.tunnel === null || this.over) return;
     this.listener.tunnels?.add(this.tunnel);
     this.releasePipelines();
+  }
+
+  /** Forgets the route, so that the request can be routed again. */
+  leaveRoute(): void {
+    clearTimeout(this.earlierTimer);
+    this.releasePipelines();
+    this.ctx = this.edge = this.settledTarget = this.originalRequest = null;
   }
 
   private releasePipelines(): void {

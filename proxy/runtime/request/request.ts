@@ -6,15 +6,17 @@
 //             204                 400           413; 503 without a response
 //
 // On a Gateway's listener with filters, the filters run once a route is found, and the request is then routed again.
+// So is a request that Envoy's rules have changed (envoy-edge.ts), or that a filter has handed over (rerouting.ts).
 //
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
 
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
-import type { Exchange, ExchangeHandler } from '#proxy/protocols/exchange/exchange.ts';
+import type { Exchange, ExchangeHandler, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { type Edge, prevailingEdge } from '#proxy/pipeline/edge.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -28,11 +30,13 @@ import { realIp } from '#proxy/router/clients/real-ip.ts';
 import { newRequestId, requestIdOf } from '#proxy/router/clients/request-id.ts';
 import { applyRoute, laterRewrite } from '#proxy/router/apply.ts';
 import { AttachedPipelines } from './attached-pipelines.ts';
+import { enterEdge } from './envoy-edge.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
 import { emptyResponse, internalError } from './own-response.ts';
 import { RequestRun } from './request-run.ts';
 import { forwardedRequest, prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
+import { maxReroutes, Rerouting } from './rerouting.ts';
 import { hasOtherClientPolicy, misdirected } from './misdirected.ts';
 
 type Match = RouteMatch<PipelineInstance>;
@@ -75,18 +79,53 @@ function serve(run: RequestRun, reusedMatch: Match): void {
   if (!run.answered) serveRoute(run, reusedMatch, isChallenge);
 }
 
-function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false): void {
-  const match = findRoute(run, reusedMatch, isChallenge);
+/** `head` is what the router sees. */
+function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false, head = run.head): void {
+  const match = findRoute(run, reusedMatch, isChallenge, head);
   if (match === null || match.owner === null) return;
   const before = pipelineOf(run.listener, match.owner.content.before);
+  const edge = edgeOf(run, before, match);
+  if (edge !== run.edge && !passEdge(run, edge, isChallenge)) return;
   if (!isChallenge) redirectToHttps(run, match, before);
   if (run.isDecided) return;
   acquirePipelines(run, match, before);
   if (run.isDecided) return;
+  if (mayReroute(run, match)) prepareRerouting(run);
   if (run.method === 'OPTIONS') applyMaxForwards(run, match, before);
   if (run.isDecided) return;
   const request = changeHead(run, match, before);
   if (request !== null) run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
+}
+
+function edgeOf(run: RequestRun, before: Before, { path, slot }: Match): Edge | null {
+  const ofListener = run.head.listenerFilters === undefined ? null : run.edge;
+  let edge = prevailingEdge(ofListener, before?.edge);
+  if (path?.through) for (const { current } of path.through) edge = prevailingEdge(edge, current?.edge);
+  return prevailingEdge(edge, slot?.current?.edge);
+}
+
+/** Returns false if the request has got a response, or has been routed again. */
+function passEdge(run: RequestRun, edge: Edge | null, isChallenge: boolean): boolean {
+  const changed = edge === null ? null : enterEdge(run, edge);
+  // After the filters of a listener, forwardedRequest() is not called again, and so cannot edit the headers.
+  if (run.filteredRequest !== null) edge?.editHeaders?.(run.head.headers);
+  run.edge = edge;
+  if (changed !== null) routeAgain(run, isChallenge, changed);
+  return changed === null && !run.isDecided;
+}
+
+function mayReroute({ attached }: RequestRun, { slot }: Match): boolean {
+  return slot?.current?.reroutes === true || attached?.through.some(({ reroutes }) => reroutes) === true;
+}
+
+function prepareRerouting(run: RequestRun): void {
+  run.rerouting ??= new Rerouting(run.head.headers, () => routeAgain(run, false, run.head));
+}
+
+function routeAgain(run: RequestRun, isChallenge: boolean, head: RequestHead): void {
+  if (++run.reroutes > maxReroutes)
+    return run.refuse('FilterFailed', undefined, `the request was routed again ${maxReroutes} times`);
+  guarded((_, match) => serveRoute(run, match, isChallenge, head), run, new RouteMatch<PipelineInstance>());
 }
 
 function shedLoad(run: RequestRun): void {
@@ -124,8 +163,8 @@ function answerWithoutRoute(run: RequestRun, isChallenge: boolean): void {
  * Finds owner, rule and path. The result is `ordinary`, except that a CORS preflight gets a new match. Returns null if
  * the request was refused, or was handed to the filters of its listener.
  */
-function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Match | null {
-  const { listener, exchange, head } = run;
+function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean, head: RequestHead): Match | null {
+  const { listener, exchange } = run;
   const { method, target } = head;
   // A solver is an Ingress that answers ACME challenges, such as that of cert-manager.
   const solver = isChallenge ? listener.hosts.chooseSolver(head, run.realIp, ordinary) : null;
@@ -142,7 +181,7 @@ function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Matc
   const filters =
     solved && match.rule?.listenerFilters === undefined ? null : listener.hosts.listenerFiltersOf(head, match, refusal);
   if (filters !== null && !hasOtherClientPolicy(exchange.peer.tls, owner?.content.tls?.clients?.id)) {
-    startListenerFilters(run, filters, match.target);
+    startListenerFilters(run, filters, match.target, isChallenge);
     return null;
   }
   if (refusal !== null) run.grpcNotFound = listener.hosts.statesNotFound(winner);
@@ -161,7 +200,7 @@ function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Matc
     run.refuse('Misdirected', undefined, 'the connection has other settings for client certificates than the host');
   } else {
     if (exchange.peer.relayedPort !== undefined && exchange.peer.relayedPort === winner.content.relayedHttpsPort)
-      head.scheme = 'https';
+      run.head.scheme = 'https';
     run.noteRoute(match);
     refuseForOwner(run, match, refusal);
   }
@@ -169,7 +208,12 @@ function findRoute(run: RequestRun, ordinary: Match, isChallenge: boolean): Matc
 }
 
 /** `normalisedTarget` is set if the router has normalised a path that servers read in different ways. */
-function startListenerFilters(run: RequestRun, name: string, normalisedTarget: string | null): void {
+function startListenerFilters(
+  run: RequestRun,
+  name: string,
+  normalisedTarget: string | null,
+  isChallenge: boolean,
+): void {
   const { listener, exchange } = run;
   const owner = listener.hosts.named(name);
   // The filters may complete asynchronously, so this request cannot use the match that the listener reuses for all
@@ -181,10 +225,12 @@ function startListenerFilters(run: RequestRun, name: string, normalisedTarget: s
   run.noteRoute(match);
   const names = owner?.content.listenerFilters?.pipelines ?? null;
   if (names === null) return run.refuse('RouteUnavailable');
+  const through = names.map((each) => listener.slot(each) ?? { name: each, current: null });
+  const edge = through.map(({ current }) => current?.edge).reduce(prevailingEdge, null);
+  if (edge !== run.edge && !passEdge(run, edge, isChallenge)) return;
   const sent = { ...exchange.head, headers: exchange.head.headers.clone() };
   const request = forwardedRequest(exchange, run, listener.port.trustedPeers);
   request.target = normalisedTarget ?? request.target;
-  const through = names.map((each) => listener.slot(each) ?? { name: each, current: null });
   const pipelines = new AttachedPipelines({ through, after: null });
   run.startListenerFilters(request, { name, pipelines, sent, route: () => guarded(serveRoute, run, match) });
 }
@@ -236,7 +282,8 @@ function applyMaxForwards(run: RequestRun, match: Match, before: Before): void {
 
 /** Adds the forwarding headers and applies the route's changes. Returns null if it has refused the request. */
 function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequest | null {
-  const { listener, exchange, target } = run;
+  const { listener, exchange } = run;
+  const { target } = run.head;
   const { path } = match;
   const filtered = run.filteredRequest;
   const request =

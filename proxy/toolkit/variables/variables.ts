@@ -69,6 +69,13 @@ export class Variables {
     return other;
   }
 
+  /** Returns the variables for a request that goes on in another route. */
+  continuedIn(ctx: RequestContext, request: PipelineRequest): Variables {
+    const other = new Variables(ctx, request, this);
+    other.own = this.own;
+    return other;
+  }
+
   /** `name` is in lower case. */
   get(name: string): string | undefined {
     return this.own?.get(name);

@@ -54,7 +54,6 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
   [2, /^signin .* # response www-authenticate: Bearer => none$/, 'a redirect needs no challenge'],
   [2, /^limited .* # response (retry-after|x-eg-rate-limiter): none/, 'limited clients are told when to retry'],
   // Plain HTTP.
-  [2, /^wire (GET|HEAD) with length 0 # request content-length: 0 => none$/, 'these methods have no length (RFC 9110)'],
   [
     6,
     /^wire P\w+ without a body.* # request content-length: none => 0$/,

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, get as send, type IncomingMessage } from 'node:http';
+import { createServer, request as send, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -55,6 +55,42 @@ beforeAll(async () => {
     nginxIngress('b', {}, { host: 'shared', paths: { '/b': 'other' } }),
     nginxIngress('open', { 'configuration-snippet': 'rewrite ^/old(.*) $1 last;' }),
     nginxIngress('admin', guardedPath, { host: 'open', paths: { '/admin': 'app' } }),
+    nginxIngress(
+      'registry',
+      {
+        'configuration-snippet': `if ($uri ~ ^/v2/(.*)) { set $hop $1; } rewrite ^/v2/(.*) /repo/$1 last;
+          rewrite ^/x/(.*) /done/$1 last; rewrite ^/x(.*) /$1 last;
+          proxy_set_header T-From $request_uri; proxy_set_header T-Hop $hop; add_header T-Once 1;`,
+        'custom-http-errors': '404',
+        'default-backend': 'errors',
+      },
+      { paths: { '/': 'app', '/repo': 'other' } },
+    ),
+    nginxIngress(
+      'prefixed',
+      { 'server-snippet': 'if ($uri ~ ^/app) { return 403; } rewrite ^/lost /gone last; rewrite ^(.*) /app$1;' },
+      { paths: { '/app': 'other' } },
+    ),
+    nginxIngress(
+      'door',
+      { 'configuration-snippet': 'rewrite ^/door(.*) $1 last;' },
+      { host: 'auth', paths: { '/door': 'app' } },
+    ),
+    nginxIngress(
+      'attached',
+      { 'configuration-snippet': 'rewrite ^/old(.*) $1 last;' },
+      { annotations: { 'easegress.ingress.kubernetes.io/filters': 'Filter/no-admin' } },
+    ),
+    {
+      apiVersion: 'easegress.megaease.com/v1alpha1',
+      kind: 'Filter',
+      metadata: { name: 'no-admin' },
+      spec: {
+        kind: 'Rewriter',
+        steps: [{ when: [{ value: '$uri', equals: '/admin' }], do: [{ respond: { status: 403 } }] }],
+      },
+    },
+    nginxIngress('scheme', { 'configuration-snippet': 'set $pass_access_scheme https;' }),
     nginxIngress('unknown', { 'configuration-snippet': 'secure_link $arg_key;' }),
     nginxIngress('break', {
       ...guardedPath,
@@ -122,7 +158,22 @@ describe('snippets', () => {
     ['do not answer for another Ingress', 'shared', '/b/taken', 'other /b/taken'],
     ['do not divert requests of another Ingress', 'shared', '/b/diverted', 'other /b/diverted'],
     ['rewrite within their route', 'open', '/old/a', 'app /a'],
-    ['do not rewrite past the protection of another Ingress', 'open', '/old/admin/a', '404'],
+    ['do not rewrite past the protection of another Ingress', 'open', '/old/admin/a', '403'],
+    [
+      'rewrite to another Ingress that admits the client',
+      'open',
+      '/old/admin/a|X-Forwarded-For: 10.0.0.1',
+      'app /admin/a',
+    ],
+    ['rewrite to another backend, once', 'registry', '/v2/a?b', 'other /repo/a?b >from=/v2/a?b >hop=a <once=1'],
+    ['rewrite ten times', 'registry', `/${'x'.repeat(10)}/a`, `app /done/a >from=/${'x'.repeat(10)}/a <once=1`],
+    ['do not rewrite an eleventh time', 'registry', `/${'x'.repeat(11)}/a`, '500'],
+    ['rewrite to a path without a route', 'prefixed', '/lost', '404'],
+    ['rewrite in the server only once', 'prefixed', '/a', 'other /app/a'],
+    ['do not repeat the refusals of the server', 'prefixed', '/app/a', '403'],
+    ["show another Ingress's login the new path", 'auth', '/door/health', 'app /health'],
+    ["do not skip another Ingress's login", 'auth', '/door/secret', '401'],
+    ['do not skip the path conditions of attached filters', 'attached', '/old/admin', '403'],
     ['close the paths for an unknown directive', 'unknown', '/', '503'],
     ['do not skip address rules with break', 'break', '/', '403'],
     ['have locations to which annotations do not apply', 'break', '/public', 'other /public'],
@@ -142,6 +193,18 @@ describe('snippets', () => {
     expect(await outcome(host, request)).toBe(expected);
   });
 
+  it('keep the body of a request that they hand to another path', async () => {
+    const response = await new Promise<IncomingMessage>((resolve) => {
+      const options = { method: 'PUT', headers: { Host: 'registry' }, agent: false };
+      send(`http://127.0.0.1:${gateway.http}/v2/a`, options, resolve).end('layer');
+    });
+    expect(JSON.parse(String(await buffer(response)))).toMatchObject({ server: 'other', body: 'layer' });
+  });
+
+  it('change Forwarded together with the X-Forwarded headers', async () => {
+    expect(seenBy(await gateway.ask('scheme', '/')).headers['forwarded']).toContain(';proto=https');
+  });
+
   it('add the location-snippet of the ConfigMap', async () => {
     expect((await gateway.ask('shared', '/b')).headers.get('site')).toEqual(['1']);
   });
@@ -155,7 +218,7 @@ describe('snippets', () => {
   it('compress a body after text substitution', async () => {
     const headers = { Host: 'page', Text: 'new', 'Accept-Encoding': 'gzip' };
     const response = await new Promise<IncomingMessage>((resolve) => {
-      send(`http://127.0.0.1:${gateway.http}/mark`, { headers, agent: false }, resolve);
+      send(`http://127.0.0.1:${gateway.http}/mark`, { headers, agent: false }, resolve).end();
     });
     expect(String(gunzipSync(await buffer(response)))).toContain('"/new"');
   });

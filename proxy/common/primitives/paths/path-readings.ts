@@ -130,6 +130,21 @@ function withoutParameters(segment: string): string {
   return areParameters ? name : segment.replaceAll(';', '%3B');
 }
 
+/**
+ * The form that Envoy gives a path with `normalize_path`. Escaped slashes are kept. Unlike nginx, Envoy resolves dot
+ * segments before it merges slashes. Applying the function twice changes nothing more.
+ */
+export function envoyForm(path: string, mergesSlashes: boolean): string {
+  const escaped = path
+    .replaceAll('\\', '/')
+    // Decoding must not create a new escape, as it would from `%%36%31`.
+    .replaceAll(/%(?![\da-f]{2})(?=(?:[\da-f]|%3\d|%[46][1-6]){2})/gi, '%25')
+    .replaceAll(/%(?:2[de]|3\d|[46][1-9a-f]|[57][\da]|5f|7e)/gi, decodeURIComponent)
+    .replaceAll(/["<>^`{|}\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  const normal = resolved(escaped.replaceAll(/(?<=\/\.\.?);[^/]*/g, ''));
+  return mergesSlashes ? merged(normal) : normal;
+}
+
 const merged = (path: string): string => path.replaceAll(/\/{2,}/g, '/');
 const resolved = (path: string): string => withoutDots(path).path;
 const cleaned = (path: string): string => resolved(merged(path));

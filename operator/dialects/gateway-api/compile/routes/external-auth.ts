@@ -81,6 +81,7 @@ function httpFields({ http }: ExternalAuthFilter, server: AuthServer): Fields {
     copyHeaders: http.allowedResponseHeaders,
     ...(http.allowedResponseHeaders.length === 0 ? { copyAllHeaders: true } : {}),
     requireOk: true,
+    envoy: true,
   };
 }
 

@@ -16,7 +16,7 @@ export class Flow {
 
   /** `name` is only used if the steps get a filter of their own, as they do if an earlier node jumps to it. */
   steps(name: string, all: readonly Step[], jumps: Jumps = {}): void {
-    const steps = all.filter((step) => step.do.length > 0);
+    const steps = all.filter((step) => step.do.length > 0 || step.reroute === true);
     const isTarget = this.nodes.some(({ jumpIf }) => Object.values(jumpIf).includes(name));
     // Refusals of earlier steps must not take a jump that is meant for these.
     if (isTarget || 'responded' in jumps) this.open = null;
@@ -73,5 +73,7 @@ export class Flow {
 
 /** The results that mean that a filter has responded to or refused a request. */
 function resultsOf(filter: FilterFields | undefined): string[] {
-  return (filterSchemas.get(filter?.kind ?? '')?.results ?? []).filter((result) => !/^result\d$/.test(result));
+  return (filterSchemas.get(filter?.kind ?? '')?.results ?? []).filter(
+    (result) => !/^(?:result\d|rerouted)$/.test(result),
+  );
 }

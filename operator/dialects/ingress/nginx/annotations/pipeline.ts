@@ -17,7 +17,7 @@ import { sharedBy } from './groups/limits.ts';
 import { Flow } from './flow.ts';
 import { rewriteSteps } from './rewrite.ts';
 import { bufferingOf, type Fields, type FilterFields, type Route, timeoutsOf } from './route.ts';
-import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase } from '../snippets/phases.ts';
+import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase, handOver } from '../snippets/phases.ts';
 import type { PathLocation } from '../snippets/search.ts';
 import { fromPcre } from './values.ts';
 import { type PlaceVariable, placeVariables } from './variables.ts';
@@ -119,6 +119,7 @@ function unmatched(flow: Flow, route: Readonly<Route>, place: Place): Fields {
   const { snippets } = route;
   const hasLocations = snippets !== null && snippets.locations.length > 0;
   if (hasLocations || place.isRoot === true) addRules(flow, route, place);
+  else if (snippets?.serverReroutes === true) flow.steps('snippet-route', [handOver()]);
   if (hasLocations && place.isRoot === true) flow.steps('no-root', notFound);
   if (hasLocations) addContentPhase(flow, route, place.pools);
   flow.steps('no-path', notFound);

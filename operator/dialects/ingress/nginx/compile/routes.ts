@@ -18,7 +18,7 @@ import type { NginxShare } from './host.ts';
 import { lookupFor } from './objects.ts';
 import { lastMatch, type PathReading, plainMatch, readPath } from './paths.ts';
 import { type Canary, NginxPipelines, type Wanted } from './pipelines.ts';
-import { mayLeaveRoute, pathLocations } from './snippets.ts';
+import { pathLocations } from './snippets.ts';
 import { needsAnnotations } from './substitutes.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
@@ -107,7 +107,6 @@ export class NginxRoutes {
       return matches.map((match) => ({ ...content, ...match, rewriteTarget }));
     });
     if (this.attached.length > 0 && accessNeedsSnippets(route)) this.report([lateLoginFinding]);
-    if (mayLeaveRoute(route, { share, paths })) this.report([rerouteFinding(host)]);
     if (fallback) {
       const root = { backend: spec.defaultBackend, path: '/' };
       const locations = pathLocations(route, { ...root, type: 'Prefix' }, { share, paths });
@@ -190,11 +189,6 @@ const lateLoginFinding: Finding = {
   message:
     'a snippet takes part in the login, so the attached filters run before the login, and must not trust the headers that it sets; to run it first, attach it as a `ForwardAuth` or `Validator`',
 };
-
-function rerouteFinding(host: string): Finding {
-  const message = `\`rewrite\` in a snippet cannot hand a request to another route of ${host}, and answers 404 instead; redirect there, or use \`break\` in \`configuration-snippet\``;
-  return { code: 'AnnotationDiffers', path: ['metadata', 'annotations'], message };
-}
 
 function shareFindings(host: string, { overruled, unreached, lostAliases, backendTlsOf }: NginxShare): Finding[] {
   const findings = overruled.map(({ key, of }): Finding => {

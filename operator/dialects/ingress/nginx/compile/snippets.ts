@@ -106,17 +106,3 @@ function locationsOf({ type, path, specific }: Path, isRegexp: boolean, foreign:
   if (specific === true || path.endsWith('/')) return [{ modifier: '', path, foreign }];
   return [exact, { modifier: '', path: `${path}/`, foreign }];
 }
-
-/** Some request that a snippet rewrites may get 404 here, where nginx would serve it from another path. */
-export function mayLeaveRoute(
-  { snippets, rewriteTarget }: Readonly<Route>,
-  { share, paths }: { readonly share: NginxShare; readonly paths: readonly HostPath[] },
-): boolean {
-  if (!reroutes(snippets)) return false;
-  const [first, ...rest] = paths.map(({ path }) => path);
-  if (snippets?.serverReroutes === true && !paths.some(({ key }) => key === 'Prefix /')) return true;
-  return (
-    share.otherPlaces.length > 0 ||
-    rest.some(({ backend }) => rewriteTarget !== '' || !sameValue(backend, first?.backend))
-  );
-}

@@ -71,6 +71,11 @@ export function holds(name: State, value: string): Condition {
   return { value: state(name), equals: value };
 }
 
+/** The request comes from a rewrite in the `same` Ingress, in an `other` one, or (if empty) straight from the client. */
+export function reroutedFrom(origin: 'same' | 'other' | ''): Condition {
+  return { value: '$easegress_rerouted', equals: origin };
+}
+
 export function guarded(conditions: readonly Condition[], steps: readonly Step[]): Step[] {
   return steps.map((step) =>
     conditions.length === 0 ? step : { ...step, when: [...conditions, ...(step.when ?? [])] },

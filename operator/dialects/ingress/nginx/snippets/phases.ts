@@ -1,13 +1,30 @@
 // Adds the snippets of a route to its flow. pipeline.ts calls these functions between the parts that annotations
-// generate. A flow has no loops, so the search that nginx repeats after a rewrite is unrolled a few times.
+// generate. A flow has no loops, so the search that nginx repeats after a rewrite is unrolled a few times
+// for the snippet's own locations. A rewrite that leads to a path of the host hands the request back to the router.
 
-import { fromServer, type Step } from '#proxy/filters/schemas.ts';
+import { type Condition, fromServer, type Step } from '#proxy/filters/schemas.ts';
 import type { Flow } from '../annotations/flow.ts';
 import { bufferingOf, type Fields, type Route } from '../annotations/route.ts';
-import { assign, guarded, holds, type Location, mainId, refusal, reroutes, type Snippets, state } from './model.ts';
+import {
+  assign,
+  guarded,
+  holds,
+  type Location,
+  mainId,
+  refusal,
+  reroutedFrom,
+  reroutes,
+  type Snippets,
+  state,
+} from './model.ts';
 import { foreignId, pathCandidates, type PathLocation, scriptSteps, searchSteps } from './search.ts';
 
 const maxSearches = 3;
+
+/** Proxies before 0.6 ignore `reroute`. They go on with the path's own backend, or with a refusal that follows. */
+export function handOver(...when: Condition[]): Step {
+  return { when: [holds('moved', '1'), ...when], do: [], reroute: true };
+}
 
 /** It comes first and has a filter of its own, so it changes a response last. */
 export function addResponsePhase(flow: Flow, { response }: Snippets): void {
@@ -17,11 +34,25 @@ export function addResponsePhase(flow: Flow, { response }: Snippets): void {
 }
 
 export function addServerPhase(flow: Flow, snippets: Snippets): void {
-  flow.steps('snippet-server', snippets.server);
+  flow.steps('snippet-server', reroutes(snippets) ? onlyOnce(snippets.server) : snippets.server);
   const { response, access, request, upstreamResponse } = snippets;
   if (isConditional([...response, ...access, ...request, ...upstreamResponse])) {
     flow.steps('snippet-path', [{ do: [assign('block', mainId)] }]);
   }
+}
+
+/**
+ * nginx runs the server's script once for a request. The script of another Ingress has not seen the request yet, so its
+ * refusals and variables apply, but it must not rewrite the path a second time.
+ */
+function onlyOnce(script: readonly Step[]): Step[] {
+  const rewrites = (step: Step): boolean => step.do.some(({ path }) => path !== undefined);
+  return [
+    { when: [reroutedFrom('same')], do: [assign('moved', '')] },
+    ...script.flatMap((step) =>
+      guarded([rewrites(step) ? reroutedFrom('') : { ...reroutedFrom('same'), not: true }], [step]),
+    ),
+  ];
 }
 
 function isConditional(steps: readonly Step[]): boolean {
@@ -60,6 +91,7 @@ function addSearches(flow: Flow, snippets: Snippets, path: Path): void {
   ];
   const round: Step[] = [
     ...search(locations),
+    ...(reroutes(snippets) ? [handOver({ value: state('location'), matches: '^server', not: true })] : []),
     { when: [holds('location', foreignId)], do: [refusal(404, 'the path is outside the route of the snippet')] },
     { do: [assign('block', state('location')), assign('again', '')] },
     ...scriptSteps([...locations, ...main.nested]),
@@ -73,6 +105,7 @@ function addSearches(flow: Flow, snippets: Snippets, path: Path): void {
   }
   if (!snippets.reroutes) return;
   flow.steps('snippet-cycle', [
+    handOver(holds('again', '1')),
     { when: [holds('again', '1')], do: [refusal(500, 'a snippet rewrites the path in a cycle')] },
   ]);
 }

@@ -5,7 +5,7 @@ import { addressSteps, allAddresses } from '../annotations/access.ts';
 import type { Route } from '../annotations/route.ts';
 import { isHeaderName, isNetwork } from '../annotations/values.ts';
 import type { Block } from './block.ts';
-import { assign, guarded, holds, refusal, state } from './model.ts';
+import { assign, guarded, holds, refusal, state, reroutedFrom } from './model.ts';
 import type { Directive } from './parser.ts';
 import type { Reader } from './reader.ts';
 
@@ -42,7 +42,8 @@ export function entrySteps(block: Block): Step[] {
     return guarded(others, denials(reader, inner.own('allow', 'deny')));
   });
   if (block.setting('internal') === undefined) return steps;
-  return [{ when: [holds('moved', '')], do: [refusal(404, '`internal` in a snippet')] }, ...steps];
+  const when = [holds('moved', ''), { ...reroutedFrom('same'), not: true }];
+  return [{ when, do: [refusal(404, '`internal` in a snippet')] }, ...steps];
 }
 
 const maxHops = 4;

@@ -1,0 +1,74 @@
+// On a route that stands in for Envoy, authorization servers and backends rely on what Envoy does to every request: it
+// normalises the path, and removes the headers that only Envoy may set. Envoy does so before it routes. Here the first
+// route reveals that the rules apply, so a request that they have changed is routed again.
+
+import type { Edge } from '#proxy/pipeline/edge.ts';
+import { envoyForm } from '#proxy/common/primitives/paths/path-readings.ts';
+import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { normalName } from '#proxy/protocols/exchange/copies.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { RequestRun } from './request-run.ts';
+
+const escapedSlash = /%2f|%5c/gi;
+
+/** Applies the rules to the head of the request, or responds. Returns the head to route again, or null if the route stands. */
+export function enterEdge(run: RequestRun, edge: Edge): RequestHead | null {
+  const { head } = run;
+  const { target, headers } = head;
+  if (edge.underscores === 'reject' && headers.names.some((name) => name.includes('_'))) {
+    run.refuse('BadRequest', undefined, 'the name of a header has an underscore');
+    return null;
+  }
+  normalisePath(run, edge);
+  if (run.isDecided) return null;
+  const lostHeaders = cleanHeaders(run, edge);
+  if (edge.editHeaders === null) return lostHeaders || head.target !== target ? head : null;
+  // Only a copy is edited, because the edits must not reach another route, which may belong to someone else.
+  const edited = headers.clone();
+  edge.editHeaders(edited);
+  return { ...head, headers: edited };
+}
+
+function normalisePath(run: RequestRun, { escapedSlashes, mergeSlashes }: Edge): void {
+  const { head, filteredRequest } = run;
+  const sent = rawPathOf(head.target);
+  const unescaped = escapedSlashes === 'keep' ? sent : sent.replaceAll(escapedSlash, '/');
+  if (sent.includes('%00')) return run.refuse('BadRequest', undefined, 'the path contains a NUL byte');
+  if (unescaped !== sent && escapedSlashes === 'reject')
+    return run.refuse('BadRequest', undefined, 'the path contains an escaped slash');
+  const target = envoyForm(unescaped, mergeSlashes) + rawQueryOf(head.target);
+  // Browsers would take a leading `//` for the start of another host.
+  if (unescaped !== sent && escapedSlashes === 'redirect')
+    return run.respondEmpty(307, HeaderList.of(['Location', target.replace(/^\/+/, '/')]));
+  if (target === head.target) return;
+  head.target = run.settledTarget = target;
+  if (filteredRequest !== null) filteredRequest.target = target;
+}
+
+/**
+ * The headers of "HTTP header sanitizing" in Envoy's manual, except the forwarding headers, which every route replaces.
+ * Envoy adds to that list from time to time, so its whole prefix is removed.
+ */
+const envoyHeader = /^x-(?:envoy-|forwarded-client-cert$)/;
+
+/** Returns whether the client had sent a header that is now removed. */
+function cleanHeaders(run: RequestRun, edge: Edge): boolean {
+  const { headers } = run.head;
+  const isTrusted = run.listener.port.trustedPeers.has(run.exchange.peer.address);
+  const isForged = (name: string): boolean => {
+    const normal = normalName(name);
+    // Even a trusted peer cannot make a request internal, and it only vouches for the usual spelling of a name.
+    const isVouchedFor = isTrusted && normal === name && !/^x-envoy-(?:internal|external-address)$/.test(name);
+    const isOwned = envoyHeader.test(normal) || (normal === 'x-request-id' && run.requestId === '');
+    return isOwned && !isVouchedFor;
+  };
+  // After the first edge, such headers come from the filters of a listener.
+  const isFirst = run.edge === null;
+  const removed = headers.names
+    .map((name) => name.toLowerCase())
+    .filter((name) => (isFirst && isForged(name)) || (edge.underscores === 'drop' && name.includes('_')));
+  for (const name of removed) headers.delete(name);
+  if (isFirst) headers.set('X-Envoy-External-Address', run.realIp);
+  return removed.length > 0;
+}

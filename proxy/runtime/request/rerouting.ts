@@ -1,0 +1,58 @@
+// Hands a request whose path a filter has rewritten to the route of the new path, as nginx does after a `rewrite`. The
+// request starts again with the client's headers, and passes all protections of that route.
+//
+// Within one rule, such as the paths of one Ingress, the request keeps its variables and the URL that the client asked for.
+// For any other rule it is a request for the new path, so that no filter there judges a path that the backend does not get.
+
+import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
+import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
+import type { RequestRun } from './request-run.ts';
+
+/** How often one request may be routed again. nginx has the same limit. */
+export const maxReroutes = 10;
+
+/** Only exists for requests on a route whose filters may hand them over. */
+export class Rerouting {
+  private readonly headers: HeaderList;
+  private readonly route: () => void;
+  private former: { readonly ctx: Context; readonly request: PipelineRequest; readonly rule: string } | null = null;
+
+  /** `route` routes the head of the exchange, and serves the request. */
+  constructor(clientHeaders: HeaderList, route: () => void) {
+    this.headers = clientHeaders.clone();
+    this.route = route;
+  }
+
+  /** The body as the former route has left it. A filter that has read the client's body has replaced it. */
+  get body(): PipelineRequest['body'] {
+    return this.former?.request.body ?? null;
+  }
+
+  /** The response hooks of the former route are dropped, so that only the last route changes the response. */
+  leave(run: RequestRun, ctx: Context): void {
+    const request = ctx.requests.get(defaultNamespace);
+    if (request === undefined) throw new Error('there is no request to route again');
+    this.former = { ctx, request, rule: run.rule };
+    ctx.close(null);
+    ctx.runDoneHooks();
+    run.leaveRoute();
+    run.head.target = request.target;
+    run.head.headers = this.headers.clone();
+    this.route();
+  }
+
+  /** Prepares the context of the next route. */
+  resume(ctx: Context, request: PipelineRequest): void {
+    if (this.former === null) return;
+    const { ctx: former, rule } = this.former;
+    const isSameRule = rule === ctx.ruleUnit;
+    ctx.traces.push(...former.traces);
+    ctx.loggedTarget = former.loggedTarget;
+    ctx.sentTarget = isSameRule ? former.sentTarget : request.target;
+    request.deadline = this.former.request.deadline;
+    if (isSameRule && former.variables instanceof Variables) ctx.variables = former.variables.continuedIn(ctx, request);
+    variablesOf(ctx, request).set('easegress_rerouted', isSameRule ? 'same' : 'other');
+  }
+}
