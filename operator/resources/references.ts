@@ -2,7 +2,8 @@
 // checks whether the references are allowed.
 
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { stepSchema } from '#proxy/toolkit/steps/schema.ts';
+import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import {
   isElsewhere,
   type SourcedText,
@@ -81,9 +82,26 @@ export function fileReferences({ kind, spec }: RawObject, kinds: Kinds): readonl
   ];
 }
 
-/** References of an object's filters to Secrets, ConfigMaps and files. Paths start below `spec`. */
+/** References of an object's filters and steps to Secrets, ConfigMaps and files. Paths start below `spec`. */
 export function filterSources(kind: string, spec: RawObject['spec']): readonly SourceUse[] {
-  return filtersIn(kind, spec).flatMap(sourcesOf);
+  const sides = kind === 'GlobalFilter' ? ['beforePipeline', 'afterPipeline'] : [];
+  return [
+    ...filtersIn(kind, spec).flatMap(sourcesOf),
+    ...(kind === 'Pipeline' ? stepSources(spec['flow'], ['flow']) : []),
+    ...sides.flatMap((side) => stepSources(mappingOf(spec[side])['flow'], [side, 'flow'])),
+  ];
+}
+
+function stepSources(nodes: unknown, at: SourceUse['path'], isBranch = false): SourceUse[] {
+  return entries(nodes).flatMap((node, index) => {
+    const branches = isBranch ? [] : listOf(mappingOf(node['parallel'])['branches']).slice(0, max);
+    return [
+      ...sourcesIn(stepSchema.spec, node).map((use) => ({ ...use, path: [...at, index, ...use.path] })),
+      ...branches.flatMap((branch, number) =>
+        stepSources(branch, [...at, index, 'parallel', 'branches', number], true),
+      ),
+    ];
+  });
 }
 
 /** Fields of the filters of an object that may contain Rego source or refer to it. */

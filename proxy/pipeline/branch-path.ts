@@ -4,6 +4,7 @@ import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { hasParentSegment, prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { escapeUrl, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Context } from './context.ts';
 
 /** The returned function changes the active request. It throws PathError if a group would lead to another path. */
@@ -19,8 +20,10 @@ export function compileBranchPath(template: string): (ctx: Context) => void {
     const filled = pieces.map((piece, at) => {
       if (at % 2 === 0) return piece;
       const index = regexp?.groupNames[piece] ?? Number(piece);
-      if (!(index in groups))
-        throw new Error(`the path ${template} needs the group ${piece}; add it to \`pathRegexp\` of the route`);
+      if (!(index in groups)) {
+        const reason = `the path ${template} needs the group ${piece}; add it to \`pathRegexp\` of the route`;
+        throw new ProxyError('FilterFailed', reason);
+      }
       if (groups[index] === '.') throw new PathError(prefixEscapeMessage);
       return encodeURIComponent((groups[index] ?? '').toWellFormed());
     });

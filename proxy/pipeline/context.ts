@@ -42,6 +42,9 @@ export interface RunningFlow {
 const maxTags = 32;
 const maxTagLength = 512;
 
+/** Upstream attempts that the metrics count for a request with steps, whose loops make many calls. */
+const maxWorkflowNotes = 4096;
+
 /** Replaced when a flow starts. */
 const noSteps: TraceStep[] = [];
 
@@ -52,6 +55,8 @@ const noSteps: TraceStep[] = [];
 export class Context extends SharedStateAccessors implements RequestContext {
   readonly shared: SharedState;
   private isBranch = false;
+  /** For the context of a step's call: the context in which the step runs. */
+  private caller: Context | null = null;
 
   cacheOffer: RequestContext['cacheOffer'] = null;
   /** Nodes that follow the running flow: after a branch, or in the pipeline after the route's own. */
@@ -150,12 +155,14 @@ export class Context extends SharedStateAccessors implements RequestContext {
   }
 
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void {
-    this.keepNote(note);
+    const owner = this.caller ?? this;
+    owner.keepNote(note);
     if (this.trace?.mayBeKept !== true) return;
-    const { steps } = this;
+    const { steps } = owner;
     const { method = '', target = '' } = this.request ?? {};
     const { spanId = '', spanName = '' } = span ?? {};
-    this.trace.attempted({ note, spanId, spanName, method, target, endedAt: processNow(), steps, step: steps.length });
+    const place = { steps, step: steps.length, call: this };
+    this.trace.attempted({ note, spanId, spanName, method, target, endedAt: processNow(), ...place });
   }
 
   noteOperation(operation: Operation): void {
@@ -165,7 +172,8 @@ export class Context extends SharedStateAccessors implements RequestContext {
 
   private keepNote(note: UpstreamNote): void {
     this.upstreamNotes ??= [];
-    if (this.upstreamNotes.length < maxTags) this.upstreamNotes.push(note);
+    const { length } = this.upstreamNotes;
+    if (length < maxTags || (this.shared.workflow !== null && length < maxWorkflowNotes)) this.upstreamNotes.push(note);
   }
 
   fail(error: ProxyError | null): void {
@@ -229,7 +237,16 @@ export class Context extends SharedStateAccessors implements RequestContext {
     else if (this.aborted === null) this.flow?.fail(this, error);
   }
 
-  // ── for branches ──
+  // ── for steps and branches ──
+
+  /** Creates the context for one call of a step, with `request` in the active namespace. */
+  forCall(request: PipelineRequest): Context {
+    const call = new Context(this.defaultRequest, this.shared);
+    call.isBranch = true;
+    call.caller = this;
+    call.put(this.namespace, request);
+    return call;
+  }
 
   /**
    * Creates the context of a branch. It takes over the messages in its `own` namespaces, or starts there with a copy of the
@@ -423,10 +440,11 @@ function copyOfRequest(request: PipelineRequest): PipelineRequest {
     verifiedToken,
     verifiedUser,
     finalize,
+    host: request.host,
   } satisfies Record<CopiedField, unknown>;
 }
 
 function copyOfResponse(response: PipelineResponse): PipelineResponse {
-  const { status, reason, headers } = response;
-  return { status, reason, headers: headers.clone(), body: shareBody(response, 'UpstreamTooLarge') };
+  const { status, reason, headers, isAccepted } = response;
+  return { status, reason, isAccepted, headers: headers.clone(), body: shareBody(response, 'UpstreamTooLarge') };
 }

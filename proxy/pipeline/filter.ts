@@ -49,6 +49,8 @@ export interface PipelineResponse extends ResponseHead {
   isPlaceholder?: true;
   /** The request is routed again by its current path. The response is only sent where that is impossible. */
   reroutes?: true;
+  /** Its status is not 2xx, but `accept` of its step lists the status. It adds nothing to a combined response. */
+  isAccepted?: true | undefined;
 }
 
 /**
@@ -101,6 +103,12 @@ export interface RoutePath {
   readonly exact: string;
   readonly prefix: string;
   readonly regexp: Regexp | null;
+}
+
+/** What the pattern of a RadixTree route has captured. */
+export interface RouteCaptures {
+  readonly names: readonly string[];
+  readonly values: readonly string[];
 }
 
 /** What a filter sees of one request. Filters run one after the other, so the active namespace is unambiguous. */
@@ -157,6 +165,7 @@ export interface RequestContext {
   /** Paths are only decoded for comparison, never normalised. */
   readonly matchesAsSent: boolean;
   readonly routePath: RoutePath;
+  readonly routeCaptures: RouteCaptures | null;
   /** The name of the rule unit that matched the request, or `` if there is none. */
   readonly ruleUnit: string;
   /** Maximum size of the client's request body in bytes; -1 = no limit. */

@@ -17,7 +17,8 @@ import { type Edge, prevailingEdge } from './edge.ts';
 import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
-import type { PipelineTrace, TraceStep } from './trace.ts';
+import type { NodePlace, PipelineTrace, TraceStep } from './trace.ts';
+import type { Step } from './workflow.ts';
 import { askForWhole, isRead, type Reader } from './bodies/whole-response.ts';
 
 /** The node index that represents END. */
@@ -30,6 +31,9 @@ export interface FlowNode {
   readonly setPath?: ((ctx: Context) => void) | undefined;
   /** null for END. */
   readonly filter: FilterInstance | null;
+  /** The same as `filter`, if the node is a step. */
+  readonly step?: Step | undefined;
+  readonly place?: NodePlace | undefined;
   /** Result → index of a later node, or `endOfFlow`; null when nothing is mapped. */
   readonly jumps: ReadonlyMap<string, number> | null;
   /** Later nodes that may read the response. Absent if this node does not change the request for them. */
@@ -213,7 +217,7 @@ export class PipelineInstance implements RunningFlow {
 
   private record(ctx: Context, node: FlowNode, result: string): void {
     const now = this.now();
-    const step: TraceStep = { node: node.name, result, durationMs: now - ctx.nodeStartedAt };
+    const step: TraceStep = { node: node.name, result, durationMs: now - ctx.nodeStartedAt, place: node.place };
     ctx.nodeStartedAt = now;
     ctx.steps.push(step);
   }

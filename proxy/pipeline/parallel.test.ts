@@ -312,7 +312,7 @@ describe('the state of a request', () => {
   });
 
   it('has no field in Context for which nobody has decided what a branch does with it', () => {
-    const setByFork = 'shared isBranch laterReaders';
+    const setByFork = 'shared isBranch caller laterReaders';
     const mergedByJoin = `defaultRequest defaultResponse namedRequests namedResponses upstreamNotes hooks keptBodies
       traces failure`;
     const endsWithTheBranch = `cacheOffer variables namespace aborted hold closed flow node unmapped steps handling

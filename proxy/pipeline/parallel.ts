@@ -11,6 +11,7 @@ import type { Context, FlowEnd } from './context.ts';
 import type { AbortListener, Deferred, FilterInstance, FilterScope, HandleResult } from './filter.ts';
 import type { PipelineInstance } from './instance.ts';
 import type { RecentStates } from './recent-states.ts';
+import type { Step } from './workflow.ts';
 import { isRead, noReaders, type Reader } from './bodies/whole-response.ts';
 
 /** The only result of the node, other than ``. */
@@ -37,6 +38,8 @@ export interface ParallelParts {
 export class ParallelNode implements FilterInstance {
   /** Later nodes, which may read the responses of the branches. */
   readers: readonly Reader[] = noReaders;
+  /** The flow goes on after `branchFailed`. */
+  isHandled = false;
   private readonly parts: ParallelParts;
 
   constructor(parts: ParallelParts) {
@@ -44,11 +47,12 @@ export class ParallelNode implements FilterInstance {
   }
 
   handle(ctx: Context): HandleResult {
-    return new ParallelRun(this.parts, ctx).begin([...this.readers, ...ctx.laterReaders]);
+    return new ParallelRun(this.parts, ctx, this.isHandled).begin([...this.readers, ...ctx.laterReaders]);
   }
 
-  states(): Iterable<LiveState> {
-    return this.parts.failures.states();
+  *states(): Generator<LiveState> {
+    yield* this.parts.failures.states();
+    for (const { flow } of this.parts.branches) for (const { step } of flow.nodes) yield* step?.states?.() ?? [];
   }
 
   isHandledBy({ filter, namespace }: Reader): boolean {
@@ -70,10 +74,14 @@ class ParallelRun implements AbortListener {
   private readonly turn: Deferred;
   private readonly contexts: readonly Context[];
   private running: number;
+  private readonly isHandled: boolean;
   private failed = false;
+  /** The first step that has ended a branch. */
+  private failedStep: { readonly step: Step; readonly failure: ProxyError } | null = null;
   private stopTimer: (() => void) | null = null;
 
-  constructor(parts: ParallelParts, ctx: Context) {
+  constructor(parts: ParallelParts, ctx: Context, isHandled: boolean) {
+    this.isHandled = isHandled;
     this.parts = parts;
     this.ctx = ctx;
     this.turn = ctx.defer(this);
@@ -107,12 +115,16 @@ class ParallelRun implements AbortListener {
   private ended(branch: number, end: FlowEnd): void {
     const { flow, namespaces: own } = this.parts.branches[branch] as Branch;
     const last = this.contexts[branch] as Context;
+    const step = flow.nodes[last.node]?.step;
     if (end === 'failed' || end === 'aborted' || (last.unmapped && !hasServed(last, flow))) {
       this.failed = true;
+      const failure = last.failure ?? last.aborted;
+      if (step !== undefined && failure !== null) this.failedStep ??= { step, failure };
       const { shared } = this.ctx;
       shared.failedNamespaces = shared.failedNamespaces.concat(own);
     }
-    const reason = this.ctx.aborted === null ? serverFailureOf(last) : '';
+    // A step has its own live state.
+    const reason = this.ctx.aborted === null && step === undefined ? serverFailureOf(last) : '';
     if (reason !== '') this.parts.failures.note({ subject: `branch ${own.join(', ')}`, state: 'failing', reason });
     if (--this.running > 0) return;
     this.stopTimer?.();
@@ -120,6 +132,7 @@ class ParallelRun implements AbortListener {
       const context = this.contexts[index] as Context;
       this.ctx.join(context, namespaces);
     }
+    if (!this.isHandled) this.failedStep?.step.answerFailure(this.ctx, this.failedStep.failure);
     this.turn.complete(this.failed ? branchFailed : '');
   }
 }

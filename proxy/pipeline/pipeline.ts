@@ -3,6 +3,7 @@
 // A throw rejects this unit and does not affect running pipelines.
 
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
+import { nodeIds } from '#proxy/common/contract/units/flow.ts';
 import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
 import { PipelineBuildError } from './build/build-error.ts';
 import { buildFilter, type PipelineDeps } from './build/build-filter.ts';
@@ -38,11 +39,12 @@ export function preparePipeline(
     checkOwnResults(flow, held);
     const data = Object.keys(content.data).length === 0 ? noData : deepFreeze(structuredClone(content.data));
     const pipeline = { name: unit.name, title: content.title, data, now: deps.now };
+    const steps = { createStep: deps.createStep, siblings: { readClientBody: false }, ids: nodeIds(flow) };
     return new PipelineInstance({
       ...pipeline,
       hash: unit.hash,
       identifies: filters.some(({ kind }) => deps.filters.get(kind)?.schema.identifies === true),
-      nodes: buildNodes(flow, { schemas, held, timer: deps.timer, pipeline }),
+      nodes: buildNodes(flow, { schemas, held, timer: deps.timer, pipeline, ...steps }),
       // The copy has no spare capacity.
       filters: filters.slice(),
     });

@@ -34,6 +34,8 @@ export interface Attempt extends AttemptSpan {
   /** The node that made the attempt will be `steps[step]`. */
   readonly steps: readonly TraceStep[];
   readonly step: number;
+  /** The same for the attempts of one call. The node of a loop makes many calls. */
+  readonly call?: object;
 }
 
 /** Work that a filter describes itself, such as the call of a language model. It gets a span, and fields in the access log. */

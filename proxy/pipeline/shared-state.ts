@@ -8,9 +8,10 @@ import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
-import type { PipelineRequest, RequestContext, RoutePath } from './filter.ts';
+import type { PipelineRequest, RequestContext, RouteCaptures, RoutePath } from './filter.ts';
 import type { Packet } from './packet.ts';
 import type { Operation, RequestTrace } from './request-trace.ts';
+import type { Workflow } from './workflow.ts';
 
 export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
 
@@ -31,6 +32,7 @@ export class SharedState {
   settledTarget: string | null = null;
   matchesAsSent = false;
   routePath = anyPath;
+  routeCaptures: RouteCaptures | null = null;
   ruleUnit = '';
   /** See `FilterInstance.preflights`. */
   isPreflightOnly = false;
@@ -51,6 +53,8 @@ export class SharedState {
   loggedTarget: string;
   encodeGrpc: RequestContext['encodeGrpc'] = null;
   failedNamespaces = noNamespaces;
+  /** Null until a step has run. */
+  workflow: Workflow | null = null;
   data: Record<string, unknown> | null = null;
   tags: string[] | null = null;
   operations: Operation[] | null = null;
@@ -99,6 +103,10 @@ export abstract class SharedStateAccessors {
 
   get routePath(): RoutePath {
     return this.shared.routePath;
+  }
+
+  get routeCaptures(): RouteCaptures | null {
+    return this.shared.routeCaptures;
   }
 
   get ruleUnit(): string {

@@ -6,6 +6,18 @@ export interface TraceStep {
   readonly node: string;
   readonly result: string;
   readonly durationMs: number;
+  readonly place?: NodePlace | undefined;
+}
+
+/** Describes a node that runs outside the namespace DEFAULT, or that shares its name with another node. */
+export interface NodePlace {
+  /** Unique in its pipeline. The statistics count the node under this name. */
+  readonly id: string;
+  readonly namespace: string;
+  /** The template of a step's path; `` for other nodes. */
+  readonly template: string;
+  /** The node calls a server for its own namespace, so its result is not the result of the request. */
+  readonly isCall: boolean;
 }
 
 export interface PipelineTrace {

@@ -318,6 +318,10 @@ export interface FlowStep {
   readonly label: string;
   /** The kind of the filter, or empty. */
   readonly kind: string;
+  /** Empty for DEFAULT. */
+  readonly namespace: string;
+  /** The method and path template of a step, the `path` of a node in a branch, or empty. */
+  readonly request: string;
   readonly pools: readonly {
     readonly id: string;
     readonly label: string;

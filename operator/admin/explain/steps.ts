@@ -76,7 +76,8 @@ function afterListener(answer: ListenerAnswer): Step[] {
   if (rule === null) return [...before, { layer: 'route', unit: '', of: owner, isOk: false, text: summaryOf(answer) }];
   const taken = answer.routes.find(({ verdict }) => verdict === 'selected');
   const text = `Path ${path ?? 0}${taken === undefined ? '' : ` (${taken.match})`} ${taken?.reason ?? 'takes the request'}.`;
-  const route: Step = { layer: 'route', unit: rule, isOk: true, text, details: [`sent on as ${answer.target ?? ''}`] };
+  const details = pipeline?.callsByStepsOnly === true ? [] : [`sent on as ${answer.target ?? ''}`];
+  const route: Step = { layer: 'route', unit: rule, isOk: true, text, details };
   if (status !== null && status < 400) return [...before, { ...route, details: ['redirected to HTTPS'] }];
   if (status === null && pipeline !== null) return [...before, route, ...pipelineSteps(answer, pipeline)];
   const missing = 'The pipeline is missing or invalid, so the route answers 503.';

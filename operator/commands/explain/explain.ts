@@ -220,6 +220,7 @@ function settingLines({ settings, pipeline }: Answer): string[] {
 
 /** Filters do not run here. An Ingress has filters besides its Proxy only if annotations add them. */
 function targetText({ pipeline, target }: Answer): string | null {
+  if (pipeline?.callsByStepsOnly === true) return null;
   const filtered = pipeline !== null && pipeline.name.startsWith('pipeline/Ingress/') && pipeline.flow.length > 1;
   if (pipeline?.name.startsWith('pipeline/FunctionSpec/') === true && pipeline.flow.length > 1) {
     return `${target}, unless the filters before the function change or refuse the request`;

@@ -26,6 +26,8 @@ export interface Visit {
   /** Undefined if the filter has errors or is missing. */
   readonly filter: KnownFilter | undefined;
   readonly namespace: string;
+  /** The node has a `request`. */
+  readonly isStep: boolean;
   readonly facts: number;
   /** A filter that may call a server can follow. */
   readonly serverFollows: boolean;
@@ -81,7 +83,8 @@ function mayCall(filter: KnownFilter | undefined): boolean {
 
 function visitsOf(node: Node, filters: Filters, at: Pick<Visit, 'facts' | 'serverFollows'>): Visit[] {
   const { filter: name, namespace, parallel } = node;
-  if (parallel === undefined) return [{ name, filter: filters.get(name), namespace, ...at }];
+  if (parallel === undefined)
+    return [{ name, filter: filters.get(name), namespace, isStep: node.request !== undefined, ...at }];
   const forwarding = parallel.branches.map((branch) =>
     namesIn(branch).some((each) => filters.get(each)?.schema.role === 'forwarder'),
   );

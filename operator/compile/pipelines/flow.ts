@@ -2,6 +2,7 @@
 // `flow` all filters run once, in the order in which they are defined.
 
 import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import { type NodeContent, stepResults } from '#proxy/common/contract/units/flow.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
@@ -17,11 +18,16 @@ const maxFindings = 64;
 
 type Results = readonly string[] | null | undefined;
 
-/** `results`: declared results by filter name. Null if the filter itself has errors, which are reported elsewhere. */
+type StepValues = ReadonlyMap<object, NodeContent['values']>;
+
+/**
+ * `results`: declared results by filter name. Null if the filter itself has errors, which are reported elsewhere.
+ * `values`: what the headers of steps refer to, by node.
+ */
 export function compileFlow(
   flow: readonly FlowNode[],
   results: ReadonlyMap<string, readonly string[] | null>,
-  place: Place,
+  { values, ...place }: Place & { readonly values: StepValues },
 ): { readonly flow: FlowContent; readonly diagnostics: readonly Diagnostic[] } {
   if (flow.length === 0) {
     const nodes = [...results.keys()].map((filter) => ({ filter, alias: '', namespace: 'DEFAULT', jumpIf: {} }));
@@ -29,19 +35,34 @@ export function compileFlow(
   }
   const check = new FlowCheck(results, place);
   check.nodes(flow, '');
-  return { flow: flow.map(contentOf), diagnostics: check.found };
+  return { flow: flow.map((node) => contentOf(node, values)), diagnostics: check.found };
 }
 
 /** Fields that older proxies do not know are set only where they are used. */
-function contentOf({ parallel, ...node }: FlowNode): FlowContent[number] {
-  if (parallel === undefined) return plainNode(node);
-  const branches = parallel.branches.map((branch) => branch.map(plainNode));
+function contentOf(node: FlowNode, values: StepValues): NodeContent {
+  const { parallel } = node;
+  // `path` has no effect outside a branch.
+  const { path: _, ...own } = plainNode(node, values);
+  if (parallel === undefined) return own;
+  const branches = parallel.branches.map((branch) => branch.map((inner) => plainNode(inner, values)));
   const timeout = durationMs(parallel.timeout);
-  return { ...plainNode(node), parallel: timeout === 0 ? { branches } : { branches, timeout } };
+  return { ...own, parallel: timeout === 0 ? { branches } : { branches, timeout } };
 }
 
-function plainNode({ filter, alias, namespace, jumpIf, path }: BranchNode): BranchNode {
-  return { filter, alias, namespace, jumpIf, ...(path !== undefined && { path }) };
+function plainNode(node: BranchNode, ofSteps: StepValues): NodeContent {
+  const { filter, alias, namespace, jumpIf, path, request, each, accept } = node;
+  const values = ofSteps.get(node);
+  return {
+    filter,
+    alias,
+    namespace,
+    jumpIf,
+    ...(path !== undefined && { path }),
+    ...(request && { request }),
+    ...(each && { each }),
+    ...(accept && { accept }),
+    ...(values && { values }),
+  };
 }
 
 class FlowCheck {
@@ -99,9 +120,10 @@ class FlowCheck {
     this.add('UnknownResult', `${at}.jumpIf.${result}`, `${name} has no result ${result}; ${known}`);
   }
 
-  private resultsOf({ filter, parallel }: FlowNode): Results {
+  private resultsOf({ filter, parallel, request }: FlowNode): Results {
     if (parallel !== undefined) return ['branchFailed'];
-    return filter === end ? [] : this.results.get(filter);
+    const ofFilter = filter === end ? [] : this.results.get(filter);
+    return request === undefined ? ofFilter : ofFilter && [...stepResults, ...ofFilter];
   }
 
   private branches(branches: readonly (readonly BranchNode[])[], at: string, around: readonly FlowNode[]): void {

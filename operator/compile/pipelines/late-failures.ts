@@ -40,18 +40,17 @@ export function lateFailures(flow: FlowContent, filters: Filters, { object, path
 /** The results by which a failed call at this node would end the flow without changing the client's response. */
 function failuresOf(node: Node, next: Node | undefined, filters: Filters): string[] {
   if (node.parallel === undefined)
-    return isCall(filters.get(node.filter)) && !isStep(node) ? ['failureCode', 'serverError', 'timeout'] : [];
-  // A branch that begins with its call mirrors the client's request. A filter that joins branches sees their failures.
+    return isCall(filters.get(node.filter)) && node.request === undefined
+      ? ['failureCode', 'serverError', 'timeout']
+      : [];
+  // A branch that begins with its call mirrors the client's request, and a step responds with its own failure. A filter
+  // that joins branches sees their failures.
   const calls = node.parallel.branches.some((branch) =>
-    branch.some((one, at) => isCall(filters.get(one.filter)) && (at > 0 || isStep(one))),
+    branch.some((one, at) => isCall(filters.get(one.filter)) && at > 0 && one.request === undefined),
   );
   return calls && filters.get(next?.filter ?? '')?.schema.results.includes('partFailed') !== true
     ? ['branchFailed']
     : [];
-}
-
-function isStep(node: object): boolean {
-  return 'request' in node && node.request !== undefined;
 }
 
 function* successPath(flow: FlowContent): Generator<Node> {

@@ -17,6 +17,7 @@ import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import type { KnownFilter } from './flow-walk.ts';
 import { flowWarnings, type Stage } from './flow-warnings.ts';
 import { compileFlow } from './flow.ts';
+import { compileSteps } from './steps.ts';
 import { type CellKind, type Reader, levels, StepError } from '../engine/graph.ts';
 import { faultFinding, faultHandlers } from '../faults.ts';
 import { consumerDirectories, expandFilter } from '../hooks.ts';
@@ -320,8 +321,10 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
     units.push(...compiled.units);
     filters.push(compiled.content);
   });
-  const flow = compileFlow(spec.flow, results, { object, path: `${path}.flow` });
-  diagnostics.push(...flow.diagnostics);
+  const at = { object, path: `${path}.flow` };
+  const steps = compileSteps(read, spec.flow, { filters: known, source, place: at, runsLast: input.stage === 'after' });
+  const flow = compileFlow(spec.flow, results, { ...at, values: steps.values });
+  diagnostics.push(...flow.diagnostics, ...steps.diagnostics);
   if (input.stage !== undefined && flow.diagnostics.length === 0 && results.size === spec.filters.length) {
     const written = { flow: flow.flow, names: [...results.keys()], filters: known, stage: input.stage };
     diagnostics.push(...flowWarnings(written, { object, path }));
@@ -330,6 +333,7 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
   if (
     spec.refused ||
     incomplete ||
+    steps.incomplete ||
     diagnostics.some(
       ({ severity, code }) => severity === 'error' && !emptiesPool.has(code) && !rejectedByProxies.has(code),
     )

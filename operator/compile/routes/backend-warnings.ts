@@ -14,6 +14,7 @@ import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import type { Place } from '../engine/inputs.ts';
 import { mayOverlap, type PathText, plainText, regexpText, textsOf } from './path-texts.ts';
 import { globalFilterCell, pipelineCell } from '../pipelines/pipelines.ts';
+import { type GroupUse, groupsUsedBy } from '../pipelines/used-groups.ts';
 
 interface Selector {
   readonly methods: readonly string[];
@@ -24,12 +25,13 @@ interface Selector {
 interface Traits {
   readonly responds: boolean;
   readonly keepsPath: boolean;
+  readonly groups: readonly GroupUse[];
   /** Filters that only act on some requests, and see them as the route passes them on. */
   readonly limits: readonly { readonly title: string; readonly selectors: readonly Selector[] }[];
 }
 
 /** By key of a Pipeline or GlobalFilter: an entry for each of its pipelines; none if it is missing or refused. */
-const traitsCell: CellKind<readonly Traits[]> = {
+export const traitsCell: CellKind<readonly Traits[]> = {
   name: 'pipeline-traits',
   level: levels.holders,
   same: sameValue,
@@ -55,8 +57,11 @@ function traitsOf(content: PipelineContent): Traits {
     return [{ title: `${schema.kind} ${name}`, selectors: schema.selectors(spec).flatMap(selectorsOf) }];
   });
   return {
-    responds: visits.some(({ filter }) => filter?.schema.role !== 'guard' && filter?.schema.role !== 'adaptor'),
+    responds: visits.some(
+      ({ filter, isStep }) => !isStep && filter?.schema.role !== 'guard' && filter?.schema.role !== 'adaptor',
+    ),
     keepsPath: visits.every(({ filter }) => keepsPath(filter)),
+    groups: groupsUsedBy(content),
     limits,
   };
 }
@@ -74,7 +79,7 @@ function selectorsOf({ methods, url: { exact = '', prefix = '', regex = '' } }: 
 export function withoutResponse(read: Reader, name: string, { object, path }: Place): Diagnostic[] {
   const [traits] = read.get(traitsCell, `Pipeline/${object.namespace}/${name}`);
   if (traits?.responds !== false) return [];
-  const message = `no filter in the flow of Pipeline ${object.namespace}/${name} responds, so the requests that it accepts get 503; add one that does, such as a \`Proxy\``;
+  const message = `no filter in the flow of Pipeline ${object.namespace}/${name} responds, so the requests that it accepts get 503; add one that does, such as a \`Proxy\`, or after steps a \`JSONMerger\` or \`ResponseBuilder\``;
   return [diagnostic('PipelineNeverResponds', object, path, message)];
 }
 

@@ -9,6 +9,7 @@ import { accessLogOf } from '#operator/resources/http-server/access-log.ts';
 import { toDiagnostics } from '#operator/resources/validation/finding.ts';
 import type { HttpServerSpec, PathSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
 import { backendWarnings, doubledSlashes } from './backend-warnings.ts';
+import { groupWarnings } from './group-warnings.ts';
 import { certificateUnits, referredCertificates } from '../listeners/certificates.ts';
 import { defaultCertificateFindings } from '../listeners/default-certificate.ts';
 import { emit, emitOver, type Output, sameOutput, type Source } from '../engine/emit.ts';
@@ -56,6 +57,7 @@ export const serverCell: CellKind<Output> = {
         routeWarnings(object.spec, (open, listed) => reachesSameServers(read, origin.namespace, open, listed)),
       ),
       ...backendWarnings(read, object.spec, origin),
+      ...groupWarnings(read, object.spec, origin),
       ...doubledSlashes(object.spec, origin),
     ];
     if (attached.listener === null) return { units: [], diagnostics: [...found, ...ineffective] };

@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
+import { stepFields } from '#proxy/toolkit/steps/schema.ts';
 import type { ResourceKind } from '../kind.ts';
 import { policySchema } from './resilience.ts';
 import { celRules } from '../validation/rule.ts';
@@ -18,6 +19,7 @@ const nodeFields = {
   )
     .meta({ secret: false })
     .default({}),
+  ...stepFields,
 };
 
 const branchNodeSchema = z
@@ -51,6 +53,8 @@ const flowNodeSchema = z
       })
       .optional(),
     ...nodeFields,
+    // The field only exists so that compile can report it. A cluster would silently drop an unknown field.
+    path: text('No effect outside a branch. A step has its path in `request`.', 2048).optional(),
   })
   .superRefine(({ filter, parallel }, ctx) => {
     if ((filter === '') === (parallel !== undefined)) return;

@@ -103,6 +103,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly expandsTo?: FilterSchema;
   /** The `backendPool` of a path and the backend of an Ingress become a filter of this kind. Exactly one kind sets it. */
   readonly servesBackendPools?: true;
+  /** A node of the flow with this filter may have a `request`, which makes it a step. */
+  readonly sendsSteps?: true;
   /** It runs a user's module. Compile allows any result in `jumpIf`, and proxies check them after loading. */
   readonly runsModule?: true;
   /** Its values are compiled modules. Its errors may name their imports and exports, so they are not redacted. */
@@ -128,6 +130,8 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly checkedOnLoad?: (spec: Readonly<Record<string, unknown>>) => string;
   /** Namespaces of the flow whose requests or responses it reads. A warning names those that the flow lacks. */
   readonly namespacesRead?: (spec: z.infer<S>) => [path: string, namespace: string][];
+  /** Named groups of the route's path that it needs. A route that lacks one gets a warning. */
+  readonly paramsRead?: (spec: z.infer<S>) => string[];
   /**
    * Checks what a field, such as `basicAuth.users`, takes from a Secret, a ConfigMap or a file. The unit is sent anyway,
    * so `create` must throw for an invalid value. Proxies then keep their previous version.

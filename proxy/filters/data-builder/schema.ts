@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { each, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { requiredText } from '#proxy/common/primitives/schema/fields.ts';
-import { checkRequiredTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
+import {
+  checkRequiredTemplate,
+  namespacesRead,
+  paramsRead,
+  templateFields,
+} from '#proxy/toolkit/template/http/template-schema.ts';
 
 export const dataBuilderSchema = defineFilterSchema({
   kind: 'DataBuilder',
@@ -21,5 +26,6 @@ export const dataBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   namespacesRead,
+  paramsRead,
   check: checkRequiredTemplate,
 });

@@ -82,6 +82,7 @@ const common = {
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited', 'accepted'],
   answers: ['accepted'],
   role: 'forwarder',
+  sendsSteps: true,
   access,
   status: 'stable',
   untrusted: 'yes',

@@ -2,14 +2,14 @@
 
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
-import { answerWith, rejection, rejectWithProblem } from '#proxy/pipeline/answers.ts';
+import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import { wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
 import { defineFilter, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
-import { decodedBody, documentText } from '#proxy/toolkit/template/http/decoded-body.ts';
+import { answerFailedCall, inheritCaching, jsonTextOf, statusAfter } from '#proxy/toolkit/steps/combining.ts';
 import { jsonMergerSchema, type PartSpec } from './schema.ts';
 import { compileShape, isObject, merged, parseExactly } from './values.ts';
 
@@ -67,12 +67,11 @@ export const jsonMerger = defineFilter({
 async function read({ responses, failedNamespaces }: RequestContext, namespace: string): Promise<Reading> {
   const response = responses.get(namespace);
   if (response === undefined) return new Failure('gave no response');
-  const { status, headers } = response;
-  if (status < 200 || status > 299)
-    return new Failure(`answered ${status}`, status === 504 || (status >= 400 && status < 500) ? status : 502);
+  const { status, headers, isAccepted = false } = response;
+  if (!isAccepted && (status < 200 || status > 299)) return new Failure(`answered ${status}`, statusAfter(status));
   // A later node of the branch may have been meant to check or edit the response.
   if (failedNamespaces.includes(namespace)) return new Failure('did not finish');
-  if (status === 204) return null;
+  if (isAccepted || status === 204) return null;
   return new Promise((resolve) => {
     wholeResponse(response, (error, data) => {
       if (error === null) resolve(data.length === 0 ? null : { headers, data });
@@ -116,37 +115,18 @@ function answer(
     scope.count('partial');
     headers.append('X-Partial-Response', missing.join(', '));
   }
-  const vary = variesBy(received);
-  if (vary !== '') headers.append('Vary', vary);
-  const isPrivate = ['cache-control', 'cdn-cache-control', 'surrogate-control'].some((name) =>
-    received.some((one) => /private|no-store|no-cache/i.test(one.headers.joined(name))),
-  );
-  if (missing.length > 0 || isPrivate) forbidStoring(headers);
+  for (const part of received) inheritCaching(headers, part.headers);
+  if (missing.length > 0) forbidStoring(headers);
   // A later filter may set a lifetime that is meant for complete answers.
   if (missing.length > 0) ctx.onResponse((response) => forbidStoring(response.headers));
   answerWith(ctx, 200, body, headers);
   return '';
 }
 
-/** The merged answer depends on every request header that a part depends on, except that parts are decompressed. */
-function variesBy(received: readonly Received[]): string {
-  const names = new Set(
-    received.flatMap(
-      ({ headers }) =>
-        headers
-          .joined('vary')
-          .toLowerCase()
-          .match(/[^\s,]+/g) ?? [],
-    ),
-  );
-  names.delete('accept-encoding');
-  return names.has('*') ? '*' : [...names].join(', ');
-}
-
 /** The reshaped value, or a Failure. `room` is the memory that the remaining parts may take. */
 function valueOf({ headers, data }: Received, { shape }: Part, room: { bytes: number }): unknown {
   try {
-    const text = documentText(headers, decodedBody(headers, data)).replace(/^\uFEFF/, '');
+    const text = jsonTextOf(headers, data);
     const size = jsonSize(text);
     if (size > room.bytes) return new Failure('sent too many values');
     room.bytes -= size;
@@ -160,18 +140,11 @@ function valueOf({ headers, data }: Received, { shape }: Part, room: { bytes: nu
 
 function fail(ctx: RequestContext, scope: FilterScope, namespace: string, { reason, status }: Failure): 'partFailed' {
   const detail = `${namespace} ${reason}`;
-  const headers = new HeaderList();
-  for (const name of ['www-authenticate', 'retry-after'])
-    for (const value of ctx.responses.get(namespace)?.headers.getAll(name) ?? []) headers.append(name, value);
   const isOfServer = status === 502 || status === 504;
   scope.count('failed');
-  rejectWithProblem(
-    ctx,
-    isOfServer
-      ? new ProxyError(status === 504 ? 'UpstreamTimeout' : 'UpstreamProtocol', detail)
-      : rejection(scope, status, detail),
-    { detail },
-    headers,
-  );
+  const error = isOfServer
+    ? new ProxyError(status === 504 ? 'UpstreamTimeout' : 'UpstreamProtocol', detail)
+    : rejection(scope, status, detail);
+  answerFailedCall(ctx, namespace, error, detail);
   return 'partFailed';
 }

@@ -82,6 +82,7 @@ class ProxyFilter implements FilterInstance<PoolResult> {
     if (request.method === 'CONNECT')
       return failCall(ctx, new ProxyError('MethodNotImplemented', 'a Proxy has no tunnels'));
     const pool = this.pools.choose(request, ctx);
+    if (request.authority === '' && request.host === 'ofPool') request.authority = serviceHostOf(pool.upstream);
     pool.compression?.enable(ctx);
     return request.body === null ? this.send(ctx, request, pool) : this.sendWithBody(ctx, request, pool);
   }
@@ -96,6 +97,12 @@ class ProxyFilter implements FilterInstance<PoolResult> {
     this.mirror?.copy(request, ctx);
     return new PoolCall(ctx, withOfferedCache(pool, ctx), this.scope).begin(request);
   }
+}
+
+/** `NAME.NAMESPACE.svc` for a pool with a Service, whose endpoints are `endpoints/NAMESPACE/NAME/PORT`; otherwise ``. */
+function serviceHostOf({ endpointsUnit }: ProxyPool['upstream']): string {
+  const [, namespace, name, port, ...more] = endpointsUnit?.split('/') ?? [];
+  return port === undefined || more.length > 0 ? '' : `${name}.${namespace}.svc`;
 }
 
 function withOfferedCache(pool: ProxyPool, { cacheOffer, namespace }: RequestContext): ProxyPool {

@@ -59,6 +59,7 @@ export const proxySchema = defineFilterSchema({
   spec,
   results: ['internalError', 'clientError', 'serverError', 'failureCode', 'timeout', 'shortCircuited'],
   role: 'forwarder',
+  sendsSteps: true,
   guesses: {
     reverseproxy: '',
     upstream: 'pools',

@@ -9,7 +9,12 @@ import { headerEditAccess } from '#proxy/toolkit/fields/header-access.ts';
 import { headerEditSchema, sourcedHeaderEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
 import { signerFields } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
 import { checkOneLine } from '#proxy/toolkit/fields/header-schema.ts';
-import { checkTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
+import {
+  checkTemplate,
+  namespacesRead,
+  paramsRead,
+  templateFields,
+} from '#proxy/toolkit/template/http/template-schema.ts';
 import { checkGroups, hostField } from '#proxy/toolkit/fields/url-schema.ts';
 
 const prefix = (description: string) =>
@@ -95,6 +100,7 @@ export const requestAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   namespacesRead,
+  paramsRead,
   checkValue: (_, field, base64) => (field.startsWith('header.') ? checkOneLine(base64) : []),
   check(configured) {
     const { sign } = configured;

@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { each, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
-import { checkSource, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
+import {
+  checkSource,
+  namespacesRead,
+  paramsRead,
+  templateFields,
+} from '#proxy/toolkit/template/http/template-schema.ts';
 import { unescapedUrlValue } from './url-values.ts';
 
 export const requestBuilderSchema = defineFilterSchema({
@@ -21,5 +26,6 @@ export const requestBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   namespacesRead,
+  paramsRead,
   check: (spec) => checkSource(spec, ['method', 'url', 'headers', 'body', 'formData'], unescapedUrlValue),
 });

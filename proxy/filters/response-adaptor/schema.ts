@@ -5,7 +5,12 @@ import { text } from '#proxy/common/primitives/schema/fields.ts';
 import { codingFields, checkCoding } from '#proxy/toolkit/compression/coding-schema.ts';
 import { headerEditAccess } from '#proxy/toolkit/fields/header-access.ts';
 import { headerEditSchema } from '#proxy/toolkit/fields/header-edit-schema.ts';
-import { checkTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
+import {
+  checkTemplate,
+  namespacesRead,
+  paramsRead,
+  templateFields,
+} from '#proxy/toolkit/template/http/template-schema.ts';
 
 /** The fields that a template may also set. */
 const changes = {
@@ -44,5 +49,6 @@ export const responseAdaptorSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   namespacesRead,
+  paramsRead,
   check: (spec) => [...checkCoding(spec), ...checkTemplate(spec, Object.keys(changes))],
 });

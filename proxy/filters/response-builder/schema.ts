@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { each, harmless, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { text } from '#proxy/common/primitives/schema/fields.ts';
-import { checkSource, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
+import {
+  checkSource,
+  namespacesRead,
+  paramsRead,
+  templateFields,
+} from '#proxy/toolkit/template/http/template-schema.ts';
 
 export const responseBuilderSchema = defineFilterSchema({
   kind: 'ResponseBuilder',
@@ -19,5 +24,6 @@ export const responseBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   namespacesRead,
+  paramsRead,
   check: (spec) => checkSource(spec, ['statusCode', 'headers', 'body']),
 });

@@ -1,7 +1,12 @@
 import { z } from 'zod';
 import { each, noDirection } from '#proxy/common/contract/access.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
-import { checkRequiredTemplate, namespacesRead, templateFields } from '#proxy/toolkit/template/http/template-schema.ts';
+import {
+  checkRequiredTemplate,
+  namespacesRead,
+  paramsRead,
+  templateFields,
+} from '#proxy/toolkit/template/http/template-schema.ts';
 
 /** Results that a template can choose. */
 export const builtResults = Array.from({ length: 10 }, (_, n) => `result${n}` as const);
@@ -17,5 +22,6 @@ export const resultBuilderSchema = defineFilterSchema({
   untrusted: 'yes',
   since: '0.1.0',
   namespacesRead,
+  paramsRead,
   check: checkRequiredTemplate,
 });

@@ -13,12 +13,14 @@ import { BuiltScope, type FilterValues, type ScopeDeps } from './built-scope.ts'
 import type { FilterDefinition, FilterInstance } from '../filter.ts';
 import { HeldFilter, type UpstreamsByPath } from '../held-filter.ts';
 import type { PipelineInstance } from '../instance.ts';
+import type { CreateStep } from '../workflow.ts';
 
 export interface PipelineDeps extends ScopeDeps {
   readonly filters: ReadonlyMap<string, FilterDefinition>;
   /** The upstream unit of that name. Throws when there is none. */
   upstream(unitName: string): Upstream;
   value?(unitName: string): Buffer | undefined;
+  readonly createStep?: CreateStep;
   /** The running pipeline of this name, whose filters are reused or inherited from. */
   readonly previous: PipelineInstance | null;
 }

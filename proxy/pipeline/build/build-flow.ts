@@ -2,6 +2,8 @@
 // checks of compile, because the proxy may be older than the operator.
 
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import { type NodeContent, nodeName, stepResults } from '#proxy/common/contract/units/flow.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { PipelineBuildError } from './build-error.ts';
 import { maxTimerMs } from './built-scope.ts';
@@ -12,9 +14,9 @@ import type { HeldFilter } from '../held-filter.ts';
 import { type FlowNode, PipelineInstance, type PipelineParts, endOfFlow } from '../instance.ts';
 import { type Branch, ParallelNode, branchFailed } from '../parallel.ts';
 import { RecentStates } from '../recent-states.ts';
+import type { NodePlace } from '../trace.ts';
+import type { CreateStep, Step, StepParts } from '../workflow.ts';
 import { readersByNode } from '../bodies/whole-response.ts';
-
-type NodeContent = PipelineContent['flow'][number];
 
 /** Without a flow all filters run once, in order. */
 export function flowOf({ flow, filters }: PipelineContent): readonly NodeContent[] {
@@ -58,12 +60,16 @@ export function checkFlow(flow: readonly NodeContent[], schemas: SchemasByName, 
         throw new PipelineBuildError(`${at}.filter`, `the pipeline has no filter ${node.filter}`);
       }
       const schema = schemas.get(node.filter);
+      if (node.request !== undefined && schema?.sendsSteps !== true)
+        throw new PipelineBuildError(`${at}.request`, `${node.filter} cannot send the request of a step`);
       if (schema?.runsModule !== true) checkResults(node, schema?.results, at);
     }
   }
 }
 
-function checkResults({ filter, jumpIf }: NodeContent, results: readonly string[] | undefined, path: string): void {
+function checkResults(node: NodeContent, ofFilter: readonly string[] | undefined, path: string): void {
+  const { filter, jumpIf, request } = node;
+  const results = request === undefined ? ofFilter : [...(ofFilter ?? []), ...stepResults];
   for (const result of Object.keys(jumpIf)) {
     if (result === '' || results === undefined || results.includes(result)) continue;
     const name = filter === '' ? 'parallel' : filter;
@@ -75,18 +81,27 @@ export interface FlowDeps {
   readonly schemas: SchemasByName;
   readonly held: ReadonlyMap<string, HeldFilter>;
   readonly timer: FilterScope['timer'];
+  readonly createStep: CreateStep | undefined;
+  readonly siblings: StepParts['siblings'];
+  /** The result of nodeIds() for the whole flow. */
+  readonly ids: ReadonlyMap<NodeContent, string>;
   /** Branches share its data, but have their own traces. */
   readonly pipeline: Pick<PipelineParts, 'name' | 'title' | 'data' | 'now'>;
 }
 
 /** `flow` must have passed checkFlow(). */
-export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps): FlowNode[] {
+export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBranch = false): FlowNode[] {
+  const steps = flow.map((node) => buildStep(node, deps, isInBranch));
   const nodes = flow.map((node, index) => ({
     name: nodeName(node),
     namespace: namespaceOf(node),
-    filter: node.parallel === undefined ? (deps.held.get(node.filter)?.instance ?? null) : buildParallel(node, deps),
+    filter:
+      node.parallel === undefined
+        ? (steps[index] ?? deps.held.get(node.filter)?.instance ?? null)
+        : buildParallel(node, deps),
     jumps: jumpsOf(flow, index, node.jumpIf),
     schema: deps.schemas.get(node.filter),
+    place: placeOf(node, deps),
   }));
   const roles = flow.map(({ filter, parallel }) => {
     if (parallel) return 'branches';
@@ -95,24 +110,45 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps): FlowNo
     return schema?.role === 'responder' && schema.answers !== undefined ? 'adaptor' : schema?.role;
   });
   const readers = readersByNode(nodes, roles);
-  return nodes.map(({ name, namespace, filter, jumps, schema }, index) => {
+  return nodes.map(({ name, namespace, filter, jumps: mapped, schema, place }, index) => {
     const path = flow[index]?.path;
     const setPath = path === undefined ? undefined : compileBranchPath(path);
-    if (!(filter instanceof ParallelNode))
-      return { name, namespace, filter, jumps, schema, setPath, readers: readers[index] };
-    filter.readers = readers[index] ?? [];
-    const next = nodes[index + 1];
-    const isHandled = next !== undefined && jumps === null && filter.isHandledBy(next);
-    return {
-      name,
-      namespace,
-      filter,
-      jumps: isHandled ? new Map([[branchFailed, index + 1]]) : jumps,
-      schema,
-      setPath,
-      readers: undefined,
-    };
+    let jumps = mapped;
+    if (filter instanceof ParallelNode) {
+      filter.readers = readers[index] ?? [];
+      const next = nodes[index + 1];
+      if (next !== undefined && jumps === null && filter.isHandledBy(next))
+        jumps = new Map([[branchFailed, index + 1]]);
+      filter.isHandled = jumps?.has(branchFailed) === true;
+    }
+    const own = filter instanceof ParallelNode ? undefined : readers[index];
+    return { name, namespace, filter, step: steps[index], place, jumps, schema, setPath, readers: own };
   });
+}
+
+function buildStep(node: NodeContent, deps: FlowDeps, isInBranch: boolean): Step | undefined {
+  const { request, filter: name } = node;
+  if (request === undefined) return undefined;
+  const { createStep, siblings, held, schemas, pipeline, ids } = deps;
+  const namespace = namespaceOf(node);
+  if (createStep === undefined || namespace === defaultNamespace)
+    throw new PipelineBuildError('flow', `the step ${name} cannot run in the namespace ${namespace}`);
+  const sender = { name, namespace, filter: held.get(name)?.instance ?? null, jumps: null, schema: schemas.get(name) };
+  const call = new PipelineInstance({ ...pipeline, nodes: [sender], filters: [] });
+  try {
+    return createStep({ node: { ...node, request }, call, isInBranch, siblings });
+  } catch (error) {
+    throw new PipelineBuildError('flow', `step ${ids.get(node) ?? name}: ${messageOf(error)}`);
+  }
+}
+
+function placeOf(node: NodeContent, { ids, schemas }: FlowDeps): NodePlace | undefined {
+  const id = ids.get(node) ?? nodeName(node);
+  const namespace = namespaceOf(node);
+  const isOwn = namespace !== defaultNamespace;
+  if (!isOwn && id === nodeName(node)) return undefined;
+  const isCall = isOwn && schemas.get(node.filter)?.role === 'forwarder';
+  return { id, namespace, template: node.request?.path ?? '', isCall };
 }
 
 function jumpsOf(
@@ -131,7 +167,7 @@ function buildParallel(node: NodeContent, deps: FlowDeps): ParallelNode {
     branches: branches.map((nodes, index): Branch => {
       const title = `${deps.pipeline.title}/${nodeName(node)}[${index}]`;
       return {
-        flow: new PipelineInstance({ ...deps.pipeline, title, nodes: buildNodes(nodes, deps), filters: [] }),
+        flow: new PipelineInstance({ ...deps.pipeline, title, nodes: buildNodes(nodes, deps, true), filters: [] }),
         namespaces: [...new Set(nodes.map(namespaceOf))],
       };
     }),
@@ -159,10 +195,6 @@ function resolveJump(flow: readonly NodeContent[], index: number, { result, targ
   }
   if (found === endOfFlow) throw new PipelineBuildError(at, `there is no later node ${target}`);
   return found;
-}
-
-function nodeName({ alias, filter }: NodeContent): string {
-  return alias !== '' ? alias : filter === '' ? 'parallel' : filter;
 }
 
 function namespaceOf({ namespace }: NodeContent): string {

@@ -92,6 +92,16 @@ export class ConnectionMemory {
     else (this.whenClosed ??= []).push(fn);
   }
 
+  /** Keeps the account of the client's address for work that outlives the connection, until the result is called. */
+  retainAddress(): () => void {
+    const { client, network } = this;
+    if (client === null) return () => {};
+    if (client.connections++ === 0 && !clients.has(network)) clients.set(network, client);
+    return () => {
+      if (--client.connections === 0 && clients.get(network) === client) clients.delete(network);
+    };
+  }
+
   /** Called when the connection has closed. */
   close(): void {
     this.closed = true;

@@ -114,7 +114,7 @@ export class ClientExchange implements Body, BodySink {
   begin(destination: Destination): void {
     const { request } = this;
     this.maxBody = destination.maxBody;
-    const host = destination.host ?? request.authority;
+    const host = destination.host === null || request.host === 'own' ? request.authority : destination.host;
     const text = requestHead(request, {
       pathPrefix: destination.pathPrefix,
       host: host === '' ? destination.ownHost : host,

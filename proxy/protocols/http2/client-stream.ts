@@ -61,7 +61,7 @@ export class ClientStream extends Stream implements BodySink, IncomingOwner {
   }
 
   begin({ request, to }: StreamRequest, scheme: Scheme): void {
-    const host = to.host ?? request.authority;
+    const host = to.host === null || request.host === 'own' ? request.authority : to.host;
     const size = sendRequest(this.owner.sender, this.id, request, {
       pathPrefix: to.pathPrefix,
       host: host === '' ? to.ownHost : host,

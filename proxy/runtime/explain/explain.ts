@@ -10,6 +10,7 @@ import type {
   Question,
 } from '#proxy/common/contract/reports/explanation.ts';
 import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
+import { allNodes, type NodeContent, requestLine } from '#proxy/common/contract/units/flow.ts';
 import type { EndpointsContent, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
@@ -243,8 +244,15 @@ function pipelineOf(
     flow: [...through.map(summaryOf), ...stepsOf(slot.current), ...after.map(summaryOf)],
     ...(through.length > 0 && { through: through.map(({ name }) => name) }),
     ...(after.length > 0 && { after: after.map(({ name }) => name) }),
+    ...(callsByStepsOnly(slot.current) && { callsByStepsOnly: true }),
     upstreams: pools.map((name) => ({ ...upstreamOf(units, name), share: shares.get(name) })),
   };
+}
+
+function callsByStepsOnly(pipeline: PipelineContent | null): boolean {
+  const callers = pipeline?.filters.filter(({ upstreams }) => Object.keys(upstreams).length > 0) ?? [];
+  const calls = allNodes(pipeline?.flow ?? []).filter(({ filter }) => callers.some(({ name }) => name === filter));
+  return calls.length > 0 && calls.every(({ request }) => request !== undefined);
 }
 
 function summaryOf({ name, current }: Slot): string {
@@ -257,9 +265,12 @@ function stepsOf(pipeline: PipelineContent | null): string[] {
   return flow.length === 0 ? [...kinds.values()] : flow.map((node) => stepOf(node, kinds));
 }
 
-function stepOf({ filter, parallel }: PipelineContent['flow'][number], kinds: ReadonlyMap<string, string>): string {
-  if (parallel === undefined) return kinds.get(filter) ?? filter;
-  const branches = parallel.branches.map((branch) => branch.map((node) => stepOf(node, kinds)).join(' → '));
+function stepOf(node: NodeContent, kinds: ReadonlyMap<string, string>): string {
+  const { filter, namespace, request, parallel } = node;
+  const title = kinds.get(filter) ?? filter;
+  if (request !== undefined) return `${namespace}: ${requestLine(node)} by ${title}`;
+  if (parallel === undefined) return title;
+  const branches = parallel.branches.map((branch) => branch.map((inner) => stepOf(inner, kinds)).join(' → '));
   return `parallel [${branches.join(' | ')}]`;
 }
 

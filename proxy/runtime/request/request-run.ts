@@ -83,6 +83,7 @@ export class RequestRun {
   private settersKey = '';
   ownerPolicy: OwnerPolicy | null = null;
   path: CompiledPath<PipelineInstance> | null = null;
+  private captures: RouteMatch['captures'] = null;
   settledTarget: string | null = null;
   private matchesAsSent = false;
   accessLogFormat = '';
@@ -131,7 +132,9 @@ export class RequestRun {
 
   // These are fields because V8 allocates a function written as `a.b = () => …` in the old generation, where it would
   // keep the whole request alive until the next full collection.
-  private readonly onAbort = (cause: ProxyError): void => this.ctx?.abort(cause);
+  private readonly onAbort = (cause: ProxyError): void => {
+    if (this.ctx?.shared.workflow?.outlives(this.ctx, cause) !== true) this.ctx?.abort(cause);
+  };
   private readonly onDone = (outcome: Outcome): void => this.done(outcome);
 
   /** Stores the router's result for the record, even if the router refused the request. */
@@ -142,6 +145,7 @@ export class RequestRun {
     this.settersKey = path?.settersKey ?? '';
     this.ownerPolicy = owner?.content ?? null;
     this.path = path;
+    this.captures = match.captures;
     this.settledTarget = match.target ?? this.settledTarget;
     this.matchesAsSent = owner?.content.matchesAsSent === true;
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
@@ -316,6 +320,7 @@ export class RequestRun {
     shared.matchesAsSent = this.matchesAsSent;
     shared.ruleUnit = this.rule;
     shared.routePath = this.path ?? anyPath;
+    shared.routeCaptures = this.captures;
     shared.isPreflightOnly = this.isPreflightOnly;
   }
 
@@ -390,7 +395,7 @@ export class RequestRun {
   private finish(): void {
     const { ctx } = this;
     clearTimeout(this.earlierTimer);
-    if (ctx === null || this.answered) return;
+    if (ctx === null || ctx.shared.workflow?.end() === true || this.answered) return;
     if (this.ended !== null || ctx.aborted !== null) {
       ctx.close(ctx.aborted)?.body?.cancel(ctx.aborted);
       // If the client has gone, there is no response, and the exchange ends by itself.
@@ -426,6 +431,7 @@ export class RequestRun {
 
   private endEarly(error: ProxyError): void {
     this.ended ??= error;
+    if (error.source === 'downstream' && this.ctx?.shared.workflow?.isBegun === true) return;
     // Once the head has been sent, the failure of the upstream body ends the response instead.
     if (!this.answered) this.ctx?.abort(error);
   }
@@ -474,6 +480,7 @@ export class RequestRun {
   }
 
   private done(outcome: Outcome): void {
+    if (this.ctx?.shared.workflow?.postpones(this.onDone.bind(this, outcome)) === true) return;
     const { listener } = this;
     listener.port.requests.remove();
     this.deadline?.stop();

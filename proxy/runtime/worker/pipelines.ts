@@ -5,6 +5,8 @@ import { ParallelNode } from '#proxy/pipeline/parallel.ts';
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { preparePipeline, type PipelineInstance, type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
+import { AbandonedWorkflows } from '#proxy/pipeline/workflow.ts';
+import { StepNode } from '#proxy/toolkit/steps/step.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import { References } from './references.ts';
 import type { Staged } from './staged.ts';
@@ -14,9 +16,12 @@ type Slot = PipelineSlot<PipelineInstance>;
 export class Pipelines {
   readonly slots = new References<Slot>((name) => ({ name, current: null }));
   private readonly deps: Omit<PipelineDeps, 'previous'>;
+  private readonly abandoned: AbandonedWorkflows;
 
   constructor(deps: Omit<PipelineDeps, 'previous'>) {
-    this.deps = deps;
+    this.abandoned = new AbandonedWorkflows(deps);
+    const stepDeps = { now: deps.now, random: deps.random, abandoned: this.abandoned };
+    this.deps = { ...deps, createStep: (parts) => new StepNode(parts, stepDeps) };
   }
 
   /** Throws or rejects if the build fails. */
@@ -46,20 +51,30 @@ export class Pipelines {
       for (const { instance } of current?.filters ?? []) {
         if (instance.states !== undefined) for (const state of instance.states()) yield { ...state, unit };
       }
-      for (const { filter } of current?.nodes ?? []) {
-        if (filter instanceof ParallelNode) for (const state of filter.states()) yield { ...state, unit };
+      for (const { filter, step } of current?.nodes ?? []) {
+        for (const state of (filter instanceof ParallelNode ? filter : step)?.states?.() ?? [])
+          yield { ...state, unit };
       }
     }
   }
 
-  /** Waits for work that filters have left, such as queued messages. False if `ms` elapses first. */
+  /**
+   * Waits for the workflows whose clients have left, and then for work that filters have left, such as queued messages.
+   * False if `ms` elapses before the filters are done.
+   */
   async flush(ms: number): Promise<boolean> {
+    const end = this.deps.now() + ms;
+    if (this.abandoned.running.size > 0) await this.within(ms, this.abandoned.endings());
+    this.abandoned.cutAll();
     const filters = [...this.slots.values()].flatMap(({ current }) => current?.filters ?? []);
     const flushes = filters.flatMap(({ instance }) => instance.flush?.() ?? []);
-    if (flushes.length === 0) return true;
+    return flushes.length === 0 || this.within(Math.max(0, end - this.deps.now()), flushes);
+  }
+
+  private async within(ms: number, work: readonly Promise<void>[]): Promise<boolean> {
     const { promise: late, resolve } = Promise.withResolvers<boolean>();
     const cancel = this.deps.timer(ms, () => resolve(false));
-    const isDone = await Promise.race([Promise.allSettled(flushes).then(() => true), late]);
+    const isDone = await Promise.race([Promise.allSettled(work).then(() => true), late]);
     cancel();
     return isDone;
   }

@@ -6,7 +6,7 @@ import type { Operation } from '#proxy/pipeline/request-trace.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { fixed, type FixedText } from '#proxy/common/process/metrics/text-bytes.ts';
 import type { LogLine } from './access-log-line.ts';
-import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { loggedCalls, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
 const maxHeaders = 8192;
 
@@ -103,7 +103,7 @@ export function writeTags(line: LogLine, record: RequestRecord): void {
     separateTags(line, start);
     writeTrace(line, trace);
   }
-  for (const { title, endpoint, durationMs } of record.upstreams) {
+  for (const { title, endpoint, durationMs } of loggedCalls(record)) {
     separateTags(line, start);
     line.name(title);
     line.fixed(texts.duration);

@@ -13,7 +13,7 @@ import {
   writeTrace,
 } from './access-log-fields.ts';
 import { escaped, type LogLine, maxValueLength } from './access-log-line.ts';
-import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { loggedCalls, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 
 const before = {
   timestamp: fixed('{"timestamp":"'),
@@ -172,7 +172,8 @@ function writeFlow(line: LogLine, { traces, tags }: RequestRecord): void {
   if (tags.length > 0) line.fixed(after.texts);
 }
 
-function writeCalls(line: LogLine, { upstreams }: RequestRecord): void {
+function writeCalls(line: LogLine, record: RequestRecord): void {
+  const upstreams = loggedCalls(record);
   let next = before.firstCall;
   for (const call of upstreams) {
     line.fixed(next);

@@ -94,6 +94,13 @@ export function answeringCall({ upstreams, status }: PipelineRun): UpstreamNote 
   return last !== undefined && last.error === null && last.status === status ? last : null;
 }
 
+const maxLoggedCalls = 32;
+
+/** The last attempts of a request. A loop may make a thousand, which would not fit into a line of the access log. */
+export function loggedCalls({ upstreams }: PipelineRun): readonly UpstreamNote[] {
+  return upstreams.length > maxLoggedCalls ? upstreams.slice(-maxLoggedCalls) : upstreams;
+}
+
 /** The error of an operation, such as a call to a model, that the response's status does not show. */
 export function lateError({ operations }: RequestRecord): string | undefined {
   return operations?.find(({ hasFailedLate }) => hasFailedLate)?.error;

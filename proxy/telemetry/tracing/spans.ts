@@ -82,10 +82,14 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
   for (const { pipeline, steps, startedAt = 0 } of record.traces) {
     let end = epoch + startedAt;
     for (const step of steps) {
-      const { node, result, durationMs } = step;
+      const { node, result, durationMs, place } = step;
       end += durationMs;
       if (durationMs < shortestFilterMs && result !== 'failed') continue;
       const attributes: Attributes = { 'easegress.pipeline': pipeline, 'easegress.filter': node };
+      if (place !== undefined) {
+        attributes['easegress.namespace'] = place.namespace;
+        addText(attributes, 'url.template', place.template);
+      }
       if (result !== '') attributes['easegress.result'] = result;
       if (result === 'failed') attributes['error.type'] = 'FilterFailed';
       const spanId = newSpanId();
@@ -96,7 +100,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
         spanId,
         parentId: ownId,
         kind: 'internal',
-        name: `filter ${node}`,
+        name: place?.template ? `step ${place.namespace}` : `filter ${node}`,
         time: end - durationMs,
         durationMs,
         attributes,
@@ -105,8 +109,10 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
   }
   const attempts = trace.attempts ?? [];
   for (const [index, attempt] of attempts.entries()) {
-    const { note, steps, step } = attempt;
-    const earlier = attempts.filter((other, at) => at < index && other.steps === steps && other.step === step);
+    const { note, steps, step, call } = attempt;
+    const earlier = attempts.filter(
+      (other, at) => at < index && other.call === call && other.steps === steps && other.step === step,
+    );
     const [, peer, side] = meshPool.exec(note.upstream) ?? [];
     const attributes = attemptAttributes(attempt, earlier.length);
     if (peer !== undefined && side === 'outgoing') attributes['peer.service'] = peer;

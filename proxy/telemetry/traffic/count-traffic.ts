@@ -160,17 +160,24 @@ export class TrafficCounter implements RequestObserver {
     this.addToUnit('pipeline', unit, '');
   }
 
-  /** `errors` and `failures` are attributed to the filter that ended the flow. */
+  /**
+   * `errors` and `failures` are attributed to the filter that ended the flow. A call in its own namespace counts by its
+   * result, because the request may succeed without it.
+   */
   private addToFilters({ unit, steps }: PipelineTrace, errors: number, failures: number): void {
     const { sample } = this;
     for (let index = 0; index < steps.length; index++) {
-      const { node, result, durationMs } = steps[index] as PipelineTrace['steps'][number];
+      const { node, result, durationMs, place } = steps[index] as PipelineTrace['steps'][number];
       const isCause = index === steps.length - 1;
       sample.code = result === '' ? 'ok' : result.length > maxResultLength ? 'other' : result;
       sample.errors = isCause ? errors : 0;
       sample.failures = isCause ? failures : 0;
+      if (place?.isCall === true && result !== '' && result !== 'accepted') {
+        sample.errors = 1;
+        if (result !== 'refused' && result !== 'clientError' && result !== 'buildErr') sample.failures = 1;
+      }
       this.setDuration(durationMs);
-      if (node !== '') this.addToPart('filter', unit, node);
+      if (node !== '') this.addToPart('filter', unit, place?.id ?? node);
     }
   }
 

@@ -23,7 +23,7 @@ export interface Run {
 export type Eval = (run: Run) => unknown;
 
 export class Evaluator {
-  private readonly source: string;
+  protected readonly source: string;
   private readonly functions: Functions;
 
   constructor(source: string, functions: Functions) {
@@ -31,14 +31,25 @@ export class Evaluator {
     this.functions = functions;
   }
 
-  /** The value of the last command. Null becomes undefined, because Go does not distinguish them here. */
+  /** The value of the last command. */
   pipeline({ commands, variables }: Pipeline): Eval {
     let value: Eval | null = null;
-    for (const command of commands) value = withoutNull(this.command(command, value));
+    for (const [index, command] of commands.entries())
+      value = this.resultOf(command, this.command(command, value), commands[index + 1]);
     const last = value as Eval;
     const [slot] = variables;
     if (slot === undefined) return last;
     return (run) => (run.variables[slot] = last(run));
+  }
+
+  /** What a command hands to the `next` one. Null becomes undefined, because Go does not distinguish them here. */
+  protected resultOf(_command: Command, evaluate: Eval, _next: Command | undefined): Eval {
+    return (run) => evaluate(run) ?? undefined;
+  }
+
+  /** What the function `called` gets for an operand. */
+  protected passedTo(_called: string, operand: Operand): Eval {
+    return this.operand(operand);
   }
 
   private fail(reason: string, at: number): never {
@@ -91,7 +102,7 @@ export class Evaluator {
   }
 
   /** Converts an operand to the type of a parameter. */
-  private argument(operand: Operand, param: Param): Eval {
+  private argument(called: string, operand: Operand, param: Param): Eval {
     if (operand.kind === 'constant' || operand.kind === 'number' || operand.kind === 'nil') {
       const value = constantFor(operand, param);
       if (value === undefined) {
@@ -100,7 +111,7 @@ export class Evaluator {
       }
       return () => value;
     }
-    return converted(this.operand(operand), param, operand.at);
+    return converted(this.passedTo(called, operand), param, operand.at);
   }
 
   private call(name: string, args: readonly Operand[], { piped, at }: { piped: Eval | null; at: number }): Eval {
@@ -114,14 +125,14 @@ export class Evaluator {
       this.fail(wrongCount(name, expected, count).message, at);
     }
     const paramOf = (index: number): Param => params[index] ?? (rest as Param);
-    const values = args.map((operand, index) => this.argument(operand, paramOf(index)));
+    const values = args.map((operand, index) => this.argument(name, operand, paramOf(index)));
     if (piped !== null) values.push(converted(piped, paramOf(args.length), at));
     return invoke(definition, values, { isPiped: piped !== null, at });
   }
 
   /** Returns the first decisive value and does not evaluate the others. */
   private logic(name: 'and' | 'or', args: readonly Operand[], { piped, at }: { piped: Eval | null; at: number }): Eval {
-    const values = args.map((operand) => this.argument(operand, 'any'));
+    const values = args.map((operand) => this.argument(name, operand, 'any'));
     if (values.length === 0 && piped === null) this.fail(wrongCount(name, 'at least 1', 0).message, at);
     const decisive = name === 'or';
     return (run) => {
@@ -167,10 +178,6 @@ export class Evaluator {
       return member.read(object as never, ...(converted as never[]));
     };
   }
-}
-
-function withoutNull(evaluate: Eval): Eval {
-  return (run) => evaluate(run) ?? undefined;
 }
 
 function path(base: Eval, names: readonly string[], at: number): Eval {

@@ -26,7 +26,7 @@ export interface Host {
   /** `debug`, `info`, `warn` or `error`. */
   log(level: string, text: string): void;
   /** Called when an action has printed `<no value>`. */
-  onMissing?(action: Node): void;
+  readonly onMissing?: ((action: Node) => void) | undefined;
 }
 
 let steps = 0;

@@ -38,21 +38,38 @@ export interface Output {
 /** Throws TemplateError. */
 export function compileTemplate(source: string, { leftDelim, rightDelim }: TemplateOptions = {}): Template {
   const tree = parse(source, { left: leftDelim || '{{', right: rightDelim || '}}', functionProblem });
-  const execute = new Compiler(tree).run();
+  const evaluator = new Evaluator(source, functions);
+  const execute = compileTree(tree, evaluator, (pipeline) => {
+    const value = evaluator.pipeline(pipeline);
+    return (run) => printed(value(run));
+  });
   return {
     tree,
     render(data, host) {
-      const variables: unknown[] = [data];
-      const run: Run = { dot: data, variables, out: '', inserted: [], depth: 0, at: 0 };
       beginRun(host);
-      try {
+      return runOn(data, tree, (run) => {
         execute(run);
-      } catch (error) {
-        throw placed(error, source, run.at);
-      }
-      return { text: run.out, inserted: run.inserted };
+        return { text: run.out, inserted: run.inserted };
+      });
     },
   };
+}
+
+/** Compiles an action to a function that returns its text. */
+type CompileAction = (pipeline: Pipeline) => (run: Run) => string;
+
+export function compileTree(tree: Tree, evaluator: Evaluator, compileAction: CompileAction): (run: Run) => unknown {
+  return new Compiler(tree, evaluator, compileAction).run();
+}
+
+/** Runs compiled parts of `tree` with `data` as the dot. Throws TemplateError. */
+export function runOn<T>(data: unknown, tree: Tree, execute: (run: Run) => T): T {
+  const run: Run = { dot: data, variables: [data], out: '', inserted: [], depth: 0, at: 0 };
+  try {
+    return execute(run);
+  } catch (error) {
+    throw placed(error, tree.source, run.at);
+  }
 }
 
 function placed(error: unknown, source: string, at: number): unknown {
@@ -77,14 +94,16 @@ type Execute = (run: Run) => Signal;
 class Compiler {
   private readonly tree: Tree;
   private readonly evaluator: Evaluator;
+  private readonly compileAction: CompileAction;
   /** Filled after all are compiled, because they may call each other. */
   private readonly defined = new Map<string, { execute: Execute }>();
   /** By slot: characters of the constants that went into the variable. */
   private readonly written: string[] = [];
 
-  constructor(tree: Tree) {
+  constructor(tree: Tree, evaluator: Evaluator, compileAction: CompileAction) {
     this.tree = tree;
-    this.evaluator = new Evaluator(tree.source, functions);
+    this.evaluator = evaluator;
+    this.compileAction = compileAction;
   }
 
   run(): Execute {
@@ -134,13 +153,14 @@ class Compiler {
   }
 
   private action(node: Extract<Node, { kind: 'action' }>): Execute {
-    const value = this.evaluator.pipeline(node.pipeline);
-    const authored = this.constantsOf(node.pipeline);
-    const prints = node.pipeline.variables.length === 0;
+    const { pipeline } = node;
+    const authored = this.constantsOf(pipeline);
+    const text = pipeline.variables.length === 0 ? this.compileAction(pipeline) : null;
+    const assign = text === null ? this.evaluator.pipeline(pipeline) : null;
     return (run) => {
       const missing = missingCount();
-      const result = value(run);
-      if (prints) insert(run, printed(result), authored);
+      assign?.(run);
+      if (text !== null) insert(run, text(run), authored);
       else spend(1);
       if (missingCount() !== missing) currentHost().onMissing?.(node);
       return onward;

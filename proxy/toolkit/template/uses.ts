@@ -18,6 +18,28 @@ export function fieldsOf({ root, defined }: Tree): FieldUse[] {
   return uses;
 }
 
+/** The names below `.params` that the template reads without testing for them or giving them a default. */
+export function requiredParams(tree: Tree): string[] {
+  const paramsOf = (part: Tree): string[] =>
+    fieldsOf(part).flatMap(({ names: [first, name], fromRoot }) =>
+      fromRoot && first === 'params' ? (name ?? []) : [],
+    );
+  const optional = paramsOf({ ...tree, root: tree.root.flatMap(testsIn) });
+  return paramsOf(tree).filter((name) => !optional.includes(name));
+}
+
+/** The conditions and the actions with a fallback in a node, each as an action. */
+function testsIn(node: Node): Node[] {
+  if ('body' in node) {
+    const condition = { kind: 'action', pipeline: node.pipeline, at: node.at } as const;
+    return [condition, ...[...node.body.nodes, ...node.body.otherwise].flatMap(testsIn)];
+  }
+  const hasFallback = commandsInNode(node).some(
+    ({ operands: [first] }) => first?.kind === 'function' && ['default', 'coalesce', 'or'].includes(first.name),
+  );
+  return hasFallback ? [node] : [];
+}
+
 /** All commands, including those in blocks and parentheses. */
 export function commandsOf({ root, defined }: Tree): Command[] {
   return [root, ...defined.values()].flat().flatMap(commandsInNode);

@@ -133,6 +133,92 @@ spec:
                                           type: string
                                           maxLength: 256
                                           description: Name or alias of a later node, or `END`.
+                                      request:
+                                        type: object
+                                        properties:
+                                          method:
+                                            type: string
+                                            enum:
+                                              - GET
+                                              - HEAD
+                                              - POST
+                                              - PUT
+                                              - PATCH
+                                              - DELETE
+                                              - OPTIONS
+                                            description: Method of the request.
+                                          path:
+                                            type: string
+                                            minLength: 1
+                                            maxLength: 2048
+                                            description: Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.
+                                          query:
+                                            type: object
+                                            description: Query parameters. Names and values are escaped.
+                                            maxProperties: 64
+                                            additionalProperties:
+                                              type: string
+                                              maxLength: 2048
+                                              description: Template of the value.
+                                          headers:
+                                            type: object
+                                            description: Headers to set. Each value is a template, or a `valueFrom`.
+                                            maxProperties: 64
+                                            additionalProperties:
+                                              description: Header value.
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          copyHeaders:
+                                            maxItems: 64
+                                            type: array
+                                            items:
+                                              type: string
+                                              minLength: 1
+                                              maxLength: 1024
+                                              description: A header name.
+                                            description: Headers to copy from the client's request.
+                                            x-kubernetes-list-type: atomic
+                                          body:
+                                            description: Any value, which is sent as JSON. Its strings are templates.
+                                            x-kubernetes-preserve-unknown-fields: true
+                                        required:
+                                          - path
+                                        description: 'Makes the node a step: its filter, a Proxy or a Function, sends this request.'
+                                        x-kubernetes-preserve-unknown-fields: true
+                                      each:
+                                        type: object
+                                        properties:
+                                          in:
+                                            type: string
+                                            minLength: 1
+                                            maxLength: 2048
+                                            description: Expression that gives the list, without braces, such as `.responses.order.JSONBody.lines`.
+                                          limit:
+                                            type: integer
+                                            description: A longer list gives the result `buildErr`.
+                                            format: int32
+                                            minimum: 1
+                                            maximum: 1000
+                                          concurrency:
+                                            type: integer
+                                            description: Calls that run at the same time.
+                                            format: int32
+                                            minimum: 1
+                                            maximum: 16
+                                        required:
+                                          - in
+                                        description: Repeats the step for the items of a list, which templates read as `.item` and `.index`.
+                                        x-kubernetes-preserve-unknown-fields: true
+                                      accept:
+                                        maxItems: 32
+                                        type: array
+                                        items:
+                                          type: integer
+                                          description: A status.
+                                          format: int32
+                                          minimum: 200
+                                          maximum: 599
+                                        description: Statuses that count as success for the step, besides 2xx.
+                                        x-kubernetes-list-type: atomic
                                       path:
                                         type: string
                                         minLength: 1
@@ -170,6 +256,96 @@ spec:
                               type: string
                               maxLength: 256
                               description: Name or alias of a later node, or `END`.
+                          request:
+                            type: object
+                            properties:
+                              method:
+                                type: string
+                                enum:
+                                  - GET
+                                  - HEAD
+                                  - POST
+                                  - PUT
+                                  - PATCH
+                                  - DELETE
+                                  - OPTIONS
+                                description: Method of the request.
+                              path:
+                                type: string
+                                minLength: 1
+                                maxLength: 2048
+                                description: Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.
+                              query:
+                                type: object
+                                description: Query parameters. Names and values are escaped.
+                                maxProperties: 64
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 2048
+                                  description: Template of the value.
+                              headers:
+                                type: object
+                                description: Headers to set. Each value is a template, or a `valueFrom`.
+                                maxProperties: 64
+                                additionalProperties:
+                                  description: Header value.
+                                  x-kubernetes-preserve-unknown-fields: true
+                              copyHeaders:
+                                maxItems: 64
+                                type: array
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 1024
+                                  description: A header name.
+                                description: Headers to copy from the client's request.
+                                x-kubernetes-list-type: atomic
+                              body:
+                                description: Any value, which is sent as JSON. Its strings are templates.
+                                x-kubernetes-preserve-unknown-fields: true
+                            required:
+                              - path
+                            description: 'Makes the node a step: its filter, a Proxy or a Function, sends this request.'
+                            x-kubernetes-preserve-unknown-fields: true
+                          each:
+                            type: object
+                            properties:
+                              in:
+                                type: string
+                                minLength: 1
+                                maxLength: 2048
+                                description: Expression that gives the list, without braces, such as `.responses.order.JSONBody.lines`.
+                              limit:
+                                type: integer
+                                description: A longer list gives the result `buildErr`.
+                                format: int32
+                                minimum: 1
+                                maximum: 1000
+                              concurrency:
+                                type: integer
+                                description: Calls that run at the same time.
+                                format: int32
+                                minimum: 1
+                                maximum: 16
+                            required:
+                              - in
+                            description: Repeats the step for the items of a list, which templates read as `.item` and `.index`.
+                            x-kubernetes-preserve-unknown-fields: true
+                          accept:
+                            maxItems: 32
+                            type: array
+                            items:
+                              type: integer
+                              description: A status.
+                              format: int32
+                              minimum: 200
+                              maximum: 599
+                            description: Statuses that count as success for the step, besides 2xx.
+                            x-kubernetes-list-type: atomic
+                          path:
+                            type: string
+                            maxLength: 2048
+                            description: No effect outside a branch. A step has its path in `request`.
                         x-kubernetes-validations:
                           - rule: (has(self.filter) && self.filter != '') != has(self.parallel)
                             message: set either `filter` or `parallel`
@@ -410,6 +586,92 @@ spec:
                                           type: string
                                           maxLength: 256
                                           description: Name or alias of a later node, or `END`.
+                                      request:
+                                        type: object
+                                        properties:
+                                          method:
+                                            type: string
+                                            enum:
+                                              - GET
+                                              - HEAD
+                                              - POST
+                                              - PUT
+                                              - PATCH
+                                              - DELETE
+                                              - OPTIONS
+                                            description: Method of the request.
+                                          path:
+                                            type: string
+                                            minLength: 1
+                                            maxLength: 2048
+                                            description: Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.
+                                          query:
+                                            type: object
+                                            description: Query parameters. Names and values are escaped.
+                                            maxProperties: 64
+                                            additionalProperties:
+                                              type: string
+                                              maxLength: 2048
+                                              description: Template of the value.
+                                          headers:
+                                            type: object
+                                            description: Headers to set. Each value is a template, or a `valueFrom`.
+                                            maxProperties: 64
+                                            additionalProperties:
+                                              description: Header value.
+                                              x-kubernetes-preserve-unknown-fields: true
+                                          copyHeaders:
+                                            maxItems: 64
+                                            type: array
+                                            items:
+                                              type: string
+                                              minLength: 1
+                                              maxLength: 1024
+                                              description: A header name.
+                                            description: Headers to copy from the client's request.
+                                            x-kubernetes-list-type: atomic
+                                          body:
+                                            description: Any value, which is sent as JSON. Its strings are templates.
+                                            x-kubernetes-preserve-unknown-fields: true
+                                        required:
+                                          - path
+                                        description: 'Makes the node a step: its filter, a Proxy or a Function, sends this request.'
+                                        x-kubernetes-preserve-unknown-fields: true
+                                      each:
+                                        type: object
+                                        properties:
+                                          in:
+                                            type: string
+                                            minLength: 1
+                                            maxLength: 2048
+                                            description: Expression that gives the list, without braces, such as `.responses.order.JSONBody.lines`.
+                                          limit:
+                                            type: integer
+                                            description: A longer list gives the result `buildErr`.
+                                            format: int32
+                                            minimum: 1
+                                            maximum: 1000
+                                          concurrency:
+                                            type: integer
+                                            description: Calls that run at the same time.
+                                            format: int32
+                                            minimum: 1
+                                            maximum: 16
+                                        required:
+                                          - in
+                                        description: Repeats the step for the items of a list, which templates read as `.item` and `.index`.
+                                        x-kubernetes-preserve-unknown-fields: true
+                                      accept:
+                                        maxItems: 32
+                                        type: array
+                                        items:
+                                          type: integer
+                                          description: A status.
+                                          format: int32
+                                          minimum: 200
+                                          maximum: 599
+                                        description: Statuses that count as success for the step, besides 2xx.
+                                        x-kubernetes-list-type: atomic
                                       path:
                                         type: string
                                         minLength: 1
@@ -447,6 +709,96 @@ spec:
                               type: string
                               maxLength: 256
                               description: Name or alias of a later node, or `END`.
+                          request:
+                            type: object
+                            properties:
+                              method:
+                                type: string
+                                enum:
+                                  - GET
+                                  - HEAD
+                                  - POST
+                                  - PUT
+                                  - PATCH
+                                  - DELETE
+                                  - OPTIONS
+                                description: Method of the request.
+                              path:
+                                type: string
+                                minLength: 1
+                                maxLength: 2048
+                                description: Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.
+                              query:
+                                type: object
+                                description: Query parameters. Names and values are escaped.
+                                maxProperties: 64
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 2048
+                                  description: Template of the value.
+                              headers:
+                                type: object
+                                description: Headers to set. Each value is a template, or a `valueFrom`.
+                                maxProperties: 64
+                                additionalProperties:
+                                  description: Header value.
+                                  x-kubernetes-preserve-unknown-fields: true
+                              copyHeaders:
+                                maxItems: 64
+                                type: array
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 1024
+                                  description: A header name.
+                                description: Headers to copy from the client's request.
+                                x-kubernetes-list-type: atomic
+                              body:
+                                description: Any value, which is sent as JSON. Its strings are templates.
+                                x-kubernetes-preserve-unknown-fields: true
+                            required:
+                              - path
+                            description: 'Makes the node a step: its filter, a Proxy or a Function, sends this request.'
+                            x-kubernetes-preserve-unknown-fields: true
+                          each:
+                            type: object
+                            properties:
+                              in:
+                                type: string
+                                minLength: 1
+                                maxLength: 2048
+                                description: Expression that gives the list, without braces, such as `.responses.order.JSONBody.lines`.
+                              limit:
+                                type: integer
+                                description: A longer list gives the result `buildErr`.
+                                format: int32
+                                minimum: 1
+                                maximum: 1000
+                              concurrency:
+                                type: integer
+                                description: Calls that run at the same time.
+                                format: int32
+                                minimum: 1
+                                maximum: 16
+                            required:
+                              - in
+                            description: Repeats the step for the items of a list, which templates read as `.item` and `.index`.
+                            x-kubernetes-preserve-unknown-fields: true
+                          accept:
+                            maxItems: 32
+                            type: array
+                            items:
+                              type: integer
+                              description: A status.
+                              format: int32
+                              minimum: 200
+                              maximum: 599
+                            description: Statuses that count as success for the step, besides 2xx.
+                            x-kubernetes-list-type: atomic
+                          path:
+                            type: string
+                            maxLength: 2048
+                            description: No effect outside a branch. A step has its path in `request`.
                         x-kubernetes-validations:
                           - rule: (has(self.filter) && self.filter != '') != has(self.parallel)
                             message: set either `filter` or `parallel`

@@ -1,6 +1,7 @@
 // Turns the flow of a pipeline into steps and links that the page can draw.
 
 import { statsId } from '#proxy/common/contract/reports/traffic.ts';
+import { nodeIds } from '#proxy/common/contract/units/flow.ts';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Flow, FlowStep, Traffic } from '../api.ts';
@@ -20,7 +21,11 @@ export function flowOf(
   trafficOf: (id: string) => Traffic | null,
 ): Flow {
   const { name, content } = pipeline;
-  const plain = { kind: '', pools: [], traffic: null };
+  const plain = { kind: '', namespace: '', request: '', pools: [], traffic: null };
+  // Without a flow, all filters run in order.
+  const inOrder = content.filters.map((filter) => ({ filter: filter.name, alias: '', namespace: '', jumpIf: {} }));
+  const flow = content.flow.length > 0 ? content.flow : inOrder;
+  const statsNames = nodeIds(flow);
   const steps: FlowStep[] = [{ id: 'start', type: 'start', label: 'request', ...plain }];
   const links: Flow['links'][number][] = [];
 
@@ -47,8 +52,10 @@ export function flowOf(
           type: 'filter',
           label,
           kind: filter?.kind ?? '',
+          namespace: node.namespace === 'DEFAULT' ? '' : node.namespace,
+          request: requestOf(node),
           pools,
-          traffic: trafficOf(statsId(name, label)),
+          traffic: trafficOf(statsId(name, statsNames.get(node) ?? label)),
         });
         links.push({ from: id, to: next, label: '' });
       } else {
@@ -62,9 +69,7 @@ export function flowOf(
     return idAt(0);
   };
 
-  // Without a flow, all filters run in order.
-  const inOrder = content.filters.map((filter) => ({ filter: filter.name, alias: '', namespace: '', jumpIf: {} }));
-  const first = add(content.flow.length > 0 ? content.flow : inOrder, '', 'end');
+  const first = add(flow, '', 'end');
   steps.push({ id: 'end', type: 'end', label: 'response', ...plain });
   return {
     id: name,
@@ -72,6 +77,11 @@ export function flowOf(
     steps,
     links: [{ from: 'start', to: first, label: '' }, ...links],
   };
+}
+
+/** The query of a branch's `path` is left out, because it may hold a key. */
+function requestOf({ request, each, path = '' }: FlowNode): string {
+  return request === undefined ? path.replace(/\?.*/s, '') : `${each ? 'each: ' : ''}${request.method} ${request.path}`;
 }
 
 function nameOf({ alias, filter }: FlowNode): string {

@@ -3,6 +3,7 @@
 import { type FlowContent, nameOf } from '#operator/compile/pipelines/flow.ts';
 import { isGuard, keepsPath, type KnownFilter, walkFlow } from '#operator/compile/pipelines/flow-walk.ts';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
+import { allNodes, branchNode, type NodeContent } from '#proxy/common/contract/units/flow.ts';
 import { type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { type Mapping, setMember, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -93,8 +94,20 @@ export class Treatment {
       identity: [stage, this.share, shapeOf(flow, [...reached]), title],
       title,
     });
+    for (const node of allNodes(flow)) if (node.request !== undefined) this.addStep(node);
     if (Object.keys(data).length > 0)
       addSettings(this.settings, { kind: 'other-filters', name: this.numbered('data') }, data, redactedText);
+  }
+
+  /** `accept` and `copyHeaders` bear on access: a step may be a permission check, and a header may be a credential. */
+  private addStep({ namespace, request, each, accept, values }: NodeContent): void {
+    const name = this.numbered(`Step ${namespace}`);
+    const { copyHeaders, ...sent } = request ?? {};
+    const secrets = values && Object.values(values).toSorted();
+    const own = { request: sent, each };
+    addSettings(this.settings, { kind: 'other-filters', name }, own, redact(branchNode, own));
+    addSettings(this.settings, { kind: 'other-filters', name: `${name}.valueFrom` }, secrets, redactedText);
+    addSettings(this.settings, { kind: 'other-protection', name }, { accept, request: { copyHeaders } });
   }
 
   private addDirectory({ consumers: unit }: Filter): Directory | undefined {
@@ -222,7 +235,7 @@ export function differencesOf(before: Treatment, after: Treatment): Difference[]
 
 /** The flow with numbers in place of names. */
 function shapeOf(flow: FlowContent, names: readonly string[]): unknown {
-  return flow.map(({ filter, namespace, jumpIf, path, parallel }, index) => {
+  return flow.map(({ filter, namespace, jumpIf, path, request, parallel }, index) => {
     const placeOf = (target: string): number => flow.findIndex((node, at) => at > index && nameOf(node) === target);
     const jumps = Object.fromEntries(Object.entries(jumpIf).map(([result, target]) => [result, placeOf(target)]));
     return [
@@ -230,6 +243,7 @@ function shapeOf(flow: FlowContent, names: readonly string[]): unknown {
       namespace,
       jumps,
       path,
+      request !== undefined,
       parallel?.timeout,
       parallel?.branches.map((one) => shapeOf(one, names)),
     ];

@@ -5,6 +5,7 @@ import type { Origin, PathContent } from '#proxy/common/contract/units/units.ts'
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { type Cover, coverFindings, coverOf } from '#operator/compile/pipelines/global-filters.ts';
+import { missingGroups } from '#operator/compile/routes/group-warnings.ts';
 import { targetKey } from '#operator/compile/targets.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 import { filtersAnnotation } from '../resources/filters-annotation.ts';
@@ -22,7 +23,7 @@ const path = formatPath(['metadata', 'annotations', filtersAnnotation]);
 
 export function attachmentsOf(read: Reader, object: Origin, spec: IngressSpec): Attachments {
   const cover = classCover(read, spec);
-  const diagnostics = coverFindings(cover, object);
+  const diagnostics = [...coverFindings(cover, object), ...groupWarnings(read, object, spec)];
   const own = spec.filters?.map((reference) => {
     const found = attachedNamed(read, reference, { object, path });
     diagnostics.push(
@@ -31,6 +32,21 @@ export function attachmentsOf(read: Reader, object: Origin, spec: IngressSpec): 
     return 'fault' in found ? null : found.unit;
   });
   return { cover, own: own ?? [null], diagnostics };
+}
+
+/** A path only has groups if annotations of ingress-nginx make it a regular expression. */
+function groupWarnings(read: Reader, object: Origin, { rules, filters }: IngressSpec): Diagnostic[] {
+  const paths = rules.flatMap((rule) => rule.paths.filter(({ challenge }) => !challenge).map((one) => ({ rule, one })));
+  const attached = (filters ?? []).flatMap(({ kind, name }) => {
+    const patterns = paths.map(({ one }) => ({ regexp: one.path }));
+    return kind === 'Pipeline' ? missingGroups(read, { kind, name }, patterns, { object, path }) : [];
+  });
+  const backends = paths.flatMap(({ rule, one: { backend, index, path: regexp } }) => {
+    if (backend.kind !== 'Pipeline') return [];
+    const place = { object, path: `spec.rules[${rule.index}].http.paths[${index}]` };
+    return missingGroups(read, { kind: backend.kind, name: backend.name }, [{ regexp }], place);
+  });
+  return [...attached, ...backends];
 }
 
 /** The fields of a path that runs these pipelines in order. If one is null, the path answers 503. */

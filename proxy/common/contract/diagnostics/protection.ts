@@ -53,6 +53,12 @@ export const protectionDiagnostics = {
     cause: 'The backend of a route only checks or changes requests. Those that it accepts get 503.',
     remedy: 'Add a filter that responds, such as a `Proxy`, to the flow of the pipeline.',
   },
+  RouteGroupMissing: {
+    severity: 'warning',
+    title: 'Route lacks a group that its pipeline uses',
+    cause: 'The pipeline uses `.params.NAME`, `$1` or `${NAME}`, but the path of the route captures no such group.',
+    remedy: 'Match the path with a regular expression that has the group, as in `^/users/(?P<id>[^/]+)$`.',
+  },
   LimitNeverApplies: {
     severity: 'warning',
     title: 'Rate limit matches no request of its routes',

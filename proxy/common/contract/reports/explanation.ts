@@ -34,11 +34,13 @@ export interface ExplainedUpstream {
 
 export interface ExplainedPipeline {
   readonly name: string;
-  /** `name (Kind)`, in order. */
+  /** `name (Kind)`, in order. A step also has its namespace, method and path. */
   readonly flow: readonly string[];
   /** The units of the attached pipelines that run before and after it. Each is one entry of `flow`. */
   readonly through?: readonly string[];
   readonly after?: readonly string[];
+  /** Servers get the requests of steps, and never the client's target. */
+  readonly callsByStepsOnly?: true;
   readonly upstreams: readonly ExplainedUpstream[];
 }
 

@@ -21,6 +21,7 @@ import { accessLogContent } from './access-log.ts';
 import { brokerContent, listenerMqtt } from './broker-unit.ts';
 import { challengeContent } from './challenge-unit.ts';
 import { consumersContent } from './consumers-unit.ts';
+import { flowNode } from './flow.ts';
 import { functionContent } from './function-unit.ts';
 import { hostTls } from './host-tls.ts';
 import { meshFields } from '../mesh-identity.ts';
@@ -259,30 +260,6 @@ const ruleContent = z.strictObject({
 });
 
 // ── pipeline ────────────────────────────────────────────────────────────────────────────────────────────────────
-
-const branchNode = z.strictObject({
-  /** Name of an entry of `filters`, or `END`. */
-  filter: z.string(),
-  /** `` = the filter's name. */
-  alias: z.string(),
-  namespace: z.string(),
-  jumpIf: z.record(z.string(), z.string()).meta({ secret: false }),
-  /** Replaces the path of the namespace's request. Without it, a server would get the client's path. */
-  path: z.string().optional().meta({ since: 20, protects: true }),
-});
-
-const flowNode = z.strictObject({
-  ...branchNode.shape,
-  /** Flows to run at the same time, instead of a filter; `filter` is then ``. */
-  parallel: z
-    .strictObject({
-      branches: z.array(z.array(branchNode)),
-      /** Absent = no limit. */
-      timeout: ms.optional(),
-    })
-    .optional()
-    .meta({ since: 7, protects: true }),
-});
 
 /** The retry policy for failed requests. */
 const upstreamRetry = z.strictObject({

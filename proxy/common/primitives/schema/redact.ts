@@ -1,7 +1,8 @@
 // Removes secrets from a value before a user sees it: debug pages, compile's output, diagnostics. The schema (`.meta({
 // secret: true })`) decides what is secret. Where users choose the names, as for headers, a name such as `X-Api-Key`
-// does too, unless the map states `secret: false`. A union's field is secret if any of its options marks it. Changed
-// parts are copied, so the input is not modified. Not for the hot path.
+// does too, unless the map states `secret: false`. A free-form value asks for that rule with `secret: 'byName'`.
+// A union's field is secret if any of its options marks it. Changed parts are copied, so the input is not
+// modified. Not for the hot path.
 
 import { z } from 'zod';
 import { canonicalJson } from '../canonical.ts';
@@ -95,6 +96,7 @@ const maxDepth = 64;
 function redactNode(schema: SchemaNode, value: unknown, depth: number): unknown {
   if (value === undefined || value === null || value === '') return value;
   if (schema.meta()?.['secret'] === true || depth > maxDepth) return isElsewhere(value) ? value : redactedText;
+  if (schema.meta()?.['secret'] === 'byName') return withoutNamedEntries(value);
   const { def } = schema;
   switch (def.type) {
     case 'object':

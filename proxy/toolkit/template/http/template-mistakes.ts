@@ -17,7 +17,7 @@ const message = ['Header', 'ContentLength', 'RawBody', 'Body', 'JSONBody', 'YAML
 
 /** A test compares these with the objects of template-http.ts, which the operator does not load. */
 export const knownFields: Readonly<Record<Type, readonly string[]>> = {
-  root: ['claims', 'data', 'namespace', 'req', 'requests', 'resp', 'responses'],
+  root: ['claims', 'data', 'namespace', 'params', 'req', 'requests', 'resp', 'responses'],
   request: [
     ...message,
     ...'Method URL RequestURI NormalizedPath SentTarget Host RemoteAddr TLS ProtoMajor ProtoMinor'.split(' '),
@@ -29,10 +29,14 @@ export const knownFields: Readonly<Record<Type, readonly string[]>> = {
 
 const titles = { root: 'the data of a template', request: 'a request', response: 'a response', url: 'a URL' };
 
-/** `fields` are those that the filter reads from the output; none if the output need not be a map. */
-export function mistakesIn(tree: Tree, fields: readonly string[]): string[] {
+/**
+ * `fields` are those that the filter reads from the output; none if the output need not be a map. Null stands for a
+ * template of a step, which prints no YAML and may read the item of a loop.
+ */
+export function mistakesIn(tree: Tree, fields: readonly string[] | null): string[] {
   const found = new Map<string, number>();
   for (const { names, fromRoot, at } of fieldsOf(tree)) {
+    if (fields === null && (names[0] === 'item' || names[0] === 'index')) continue;
     const problem = fromRoot ? fieldProblem('root', names) : null;
     if (problem !== null && !found.has(problem)) found.set(problem, at);
   }
@@ -44,7 +48,7 @@ export function mistakesIn(tree: Tree, fields: readonly string[]): string[] {
     if (problem !== null) found.set(problem, pattern.at);
   }
   const placed = Array.from(found, ([reason, at]) => new TemplateError(reason, tree.source, at).message);
-  return [...placed, ...outputProblems(tree, fields)];
+  return fields === null ? placed : [...placed, ...outputProblems(tree, fields)];
 }
 
 function fieldProblem(type: Type, [name, ...rest]: readonly string[]): string | null {

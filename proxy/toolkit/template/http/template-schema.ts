@@ -5,7 +5,7 @@ import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { TemplateError } from '../errors.ts';
 import { compileTemplate } from '../template.ts';
 import type { Node, Tree } from '../tree.ts';
-import { fieldsOf } from '../uses.ts';
+import { fieldsOf, requiredParams } from '../uses.ts';
 import { mistakesIn } from './template-mistakes.ts';
 
 const delimiters = {
@@ -97,15 +97,24 @@ export function namespacesRead(
 ): [path: string, namespace: string][] {
   const { template = '', sourceNamespace = '' } = spec;
   if (sourceNamespace !== '') return [['sourceNamespace', sourceNamespace]];
-  if (!/\.re(?:quests|sponses)\./.test(template)) return [];
+  const tree = /\.re(?:quests|sponses)\./.test(template) ? treeOf(spec) : null;
+  const names = (tree === null ? [] : fieldsOf(tree)).flatMap(({ names: [first, second], fromRoot }) =>
+    fromRoot && (first === 'requests' || first === 'responses') ? (second ?? []) : [],
+  );
+  return Array.from(new Set(names), (name) => ['template', name]);
+}
+
+export function paramsRead(spec: TemplateSpec): string[] {
+  const tree = spec.template?.includes('.params.') === true ? treeOf(spec) : null;
+  return tree === null ? [] : requiredParams(tree);
+}
+
+/** Null if the template has a mistake, which `checkTemplate` reports. */
+function treeOf(spec: TemplateSpec): Tree | null {
   try {
-    const names = fieldsOf(compileTemplate(template, spec).tree).flatMap(({ names: [first, second], fromRoot }) =>
-      fromRoot && (first === 'requests' || first === 'responses') ? (second ?? []) : [],
-    );
-    return Array.from(new Set(names), (name) => ['template', name]);
+    return compileTemplate(spec.template ?? '', spec).tree;
   } catch (error) {
-    // `checkTemplate` reports it.
-    if (error instanceof TemplateError) return [];
+    if (error instanceof TemplateError) return null;
     throw error;
   }
 }

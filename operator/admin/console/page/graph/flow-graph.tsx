@@ -7,7 +7,7 @@ import { Scroller } from '../parts/basics.tsx';
 import { arrowAtEnd, curveThrough, layOut, placeAt, type Box } from './layered-layout.ts';
 
 export function FlowGraph({ flow }: { readonly flow: Flow }) {
-  const shape = JSON.stringify([flow.steps.map(({ id, type }) => [id, type]), flow.links]);
+  const shape = JSON.stringify([flow.steps.map((step) => [step.id, sizeOf(step)]), flow.links]);
   const { boxes, lines, width, height } = useMemo(() => layOutFlow(flow), [shape]);
   return (
     <Scroller title={`Flow of ${flow.title}`}>
@@ -33,19 +33,20 @@ export function FlowGraph({ flow }: { readonly flow: Flow }) {
 }
 
 function Step({ step, box, flow }: { readonly step: FlowStep; readonly box: Box; readonly flow: Flow }) {
-  const { id, type, label, kind, traffic } = step;
-  const outcome = outcomeOf(step);
+  const { id, type, label, kind, namespace, request, traffic } = step;
+  const outcome = outcomeOf(step, flow);
   const isUnreached = type === 'filter' && outcome === null && flow.steps.some((other) => other.traffic !== null);
   const jumps = flow.links.filter((link) => link.from === id && link.label !== '');
   const labelOf = (target: string): string => flow.steps.find((other) => other.id === target)?.label ?? target;
   return (
     <div
       class={`node ${type} ${outcome === null && !isUnreached ? '' : toneOf(outcome)}`}
-      title={label}
+      title={request === '' ? label : `${label}: ${request}`}
       style={placeAt(box)}
     >
       <strong>{label}</strong>
-      {kind !== '' && <small>{kind}</small>}
+      {kind !== '' && <small>{namespace === '' ? kind : `${kind} in ${namespace}`}</small>}
+      {request !== '' && <small class="request">{request}</small>}
       {isUnreached && <small>no request gets here</small>}
       {outcome !== null && outcome.failureRate > 0 && (
         <small>{`${rate(outcome.rate)} · ✕ ${failureShare(outcome)} failed`}</small>
@@ -65,20 +66,29 @@ function Step({ step, box, flow }: { readonly step: FlowStep; readonly box: Box;
   );
 }
 
-/** The calls of a step to its pools can fail while its requests succeed, as in an optional branch or before a fallback. */
-function outcomeOf({ traffic, pools }: FlowStep): Rate | null {
+/**
+ * The calls of a step to its pools can fail while its requests succeed, as before a fallback. If several steps share a
+ * pool, the rates of that pool say nothing about one of them.
+ */
+function outcomeOf({ id, traffic, pools }: FlowStep, { steps }: Flow): Rate | null {
+  if (steps.some((other) => other.id !== id && other.pools.some((pool) => pool.id === pools[0]?.id))) return traffic;
   const sum = (field: keyof Rate): number => pools.reduce((total, pool) => total + (pool.traffic?.[field] ?? 0), 0);
   const calls = { rate: sum('rate'), errorRate: sum('errorRate'), failureRate: sum('failureRate') };
   return calls.rate > 0 && (traffic === null || calls.failureRate > traffic.failureRate) ? calls : traffic;
 }
 
 function layOutFlow({ steps, links }: Flow) {
-  const nodes = steps.map(({ id, type }) => ({ id, ...sizes[type] }));
+  const nodes = steps.map((step) => ({ id: step.id, ...sizeOf(step) }));
   const lines = links.map((link) => {
     const isJump = link.label !== '';
     return { ...link, width: link.label.length * 6.5, height: isJump ? 16 : 0, weight: isJump ? 1 : 8 };
   });
   return layOut(nodes, lines, 36);
+}
+
+/** A request gets two lines. */
+function sizeOf({ type, request }: FlowStep): Pick<Box, 'width' | 'height'> {
+  return request === '' ? sizes[type] : { width: 196, height: 98 };
 }
 
 const sizes: Readonly<Record<FlowStep['type'], Pick<Box, 'width' | 'height'>>> = {

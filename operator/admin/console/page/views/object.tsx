@@ -83,7 +83,8 @@ function Detail({ detail }: { readonly detail: ObjectDetail }) {
 }
 
 function FlowCard({ flow }: { readonly flow: Flow }) {
-  const pools = flow.steps.flatMap((step) => step.pools);
+  // Several nodes may use one filter.
+  const pools = [...new Map(flow.steps.flatMap((step) => step.pools).map((pool) => [pool.id, pool])).values()];
   return (
     <Card title={`Flow of ${flow.title}`} aside={<a href={linkTo('traffic', { focus: flow.id })}>See its traffic</a>}>
       <FlowGraph flow={flow} />

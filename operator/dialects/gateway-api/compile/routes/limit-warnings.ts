@@ -1,4 +1,5 @@
-// Follows the paths of an HTTPRoute through its filters, to warn about limits of its Pipelines that match none of them.
+// Follows the paths of an HTTPRoute through its filters, to warn about limits of its Pipelines that match none of them,
+// and about groups that its Pipelines use and the paths lack.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -6,6 +7,7 @@ import type { RouteFilter } from '#operator/dialects/gateway-api/resources/route
 import type { HttpMatch, HttpRule } from '#operator/dialects/gateway-api/resources/routes.ts';
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { idleLimits, type Passed, pipelineKeepsPath, type Use } from '#operator/compile/routes/backend-warnings.ts';
+import { missingGroups, type RoutePattern } from '#operator/compile/routes/group-warnings.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { BackendReference } from './backends.ts';
@@ -14,12 +16,15 @@ const anything: Passed = { path: '', pathPrefix: '', pathRegexp: '', rewriteTarg
 
 export function limitWarnings(read: Reader, rules: readonly HttpRule[], object: Origin): Diagnostic[] {
   const uses = new Map<string, Use>();
+  const found: Diagnostic[] = [];
+  let patterns: readonly RoutePattern[] = [];
   // Both functions return the requests that continue.
   const visit = (paths: readonly Passed[], ref: BackendReference, at: string): readonly Passed[] => {
     const { group, kind, name } = ref;
     const namespace = ref.namespace ?? object.namespace;
     if (group !== pipelineKind.group || kind !== pipelineKind.kind || namespace !== object.namespace) return [anything];
     getOrInsert(uses, name, (): Use => ({ at: `${at}.name`, paths: [] })).paths.push(...paths);
+    found.push(...missingGroups(read, { kind, name }, patterns, { object, path: `${at}.name` }));
     return pipelineKeepsPath(read, namespace, name) ? paths : [anything];
   };
   const through = (start: readonly Passed[], filters: readonly RouteFilter[], at: string): readonly Passed[] =>
@@ -28,13 +33,15 @@ export function limitWarnings(read: Reader, rules: readonly HttpRule[], object: 
       return visit(paths, filter.extensionRef, `${at}.filters[${index}].extensionRef`);
     }, start);
   for (const [index, { matches, filters, backendRefs }] of rules.entries()) {
-    const common = through(matches.map(passedBy), filters, `spec.rules[${index}]`);
+    const matched = matches.map(passedBy);
+    patterns = matched.map(({ pathRegexp }) => ({ regexp: pathRegexp }));
+    const common = through(matched, filters, `spec.rules[${index}]`);
     for (const [place, ref] of backendRefs.entries()) {
       const at = `spec.rules[${index}].backendRefs[${place}]`;
       visit(through(common, ref.filters, at), ref, at);
     }
   }
-  return idleLimits(read, uses, { object, isRadix: false, rewrite: 'URLRewrite' });
+  return [...found, ...idleLimits(read, uses, { object, isRadix: false, rewrite: 'URLRewrite' })];
 }
 
 function passedBy({ path: { type, value }, method }: HttpMatch): Passed {

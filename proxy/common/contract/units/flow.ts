@@ -1,0 +1,108 @@
+// The flow of a pipeline unit: its nodes, their branches, and the fields of steps. A step is a node with a `request`.
+
+import { z } from 'zod';
+import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+
+export const stepMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
+
+/** The results of a step, besides those of its filter. */
+export const stepResults = ['buildErr', 'refused'] as const;
+
+export const stepLimits = {
+  /** Calls of all steps for one request. */
+  calls: 1000,
+  concurrency: 16,
+  /** Bytes of the list that a loop collects. */
+  listBytes: 4 * 1024 * 1024,
+  /** Bytes that the templates of a step may print for the path, query and headers of one call. */
+  headBytes: 64 * 1024,
+  /** Bytes that the templates of a step may print for all its calls. */
+  printedBytes: 8 * 1024 * 1024,
+  /** How long a begun workflow goes on after its client has left. */
+  overtimeMs: 60_000,
+} as const;
+
+/** All strings are templates, except the method and the names of parameters, headers and members. */
+const stepRequest = z.strictObject({
+  method: z.enum(stepMethods),
+  path: z.string(),
+  query: z.record(z.string(), z.string()).optional(),
+  headers: z.record(z.string(), sourced(z.string(), { secrets: true })).optional(),
+  copyHeaders: z.array(z.string()).optional(),
+  body: z.unknown().meta({ secret: 'byName' }).optional(),
+});
+export type StepRequest = z.infer<typeof stepRequest>;
+
+const stepLoop = z.strictObject({
+  /** A template expression without braces. */
+  in: z.string(),
+  limit: z.number().int().min(1),
+  concurrency: z.number().int().min(1),
+});
+export type StepLoop = z.infer<typeof stepLoop>;
+
+const ofSteps = { since: 23, protects: true };
+
+export const branchNode = z.strictObject({
+  /** Name of an entry of `filters`, or `END`. */
+  filter: z.string(),
+  /** `` = the filter's name. */
+  alias: z.string(),
+  namespace: z.string(),
+  jumpIf: z.record(z.string(), z.string()).meta({ secret: false }),
+  /** Replaces the path of the namespace's request. Without it, a server would get the client's path. */
+  path: z.string().optional().meta({ since: 20, protects: true }),
+  request: stepRequest.optional().meta(ofSteps),
+  each: stepLoop.optional().meta(ofSteps),
+  /** Statuses that count as success. */
+  accept: z.array(z.number().int()).optional().meta(ofSteps),
+  /** Values that the headers of `request` refer to, in base64, by `sourceId`. */
+  values: z
+    .record(z.string(), z.string().meta({ secret: true }))
+    .optional()
+    .meta(ofSteps),
+});
+
+export const flowNode = z.strictObject({
+  ...branchNode.shape,
+  /** Flows to run at the same time, instead of a filter; `filter` is then ``. */
+  parallel: z
+    .strictObject({
+      branches: z.array(z.array(branchNode)),
+      /** Absent = no limit. */
+      timeout: z.number().int().min(0).optional(),
+    })
+    .optional()
+    .meta({ since: 7, protects: true }),
+});
+export type NodeContent = z.infer<typeof flowNode>;
+
+/** The nodes of a flow in order, each followed by the nodes of its branches. */
+export function allNodes(flow: readonly NodeContent[]): NodeContent[] {
+  return flow.flatMap((node) => [node, ...(node.parallel?.branches.flat() ?? [])]);
+}
+
+/** The name of a node in `jumpIf` and in logs. */
+export function nodeName({ alias, filter }: Pick<NodeContent, 'alias' | 'filter'>): string {
+  return alias || filter || 'parallel';
+}
+
+/** The request of a step in one line, such as `GET /users/{{ .item }} for each of .req.JSONBody`; `` for other nodes. */
+export function requestLine({ request, each }: NodeContent): string {
+  return request === undefined ? '' : `${request.method} ${request.path}${each ? ` for each of ${each.in}` : ''}`;
+}
+
+/**
+ * The names under which the statistics count the nodes of a flow. Nodes that share their name also get their namespace,
+ * as in `users@owner`, and a number if they share the namespace too.
+ */
+export function nodeIds(flow: readonly NodeContent[]): Map<NodeContent, string> {
+  const ids = new Map<NodeContent, string>();
+  for (const [name, namesakes] of Map.groupBy(allNodes(flow), nodeName)) {
+    for (const [namespace, nodes] of Map.groupBy(namesakes, (node) => node.namespace)) {
+      const id = nodes.length === namesakes.length ? name : `${name}@${namespace}`;
+      for (const [index, node] of nodes.entries()) ids.set(node, index === 0 ? id : `${id}:${index + 1}`);
+    }
+  }
+  return ids;
+}

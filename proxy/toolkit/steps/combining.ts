@@ -1,0 +1,42 @@
+// Rules for a response that is made from the responses of several calls. Steps and JSONMerger share them, so that a client
+// gets the same answer whether the calls ran in sequence or in parallel.
+
+import { rejectWithProblem } from '#proxy/pipeline/answers.ts';
+import type { RequestContext } from '#proxy/pipeline/filter.ts';
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
+import { decodedBody, documentText } from '#proxy/toolkit/template/http/decoded-body.ts';
+
+/** The status for the client after a call has failed with `status`. */
+export function statusAfter(status: number): number {
+  return status === 504 || (status >= 400 && status < 500) ? status : 502;
+}
+
+/** Responds with the status of `error`. The server's body stays out, because it was not written for the client. */
+export function answerFailedCall(ctx: RequestContext, namespace: string, error: ProxyError, detail: string): void {
+  const headers = new HeaderList();
+  for (const name of ['www-authenticate', 'retry-after'])
+    for (const value of ctx.responses.get(namespace)?.headers.getAll(name) ?? []) headers.append(name, value);
+  rejectWithProblem(ctx, error, { detail }, headers);
+}
+
+/** The decompressed text of a JSON body, without a byte order mark. Throws if the body is damaged or too large. */
+export function jsonTextOf(headers: HeaderList, body: Buffer): string {
+  return documentText(headers, decodedBody(headers, body)).replace(/^\uFEFF/, '');
+}
+
+/**
+ * Makes the combined response as private as `part`, and dependent on the same request headers. `Accept-Encoding` is the
+ * exception, because parts are decompressed.
+ */
+export function inheritCaching(combined: HeaderList, part: HeaderList): void {
+  if (part.has('vary')) {
+    const names = new Set(`${combined.joined('vary')} ${part.joined('vary')}`.toLowerCase().match(/[^\s,]+/g));
+    names.delete('accept-encoding');
+    if (names.size > 0) combined.set('Vary', names.has('*') ? '*' : [...names].join(', '));
+  }
+  if (cacheFields.some((name) => /private|no-store|no-cache/i.test(part.joined(name)))) forbidStoring(combined);
+}
+
+const cacheFields = ['cache-control', 'cdn-cache-control', 'surrogate-control'];

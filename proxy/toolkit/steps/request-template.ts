@@ -1,0 +1,260 @@
+// Compiles the templates of a step, so that no value can leave its place: a segment of the path, a query parameter, a
+// header, or one value of the JSON body. The operator compiles them too, to report mistakes. Nothing here does I/O.
+
+import { stepLimits, type StepLoop, type StepRequest } from '#proxy/common/contract/units/flow.ts';
+import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { escapeUrl } from '#proxy/common/primitives/paths/request-path.ts';
+import { controlCharacter } from '#proxy/toolkit/fields/header-schema.ts';
+import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
+import { TemplateError } from '#proxy/toolkit/template/errors.ts';
+import { jsonString, toJson } from '#proxy/toolkit/template/formats/json.ts';
+import { percentEncoded } from '#proxy/toolkit/template/functions/builtin.ts';
+import { maxDepth } from '#proxy/toolkit/template/limits.ts';
+import {
+  compileText,
+  compileValue,
+  type Convert,
+  functionOf,
+  isCollection,
+  parseStrict,
+  soleAction,
+  ValueFault,
+} from '#proxy/toolkit/template/strict.ts';
+import type { Node, Tree } from '#proxy/toolkit/template/tree.ts';
+import { fieldsOf } from '#proxy/toolkit/template/uses.ts';
+
+/** A field of a step has a mistake, or cannot use the data of a request. */
+export class StepFieldError extends Error {
+  /** Such as `request.body.amount`. */
+  readonly field: string;
+  /** A value that the client has sent does not fit its place. */
+  readonly blamesClient: boolean;
+
+  constructor(field: string, reason: string, { cause, blamesClient = false }: ErrorOptions & Blame = {}) {
+    super(reason, { cause });
+    this.field = field;
+    this.blamesClient = blamesClient;
+  }
+}
+
+interface Blame {
+  readonly blamesClient?: boolean;
+}
+
+/** What the templates have printed for one call. */
+export interface PrintedRequest {
+  readonly target: string;
+  /** The values have one character per byte. */
+  readonly headers: readonly (readonly [name: string, value: string])[];
+  readonly body: Buffer | null;
+  readonly size: number;
+}
+
+type Print<T = string> = (data: unknown) => T;
+
+export class RequestTemplate {
+  /** The syntax tree of each template, by the path of its field. */
+  readonly trees = new Map<string, Tree>();
+  /** The items of `each`, or null for a step without a loop. Throws StepFieldError. */
+  readonly items: Print<readonly unknown[]> | null;
+  /** The names of the data that come from the client. */
+  private readonly clientData = new Set(['req', 'params']);
+  private readonly path: Print;
+  private readonly query: readonly (readonly [name: string, value: Print])[];
+  private readonly headers: readonly (readonly [name: string, value: Print])[];
+  private readonly body: Print | null;
+
+  /** Throws StepFieldError for the first mistake. */
+  constructor({ path, query = {}, headers = {}, body }: StepRequest, each: StepLoop | undefined) {
+    this.items = each === undefined ? null : this.compileList(each);
+    this.path = this.compile('request.path', path, compilePath);
+    this.query = Object.entries(query).map(([name, source]) => [
+      escapeComponent(name),
+      this.compile(`request.query.${name}`, source, (tree) => compileText(tree, asPrinted)),
+    ]);
+    this.headers = Object.entries(headers).flatMap(([name, source]) => {
+      if (typeof source !== 'string') return [];
+      const check = headerCheck(name);
+      return [[name, this.compile(`request.headers.${name}`, source, (tree) => compileText(tree, check))] as const];
+    });
+    this.body = body === undefined ? null : this.compileJson('request.body', body, 0);
+  }
+
+  /** Throws StepFieldError. The caller has begun a run of the template engine. */
+  print(data: unknown): PrintedRequest {
+    let target = this.path(data);
+    for (const [index, [name, value]] of this.query.entries())
+      target += `${index === 0 ? '?' : '&'}${name}=${escapeComponent(value(data))}`;
+    const headers = this.headers.map(([name, value]) => [name, headerBytes(value(data))] as const);
+    const size = headers.reduce((sum, [, value]) => sum + value.length, target.length);
+    if (size > stepLimits.headBytes) {
+      const blamesClient = [...this.trees.values()].some((tree) => this.readsClient(tree));
+      throw new StepFieldError('request', `path, query and headers exceed ${stepLimits.headBytes} bytes`, {
+        blamesClient,
+      });
+    }
+    const body = this.body === null ? null : Buffer.from(this.body(data));
+    return { target, headers, body, size: size + (body?.length ?? 0) };
+  }
+
+  /** Adds the field to the errors of compiling and of printing. */
+  private compile<T>(field: string, source: string, compile: (tree: Tree) => Print<T>): Print<T> {
+    const located = (error: unknown, readsClient: boolean): unknown => {
+      if (!(error instanceof TemplateError)) return error;
+      const { cause, message } = error;
+      const blamesClient = readsClient && cause instanceof ValueFault && !cause.isMissing;
+      return new StepFieldError(field, message, { cause, blamesClient });
+    };
+    let print: Print<T>;
+    let readsClient: boolean;
+    try {
+      const tree = parseStrict(source);
+      this.trees.set(field, tree);
+      readsClient = this.readsClient(tree);
+      print = compile(tree);
+    } catch (error) {
+      throw located(error, false);
+    }
+    return (data) => {
+      try {
+        return print(data);
+      } catch (error) {
+        throw located(error, readsClient);
+      }
+    };
+  }
+
+  private readsClient(tree: Tree): boolean {
+    return fieldsOf(tree).some(({ names: [first = ''], fromRoot }) => fromRoot && this.clientData.has(first));
+  }
+
+  private compileList({ in: expression, limit }: StepLoop): Print<readonly unknown[]> {
+    const mistake = 'expected one expression without braces, such as `.responses.order.JSONBody.lines`';
+    if (expression.trimStart().startsWith('{{')) throw new StepFieldError('each.in', mistake);
+    return this.compile('each.in', `{{${expression}}}`, (tree) => {
+      const action = soleAction(tree);
+      if (action === null) throw new StepFieldError('each.in', mistake);
+      if (this.readsClient(tree)) this.clientData.add('item');
+      return compileValue(tree, action, (list, name): readonly unknown[] => {
+        if (!Array.isArray(list)) throw new ValueFault(`${name} is not a list`);
+        if (list.length > limit) throw new ValueFault(`${name} has ${list.length} items, but \`limit\` is ${limit}`);
+        return list;
+      });
+    });
+  }
+
+  private compileJson(field: string, value: unknown, depth: number): Print {
+    if (depth > maxDepth) throw new StepFieldError(field, `the body is nested more than ${maxDepth} levels deep`);
+    if (typeof value === 'string' && value.includes('{{')) return this.compile(field, value, compileJsonValue);
+    if (Array.isArray(value)) {
+      const items = value.map((item, index) => this.compileJson(`${field}[${index}]`, item, depth + 1));
+      return (data) => `[${items.map((item) => item(data)).join(',')}]`;
+    }
+    if (!isMapping(value)) {
+      const text = JSON.stringify(value);
+      return () => text;
+    }
+    const members = Object.entries(value).map(([name, member]): Print => {
+      if (name.includes('{{')) {
+        const reason = 'the name of a member is no template; build the object with `dict`, as in `{{ dict .key 1 }}`';
+        throw new StepFieldError(field, reason);
+      }
+      const start = `${JSON.stringify(name)}:`;
+      const print = this.compileJson(`${field}.${name}`, member, depth + 1);
+      return (data) => start + print(data);
+    });
+    return (data) => `{${members.map((member) => member(data)).join(',')}}`;
+  }
+}
+
+const asPrinted = (text: string): string => text;
+
+// ── path and query ──
+
+function compilePath(tree: Tree): Print {
+  const [first] = tree.root;
+  if (first?.kind !== 'text' || !first.text.startsWith('/')) {
+    const reason = 'the path must start with `/`; the scheme and host are those of the pool';
+    throw new TemplateError(reason, tree.source, 0);
+  }
+  const escaped = (nodes: readonly Node[]): Node[] =>
+    nodes.map((node) => {
+      if ('body' in node)
+        return { ...node, body: { nodes: escaped(node.body.nodes), otherwise: escaped(node.body.otherwise) } };
+      return node.kind === 'text' ? { ...node, text: literalPath(node, tree.source) } : node;
+    });
+  const defined = new Map(Array.from(tree.defined, ([name, nodes]) => [name, escaped(nodes)]));
+  return compileText({ ...tree, root: escaped(tree.root), defined }, escapeSegment);
+}
+
+const pathMistakes: Readonly<Record<string, string>> = {
+  '?': 'the path cannot have a `?`; put the parameters into `query`',
+  '#': 'the path cannot have a `#`; write `%23`',
+  '%': 'the path has an incomplete escape; write `%25` for a percent sign',
+};
+
+function literalPath({ text, at }: Extract<Node, { kind: 'text' }>, source: string): string {
+  const found = /[?#]|%(?![\da-f]{2})/i.exec(text);
+  if (found !== null) throw new TemplateError(pathMistakes[found[0]] ?? '', source, at + found.index);
+  return escapeUrl(text);
+}
+
+/** Many servers decode a path before they split it, and some ignore what follows a `;`, so escaping is not enough. */
+function escapeSegment(text: string, name: string): string {
+  if (text === '') throw new ValueFault(`${name} is empty, which would change the path`);
+  if (/[/\\]/.test(text)) throw new ValueFault(`${name} has a slash or backslash, which would change the path`);
+  if (/^\.{0,2}(?:;|$)/.test(text)) throw new ValueFault(`${name} is a dot segment, which would change the path`);
+  return escapeComponent(text);
+}
+
+function escapeComponent(text: string): string {
+  return /^[\w.~-]*$/.test(text) ? text : percentEncoded(text, /[\w.~-]/, '%20');
+}
+
+// ── headers ──
+
+/** Characters that would end a value within these headers. */
+const delimiters: Readonly<Record<string, RegExp>> = { cookie: /[;,"\s]/, host: /[^\w.:[\]-]/ };
+
+function headerCheck(header: string): Convert<string, string> {
+  const lower = header.toLowerCase();
+  const delimiter = Object.hasOwn(delimiters, lower) ? delimiters[lower] : undefined;
+  return (text, name) => {
+    if (controlCharacter.test(text)) throw new ValueFault(`${name} has a line break or another control character`);
+    if (delimiter?.test(text) === true) throw new ValueFault(`${name} has a character that ends a value of ${header}`);
+    return text;
+  };
+}
+
+function headerBytes(text: string): string {
+  const trimmed = text.trim();
+  return /^[ -~]*$/.test(trimmed) ? trimmed : bytesOfText(trimmed).toString('latin1');
+}
+
+// ── body ──
+
+const rawJson = { escapesHtml: false, indent: '' };
+const printsJson = /^(?:to|mustTo)(?:Pretty|Raw)?Json$/;
+const buildsCollection = /^(?:dict|list|pick|omit)$/;
+
+/** A client that sends `{"$ne": null}` instead of an ID must not reach the server with it, unless the template says so. */
+function compileJsonValue(tree: Tree): Print {
+  const action = soleAction(tree);
+  if (action === null) {
+    const print = compileText(tree, asPrinted);
+    return (data) => jsonString(print(data), false);
+  }
+  const called = functionOf(action.commands.at(-1));
+  if (printsJson.test(called)) {
+    return compileValue(tree, action, (json, name) => {
+      if (typeof json !== 'string' || json === '') throw new ValueFault(`${name} is not JSON`, true);
+      return json;
+    });
+  }
+  const mayBeCollection = buildsCollection.test(called);
+  return compileValue(tree, action, (value, name) => {
+    if (!mayBeCollection && isCollection(value))
+      throw new ValueFault(`${name} is a list or an object; add \`| toJson\` to send it as one`);
+    return toJson(value, rawJson);
+  });
+}

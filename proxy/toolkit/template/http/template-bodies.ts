@@ -1,0 +1,131 @@
+// Reads the bodies that templates use before the templates run. A body that no template uses keeps streaming.
+
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
+import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
+import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
+import type { ResultOrToken } from '#proxy/pipeline/later.ts';
+import { maxWholeBody, wholeRequest, wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
+import type { Tree } from '../tree.ts';
+import { fieldsOf } from '../uses.ts';
+import { BodyNeeded, unread } from './template-http.ts';
+
+export type Message = PipelineRequest | PipelineResponse;
+export type Bodies = ReadonlyMap<Message, Buffer>;
+
+/** Runs the templates, or reports the body that could not be read. It is called again if it throws BodyNeeded. */
+type UseBodies<R extends string> = (bodies: Bodies | ProxyError) => ResultOrToken<R>;
+
+const none: Bodies = new Map();
+const bodyFields = new Set(['RawBody', 'Body', 'JSONBody', 'YAMLBody']);
+const withoutMessages = new Set(['claims', 'data', 'params']);
+
+/** The bodies that some templates use. */
+export class BodyUse {
+  /** Namespaces; null = all. */
+  private readonly requests: Set<string> | null = new Set();
+  private readonly responses: Set<string> | null = new Set();
+  /** A template uses `.resp` or `.responses`. */
+  private readonly mentionsResponse: boolean;
+  /** A template uses `.responses`. */
+  private readonly mentionsOthers: boolean;
+
+  constructor(trees: readonly Tree[]) {
+    const fields = trees.flatMap(fieldsOf);
+    const uses = (name: string): boolean => fields.some(({ names }) => names.includes(name));
+    this.mentionsOthers = uses('responses');
+    this.mentionsResponse = this.mentionsOthers || uses('resp');
+    for (const { names, fromRoot } of fields) {
+      if (!names.some((name) => bodyFields.has(name))) continue;
+      const [first = '', second = ''] = fromRoot ? names : [];
+      if (first === 'req') this.requests?.add(defaultNamespace);
+      else if (first === 'resp') this.responses?.add(defaultNamespace);
+      else if (first === 'requests') this.requests?.add(second);
+      else if (first === 'responses') this.responses?.add(second);
+      else if (!withoutMessages.has(first)) this.requests = this.responses = null;
+    }
+  }
+
+  readsRequest(namespace: string): boolean {
+    return this.requests?.has(namespace) !== false;
+  }
+
+  /**
+   * As in FilterInstance. For another namespace, reading the status counts too, because the client's conditional headers
+   * are not meant for that response.
+   */
+  readsResponse(namespace: string): boolean {
+    const { responses, mentionsResponse, mentionsOthers } = this;
+    if (namespace === defaultNamespace) return mentionsResponse && responses?.has(namespace) !== false;
+    return mentionsOthers || (mentionsResponse && responses?.size !== 0);
+  }
+
+  /** Reads up to 4 MiB of each body, and ends the node with the result of `use`. */
+  read<R extends string = never>(ctx: RequestContext, use: UseBodies<R>): ResultOrToken<R> {
+    const wanted = this.requests?.size === 0 && this.responses?.size === 0 ? [] : this.wantedOf(ctx);
+    if (wanted.length === 0) return use(none);
+    const token = ctx.defer<R>();
+    readAndUse(ctx, wanted, use);
+    return token;
+  }
+
+  private wantedOf(ctx: RequestContext): Wanted[] {
+    const wanted: Wanted[] = [];
+    for (const [namespace, message] of ctx.requests) {
+      if (message.body === null || !this.readsRequest(namespace)) continue;
+      wanted.push({ message, waits: false, read: (done) => wholeRequest(message, done) });
+    }
+    for (const [namespace, message] of ctx.responses) {
+      if (message.body === null || this.responses?.has(namespace) === false) continue;
+      const waits = message.body.length > maxWholeBody || isEventStream(message.headers) || isGrpc(message.headers);
+      wanted.push({ message, waits, read: (done) => wholeResponse(message, done) });
+    }
+    return wanted;
+  }
+}
+
+interface Wanted {
+  readonly message: Message;
+  /** The body is not read until a template needs it. */
+  readonly waits: boolean;
+  readonly read: (done: (error: ProxyError | null, data: Buffer) => void) => void;
+}
+
+/** A stream or a large response is only read once a template gets to its body. The template then runs again. */
+function readAndUse<R extends string>(ctx: RequestContext, wanted: readonly Wanted[], use: UseBodies<R>): void {
+  const token = ctx.defer();
+  readAll(wanted, (bodies) => {
+    if (ctx.aborted !== null) return;
+    let result: ResultOrToken<R>;
+    try {
+      result = use(bodies);
+    } catch (thrown) {
+      if (!(thrown instanceof BodyNeeded)) return token.fail(thrown);
+      const needed = wanted.map((one) => (one.message.headers === thrown.headers ? { ...one, waits: false } : one));
+      return readAndUse(ctx, needed, use);
+    }
+    if (typeof result === 'string') token.complete(result);
+  });
+}
+
+/** Reads the bodies sequentially, because most are already in memory. */
+function readAll(wanted: readonly Wanted[], done: (bodies: Bodies | ProxyError) => void): void {
+  const bodies = new Map<Message, Buffer>();
+  const next = (index: number): void => {
+    const one = wanted[index];
+    if (one === undefined) return done(bodies);
+    // A message may be in two namespaces.
+    if (bodies.has(one.message)) return next(index + 1);
+    if (one.waits) {
+      bodies.set(one.message, unread);
+      return next(index + 1);
+    }
+    one.read((error, data) => {
+      if (error !== null) return done(error);
+      bodies.set(one.message, data);
+      next(index + 1);
+    });
+  };
+  next(0);
+}

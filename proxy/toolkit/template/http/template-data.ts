@@ -1,0 +1,85 @@
+// The data that a template starts with: the messages of its pipeline, the route's parameters, and the token's claims.
+
+import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
+import { routeParams } from '#proxy/pipeline/route-params.ts';
+import { parseJsonBody } from '../formats/json.ts';
+import { type Dict, GoMap, setMember } from '../values.ts';
+import type { Bodies, Message } from './template-bodies.ts';
+import { RequestObject, ResponseObject } from './template-http.ts';
+
+const noEntries: ReadonlyMap<string, unknown> = new Map();
+
+/** The initial value of `.`. */
+export class TemplateData extends GoMap {
+  /** The current item of a step's `each`. */
+  turn: { readonly item: unknown; readonly index: number } | null = null;
+  private readonly ctx: RequestContext;
+  private readonly bodies: Bodies;
+  /** One object per message whose body was read, because the object caches the parsed body. */
+  private objects: Map<Message, unknown> | null = null;
+  private claims: unknown = null;
+  private params: object | null = null;
+
+  constructor(ctx: RequestContext, bodies: Bodies) {
+    super('map[string]interface {}', noEntries, null);
+    this.ctx = ctx;
+    this.bodies = bodies;
+  }
+
+  override get entries(): ReadonlyMap<string, unknown> {
+    return new Map(names.map((name) => [name, this.get(name)]));
+  }
+
+  override get(name: string): unknown {
+    const { ctx } = this;
+    switch (name) {
+      case 'req':
+        return this.request(ctx.requests.get('DEFAULT'));
+      case 'resp':
+        return this.response(ctx.responses.get('DEFAULT'));
+      case 'requests':
+        return dictOf(ctx.requests, (request) => this.request(request));
+      case 'responses':
+        return dictOf(ctx.responses, (response) => this.response(response));
+      case 'data':
+        return ctx.data;
+      case 'claims':
+        return (this.claims ??= parseJsonBody(ctx.readClaims()?.json ?? '{}'));
+      case 'params':
+        return (this.params ??= routeParams(ctx));
+      case 'item':
+        return this.turn?.item;
+      case 'index':
+        return this.turn === null ? undefined : BigInt(this.turn.index);
+      case 'namespace':
+        return ctx.namespace;
+      default:
+        return undefined;
+    }
+  }
+
+  private request(request: PipelineRequest | undefined): unknown {
+    if (request === undefined) return null;
+    return this.objectOf(request, (body) => new RequestObject(request, body, this.ctx));
+  }
+
+  private response(response: PipelineResponse | undefined): unknown {
+    return response === undefined ? null : this.objectOf(response, (body) => new ResponseObject(response, body));
+  }
+
+  private objectOf(message: Message, create: (body: Buffer | null) => unknown): unknown {
+    const body = this.bodies.get(message);
+    if (body === undefined) return create(null);
+    const objects = (this.objects ??= new Map());
+    if (!objects.has(message)) objects.set(message, create(body));
+    return objects.get(message);
+  }
+}
+
+const names = ['claims', 'data', 'namespace', 'params', 'req', 'requests', 'resp', 'responses'];
+
+function dictOf<T>(messages: ReadonlyMap<string, T>, convert: (message: T) => unknown): Dict {
+  const dict: Dict = {};
+  for (const [namespace, message] of messages) setMember(dict, namespace, convert(message));
+  return dict;
+}

@@ -1,0 +1,153 @@
+// Strict templates, which steps use. The language is the same as in other templates, but a missing value is an error
+// wherever it would be printed or passed on, null stays apart from a missing value, and the caller escapes each printed
+// value. Several strict templates share one run and its limits, so the caller calls beginRun() before it evaluates them.
+
+import { Fault } from './errors.ts';
+import { type Eval, Evaluator } from './evaluate.ts';
+import { sprint } from './formats/format.ts';
+import { func, variadic } from './functions/define.ts';
+import { functionProblem, functions } from './functions/index.ts';
+import { parse } from './parse.ts';
+import { compileTree, runOn } from './template.ts';
+import type { Command, Operand, Pipeline, Tree } from './tree.ts';
+import { isDict, kindOf, memberOf } from './values.ts';
+
+/** A value is missing, or does not fit its place. The message only quotes the template, so a console may show it. */
+export class ValueFault extends Fault {
+  readonly isMissing: boolean;
+
+  constructor(reason: string, isMissing = false) {
+    super(reason);
+    this.isMissing = isMissing;
+  }
+}
+
+/** `name` says for messages where the value comes from. Throws ValueFault. */
+export type Convert<From, To> = (value: From, name: string) => To;
+
+/** Throws TemplateError. */
+export function parseStrict(source: string): Tree {
+  return parse(source, { left: '{{', right: '}}', functionProblem });
+}
+
+/** The result throws TemplateError. `escape` gets the text of each printed value. */
+export function compileText(tree: Tree, escape: Convert<string, string>): (data: unknown) => string {
+  const evaluator = new StrictEvaluator(tree.source);
+  const execute = compileTree(tree, evaluator, (pipeline) => {
+    const name = evaluator.nameOf(pipeline);
+    const value = evaluator.required(pipeline);
+    return (run) => escape(scalarText(value(run), name), name);
+  });
+  return (data) =>
+    runOn(data, tree, (run) => {
+      execute(run);
+      return run.out;
+    });
+}
+
+/** The pipeline of a template that consists of one action, or null. */
+export function soleAction({ root: [node, ...others] }: Tree): Pipeline | null {
+  return node?.kind === 'action' && others.length === 0 && node.pipeline.variables.length === 0 ? node.pipeline : null;
+}
+
+/** Like compileText(), for the value of one action instead of its text. */
+export function compileValue<T>(tree: Tree, action: Pipeline, convert: Convert<unknown, T>): (data: unknown) => T {
+  const evaluator = new StrictEvaluator(tree.source);
+  const name = evaluator.nameOf(action);
+  const value = evaluator.required(action);
+  return (data) => runOn(data, tree, (run) => convert(value(run), name));
+}
+
+/** The function that a command calls, or ``. */
+export function functionOf(command: Command | undefined): string {
+  const first = command?.operands[0];
+  return first?.kind === 'function' ? first.name : '';
+}
+
+export function isCollection(value: unknown): boolean {
+  const kind = kindOf(value);
+  return kind === 'map' || kind === 'slice';
+}
+
+function scalarText(value: unknown, name: string): string {
+  if (typeof value === 'string') return value;
+  if (value === null) throw new ValueFault(`${name} is null; use \`default\` to allow that`, true);
+  if (isCollection(value)) throw new ValueFault(`${name} is a list or an object; use \`join\` or \`toJson\``);
+  return sprint(value);
+}
+
+/** Functions that test for a value, or choose among values. */
+export const allowsMissing: ReadonlySet<string> = new Set(
+  'and or not eq ne default coalesce empty all any ternary hasKey dig kindIs kindOf typeIs typeOf log'.split(' '),
+);
+
+/** Other functions would print null as `<nil>` or `<no value>`. */
+const takesNull = /Json$|^(?:list|tuple|dict|set|append|push|prepend|has|deepEqual)$/;
+
+/** Other functions return null if they have found nothing. */
+const returnsNull: ReadonlySet<string> = new Set(['', 'default', 'index', 'ternary']);
+
+const { index = func([], () => null) } = functions;
+
+const strictFunctions = {
+  ...functions,
+  // Go's `index` returns null for a key that is missing.
+  index: variadic(['any'], 'any', (value, ...keys) =>
+    keys.reduce((holder, key) => {
+      if (holder === undefined) return undefined;
+      return isDict(holder) && typeof key === 'string' ? memberOf(holder, key) : index.call(holder, key);
+    }, value),
+  ),
+};
+
+class StrictEvaluator extends Evaluator {
+  constructor(source: string) {
+    super(source, strictFunctions);
+  }
+
+  /** The value of a pipeline, which may be null but not missing. */
+  required(pipeline: Pipeline): Eval {
+    return present(this.pipeline(pipeline), this.nameOf(pipeline), { at: pipeline.at, mayBeNull: true });
+  }
+
+  /** Names a pipeline by the first field that it reads, because the functions around the field only pass its value on. */
+  nameOf({ commands }: Pick<Pipeline, 'commands'>): string {
+    const operands = commands.flatMap((command) => command.operands);
+    const field = operands.find((operand) => 'names' in operand || operand.kind === 'dot');
+    if (field !== undefined && operands.length === 1) return this.textOf(field);
+    const called = functionOf(commands.at(-1));
+    if (called === '') return field === undefined ? 'the value' : `the result of ${this.textOf(field)}`;
+    return `the result of \`${called}\`${field === undefined ? '' : ` for ${this.textOf(field)}`}`;
+  }
+
+  protected override resultOf(command: Command, evaluate: Eval, next: Command | undefined): Eval {
+    const value = returnsNull.has(functionOf(command)) ? evaluate : super.resultOf(command, evaluate, next);
+    return this.checked(value, functionOf(next), command);
+  }
+
+  protected override passedTo(called: string, operand: Operand): Eval {
+    const command = operand.kind === 'pipeline' ? operand.pipeline.commands.at(-1) : undefined;
+    return this.checked(super.passedTo(called, operand), called, command ?? { operands: [operand], at: operand.at });
+  }
+
+  private checked(evaluate: Eval, called: string, from: Command): Eval {
+    if (called === '' || allowsMissing.has(called)) return evaluate;
+    return present(evaluate, this.nameOf({ commands: [from] }), { at: from.at, mayBeNull: takesNull.test(called) });
+  }
+
+  private textOf(operand: Operand): string {
+    const variable = operand.kind === 'variable' ? (/^\$\w*/.exec(this.source.slice(operand.at))?.[0] ?? '$') : '';
+    const names = 'names' in operand ? operand.names.map((name) => `.${name}`).join('') : '.';
+    return `\`${variable}${names}\``;
+  }
+}
+
+function present(evaluate: Eval, name: string, { at, mayBeNull }: { at: number; mayBeNull: boolean }): Eval {
+  return (run) => {
+    const value = evaluate(run);
+    run.at = at;
+    if (value !== undefined && (value !== null || mayBeNull)) return value;
+    const state = value === null ? 'null' : 'missing';
+    throw new ValueFault(`${name} is ${state}; correct the name, or use \`default\` to allow that`, true);
+  };
+}
