@@ -219,6 +219,16 @@ describe('an exception for an object without a previous version', () => {
     expect(pathsOf(compiler, 'Ingress/other/web')).toEqual([]);
   });
 
+  it('closes an object that its source has marked as faulty', () => {
+    const { compiler, faults } = planted({});
+    const odd = upserts([web('odd')]).map((change) => ({
+      ...change,
+      object: { ...change.object, faulty: true as const },
+    }));
+    compiler.update([...upserts(base), ...odd]);
+    expect([faults, isForwarded(compiler, 'Ingress/default/odd')]).toEqual([['Ingress/default/odd'], [false]]);
+  });
+
   it('leaves out a route whose closed form throws too', () => {
     const { compiler, faults } = planted({ step: 'ingress Ingress/default/odd' });
     compiler.update(upserts([web('odd'), ...base]));

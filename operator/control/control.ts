@@ -2,11 +2,11 @@
 // front of it; `easegress run` hands its sessions to a proxy in the same process.
 
 import { build } from '#proxy/common/process/build.ts';
-import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
+import { type Clock, runLater, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
 import { trimAfter, trimHeap } from '#proxy/common/process/trim.ts';
-import { logBugsTo } from '#proxy/common/process/contain.ts';
+import { logBugsTo, contain } from '#proxy/common/process/contain.ts';
 import { createCompiler, type Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
@@ -23,7 +23,7 @@ import type { StatusWriter } from '#operator/control/status/writing/status-write
 import { createStore, type Store } from './store.ts';
 import { ChangeHistory } from './changes/history.ts';
 import { eventText, verdictText } from './changes/verdict-text.ts';
-import { containingFaults } from './compile-faults.ts';
+import { containingFaults, deliver } from './compile-faults.ts';
 import { RecentChanges } from './recent-changes.ts';
 import type { UsageRow } from './usage/usage-rows.ts';
 
@@ -145,10 +145,10 @@ export async function startControl(options: ControlOptions): Promise<Control> {
       source,
       store,
       compile(changes) {
-        history.compiling(changes);
+        contain(verdicts, () => history.compiling(changes));
         const delta = compiler.update(changes);
         if (delta.hostClaims !== undefined) onHostClaims?.(delta.hostClaims);
-        for (const part of added) part.compiled?.(delta);
+        for (const part of added) deliver(delta, (some) => part.compiled?.(some));
         return delta;
       },
       isLive: (kind) => compiler.isLive(kind),
@@ -156,14 +156,15 @@ export async function startControl(options: ControlOptions): Promise<Control> {
       observer,
       publish(delta) {
         sessions.publish(delta);
-        for (const part of added) part.published?.(delta);
-        recent.published(delta);
-        history.published(delta);
+        for (const part of added) deliver(delta, (some) => part.published?.(some));
+        contain({ work: 'feature', feature: 'recent changes' }, () => recent.published(delta));
+        contain(verdicts, () => history.published(delta));
         // A proxy's first ack changes the status of every object, which leaves new garbage.
         trimAfter(delta.upserts.length, trimMemory, () => sessions.opened().some(({ ackedSeq }) => ackedSeq === -1));
       },
-      status: (change) => reporter.update(change),
-      clock: systemClock,
+      status: (change) => contain({ work: 'feature', feature: 'status' }, () => reporter.update(change)),
+      // An exception that reaches the loop has left no consistent state, so it must end the process.
+      clock: { ...systemClock, timer: runLater },
       log,
     }),
   );
@@ -190,6 +191,8 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };
 }
+
+const verdicts = { work: 'feature', feature: 'verdicts' } as const;
 
 function trimMemory(): void {
   // Also beforehand, because compacting the heap needs new pages, and is the peak of the operator's memory.

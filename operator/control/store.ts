@@ -5,6 +5,7 @@
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 
@@ -51,7 +52,7 @@ class ObjectStore implements Store {
     const before = this.sequence;
     for (const event of events) if (this.take(event)) this.sequence++;
     if (this.sequence === before) return false;
-    for (const listener of this.listeners) listener(events);
+    for (const listener of this.listeners) contain({ work: 'feature' }, () => listener(events));
     return true;
   }
 

@@ -1,5 +1,7 @@
 // Turns a list of extensions into what each stage of the core takes.
 
+import { containBug } from '#proxy/common/process/contain.ts';
+import { isBug } from '#proxy/common/process/stacks.ts';
 import type { Route } from '#operator/admin/api/route.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import type { Running, OpenContext, StartContext, Extension, FlagGroup } from '#operator/extension.ts';
@@ -55,16 +57,36 @@ export class RunningExtensions {
 
   /** For `extend` of the control plane. */
   readonly start = async (core: ControlCore): Promise<ControlPart[]> => {
-    for (const { start } of this.list)
-      if (start !== undefined) this.running.push(await start({ ...this.context, ...core }));
+    for (const { start } of this.list) {
+      if (start === undefined) continue;
+      const run = core.run.use(new AsyncDisposableStack());
+      try {
+        this.running.push(await start({ ...this.context, ...core, run }));
+      } catch (error) {
+        containStart(error);
+        await run.disposeAsync();
+      }
+    }
     return [...statusesOf(this.list).map((status) => ({ status })), ...this.running];
   };
 
   async open(context: OpenContext): Promise<void> {
-    for (const each of this.running) await each.open?.(context);
+    for (const each of this.running) {
+      try {
+        await each.open?.(context);
+      } catch (error) {
+        containStart(error);
+      }
+    }
   }
 
   async routes(control: Control): Promise<Route[]> {
     return (await Promise.all(this.running.map(async (each) => (await each.routes?.(control)) ?? []))).flat();
   }
+}
+
+/** The operator starts without a feature that hits a bug. Other errors, such as a port in use, still stop it. */
+function containStart(error: unknown): void {
+  if (!isBug(error)) throw error;
+  containBug({ work: 'feature', feature: 'start of an extension' }, error);
 }

@@ -3,6 +3,7 @@
 // shared, a listener therefore has several sockets, and the kernel distributes connections among them.
 
 import { createServer, type AddressInfo, type ListenOptions, type Server, type Socket } from 'node:net';
+import { guarded } from '#proxy/protocols/http/socket-events.ts';
 
 const backlog = 4096;
 /**
@@ -67,7 +68,7 @@ export class ListenSockets {
       keepAlive: true,
       keepAliveInitialDelay: probeAfterMs,
     });
-    server.on('connection', this.onConnection);
+    server.on('connection', (socket) => guarded(socket, this.onConnection)(socket));
     server.once('error', reject);
     server.listen(options, () => {
       server.off('error', reject);

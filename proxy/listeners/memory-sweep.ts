@@ -1,5 +1,6 @@
 // The periodic check of a listener's connections: their deadlines, their memory, and what to close when it runs short.
 
+import { contain, containBug } from '#proxy/common/process/contain.ts';
 import { endGreediest } from '#proxy/protocols/exchange/client-memory.ts';
 import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
@@ -29,7 +30,7 @@ export class MemorySweep {
     for (const connection of this.open) {
       const { memory } = connection;
       const hurries = pressed || isOver(connection);
-      if (connection.sweep(now, hurries ? hurried : now) && hurries) this.options.onReaderDropped?.();
+      if (sweepOne(connection, now, hurries ? hurried : now) && hurries) this.options.onReaderDropped?.();
       if (connectionLifetime !== 0 && now - connection.madeAt > connectionLifetime) connection.close();
       if (memory === null) bytes += connection.buffered;
       else memory.found(connection.buffered);
@@ -55,6 +56,17 @@ export class MemorySweep {
       connection.memory?.add(-freed);
       this.options.onHeadDropped?.();
     }
+  }
+}
+
+/** A bug in one connection must not keep the deadlines of the later ones from expiring. */
+function sweepOne(connection: ServedConnection, now: number, hurried: number): boolean {
+  try {
+    return connection.sweep(now, hurried);
+  } catch (error) {
+    containBug({ work: 'connection' }, error);
+    contain({ work: 'connection' }, () => connection.destroy());
+    return false;
   }
 }
 

@@ -13,6 +13,7 @@ import {
 } from '#proxy/common/contract/reports/host-traffic.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { CompileChange, Compiler } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { type AskFleet, readAnswers } from '#operator/fleet/publish/ask-fleet.ts';
@@ -206,9 +207,15 @@ export class ChangeHistory implements Disposable {
 
   private async round(): Promise<void> {
     const watches = this.activeWatches();
-    if (watches.length > 0) await this.ask(watches);
+    const owner = { work: 'feature', feature: 'verdicts' } as const;
+    if (watches.length > 0)
+      await contain(
+        owner,
+        () => this.ask(watches),
+        () => undefined,
+      );
     if (this.isDisposed) return;
-    for (const change of this.changes) this.judge(change);
+    for (const change of this.changes) contain(owner, () => this.judge(change));
     this.cancelRound = null;
     this.schedule();
   }

@@ -13,6 +13,7 @@ import type { CompileDelta } from '#operator/compile/result.ts';
 import type { ChangeObserver } from './change-observer.ts';
 import { InitialCompile, type Slices } from './first-turn.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectSource } from '#operator/control/sources/object-event.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
@@ -41,6 +42,7 @@ export interface HoldOff {
   readonly maxDelayMs: number;
 }
 
+const tracing = { work: 'feature', feature: 'traces of changes' } as const;
 const productHoldOff: HoldOff = { quiet: 20, maxDelayMs: 200 };
 
 export interface Loop extends Disposable {
@@ -124,7 +126,7 @@ class ReconcileLoop implements Loop {
 
   acked(acks: AckState, units: readonly string[] | 'all'): void {
     if (this.ended) return;
-    this.parts.observer?.acked(acks);
+    contain(tracing, () => this.parts.observer?.acked(acks));
     this.acks = acks;
     if (units === 'all') this.ackedUnits = 'all';
     else if (this.ackedUnits !== 'all') for (const unit of units) this.ackedUnits.add(unit);
@@ -221,7 +223,7 @@ class ReconcileLoop implements Loop {
     status({ objects: changes, delta });
     if (changes.length === 0) return;
     const times = { received: received ?? begun, begun, compiled, published, ended: clock.now() };
-    this.parts.observer?.turned({ objects: changes.map(keyIn), delta, times });
+    contain(tracing, () => this.parts.observer?.turned({ objects: changes.map(keyIn), delta, times }));
     const fields = { objects: changes.length, units: delta.upserts.length, removed: delta.removes.length };
     log.debug({ ...fields, durationMs: Math.round((clock.now() - begun) * 10) / 10 }, 'compiled');
   }

@@ -3,8 +3,9 @@
 // parsed document would double its memory.
 
 import { Compactor } from '#proxy/common/primitives/compact.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { DocumentReading } from '#operator/resources/document-reading.ts';
-import { readDocument } from '#operator/resources/documents.ts';
+import { readDocument, refuse } from '#operator/resources/documents.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import {
@@ -58,7 +59,12 @@ export class FileDocuments {
     if (typeof value !== 'object' || value === null) return readDocument(value, location, kinds);
     const known = readings.get(value);
     if (known?.location === location) return known.reading;
-    const reading = readDocument(value, location, kinds);
+    const message = "the operator hit an internal error; report this bug with the stack from the operator's log";
+    const reading = contain(
+      { work: 'object', location },
+      () => readDocument(value, location, kinds),
+      () => refuse('InternalError', message),
+    );
     const object = this.soleObject(source.text, reading);
     if (object !== undefined && kinds.get(object.kind)?.numerous) {
       const compacted = compactor.compact(object.kind, object);

@@ -14,6 +14,7 @@ import { lstat, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
+import { endThread } from '#proxy/common/process/contain.ts';
 import { aboutFile, FileTable, type EditValidator } from './file-table.ts';
 import type { FindNeeded } from './kept-objects.ts';
 import {
@@ -84,7 +85,7 @@ class FileSource implements ObjectSource {
 
   async start(listener: Listener): Promise<void> {
     listener([...(await this.readEverything()), { type: 'synced' }]);
-    this.running = this.run(listener);
+    this.running = this.run(listener).catch(endThread);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -9,6 +9,7 @@
 import { watch, type FSWatcher } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { type FileValue, type FolderValue, namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf, noMetadata, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
@@ -54,7 +55,7 @@ export async function readNamedFiles(
     return [...places.map(noManifest), upsertEvent(keyOf(owner), file, value)];
   };
   const read = events.flatMap((event) =>
-    event.type === 'upsert' ? fileReferences(event.object, kinds).map((file) => eventsFor(event.object, file)) : [],
+    event.type === 'upsert' ? filesOf(event.object, kinds).map((file) => eventsFor(event.object, file)) : [],
   );
   return (await Promise.all(read)).flat();
 }
@@ -134,7 +135,7 @@ class NamingSource implements ObjectSource {
   private take(events: readonly ObjectEvent[]): void {
     const names = events.some(
       (event) =>
-        (event.type === 'upsert' && fileReferences(event.object, this.kinds).length > 0) ||
+        (event.type === 'upsert' && filesOf(event.object, this.kinds).length > 0) ||
         (event.type === 'delete' && this.byOwner.has(keyOf(event.key))),
     );
     const forgets = events.some((event) => event.type === 'upsert' && this.byOwner.has(keyOf(event.object)));
@@ -196,7 +197,7 @@ class NamingSource implements ObjectSource {
       const after = new Map<string, Target>();
       if (event.type === 'upsert') {
         const folder = path.resolve(this.root, folderOf(event.object));
-        for (const { file, code, isFolder } of fileReferences(event.object, this.kinds))
+        for (const { file, code, isFolder } of filesOf(event.object, this.kinds))
           after.set(file, { absolute: path.resolve(folder, file), code, folder: isFolder && file });
       }
       if (after.size === 0) this.byOwner.delete(owner);
@@ -352,4 +353,13 @@ function upsertEvent(owner: string, file: string, spec: FileValue | FolderValue)
 
 export function fileEvent(key: ObjectKey, spec: RawObject['spec']): ObjectEvent {
   return { type: 'upsert', object: { ...key, spec, ...noMetadata } };
+}
+
+/** After a bug, the object's files count as missing, which closes the routes that need them. */
+function filesOf(object: RawObject, kinds: Kinds): ReturnType<typeof fileReferences> {
+  return contain(
+    { work: 'object', object: keyOf(object) },
+    () => fileReferences(object, kinds),
+    () => [],
+  );
 }

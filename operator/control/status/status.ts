@@ -5,6 +5,8 @@
 import { Compactor } from '#proxy/common/primitives/compact.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/common/primitives/same-value.ts';
+import { contain, containBug } from '#proxy/common/process/contain.ts';
+import { faultFinding } from '#operator/compile/faults.ts';
 import { noFindings } from '#operator/compile/engine/emit.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
@@ -145,6 +147,22 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
     }
   };
 
+  const statusOf = (key: string, entry: Entry, before: ObjectStatus | undefined): ObjectStatus => {
+    const { key: object, generation } = entry;
+    const special = byKind.get(object.kind);
+    const timely = [...expiry.findings(key), ...(special?.findings?.(object, acks) ?? [])];
+    const diagnostics =
+      timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
+    // A non-leader knows less about the fleet than the leader recorded in the object.
+    const written = stored(key);
+    const previous = [...(before?.conditions ?? []), ...written];
+    const input = { generation, diagnostics, units: units.unitsOf(key), idle: idle.has(key), acks, previous };
+    const described = special?.describe(key, input, written) ?? {
+      conditions: compactor.compact(object.kind, conditionsOf(input)),
+    };
+    return { object, diagnostics, ...described };
+  };
+
   return {
     all: statuses,
     summaryOf: (status) => byKind.get(status.object.kind)?.summary?.(status) ?? null,
@@ -164,7 +182,7 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
     },
     update(change) {
       const { objects = [], delta, acks: newAcks, acked = [], clock = false, stale = [] } = change;
-      const dirty = new Set([...stale, ...options.statuses.flatMap((each) => [...(each.take?.(change) ?? [])])]);
+      const dirty = new Set([...stale, ...options.statuses.flatMap((each) => affectedIn(each, change))]);
       // A new object, because sessions that were alike at the last update may differ by now.
       acks = { sessions: (newAcks ?? acks).sessions };
       takeObjects(objects, dirty);
@@ -179,19 +197,13 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
           if (statuses.delete(key)) changed.set(key, null);
           continue;
         }
-        const { key: object, generation } = entry;
-        const special = byKind.get(object.kind);
-        const timely = [...expiry.findings(key), ...(special?.findings?.(object, acks) ?? [])];
-        const diagnostics =
-          timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
-        // A non-leader knows less about the fleet than the leader recorded in the object.
-        const written = stored(key);
-        const previous = [...(before?.conditions ?? []), ...written];
-        const input = { generation, diagnostics, units: units.unitsOf(key), idle: idle.has(key), acks, previous };
-        const described = special?.describe(key, input, written) ?? {
-          conditions: compactor.compact(object.kind, conditionsOf(input)),
-        };
-        const status: ObjectStatus = { object, diagnostics, ...described };
+        let status: ObjectStatus;
+        try {
+          status = statusOf(key, entry, before);
+        } catch (error) {
+          containBug({ work: 'object', object: key }, error);
+          status = faultStatus(entry, before);
+        }
         if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);
         changed.set(key, status);
@@ -199,6 +211,22 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
       return changed;
     },
   };
+}
+
+function affectedIn(status: KindStatus, change: StatusChange): string[] {
+  return contain(
+    { work: 'feature', kinds: status.kinds },
+    () => [...(status.take?.(change) ?? [])],
+    () => [],
+  );
+}
+
+/** The status of an object whose real status cannot be computed because of a bug. */
+function faultStatus({ key: object, generation }: Entry, before: ObjectStatus | undefined): ObjectStatus {
+  const finding = faultFinding(object, 'status', 'the status of this object is unknown');
+  const diagnostics = sharedValue(before?.diagnostics, [finding]);
+  const input = { generation, diagnostics, units: new Map(), idle: false, acks: noAcks, previous: [] };
+  return { object, diagnostics, conditions: conditionsOf(input) };
 }
 
 function sameStatus(a: ObjectStatus, b: ObjectStatus): boolean {

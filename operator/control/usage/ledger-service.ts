@@ -9,6 +9,7 @@ import type { Relay } from '#operator/fleet/publish/fleet-parts.ts';
 import { fastIntervalMs } from '#proxy/common/contract/reports/fleet-topics.ts';
 import { ledgerReport, type LedgerTopic } from '#proxy/common/contract/reports/budgets.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { Ledger, type LedgerDeps } from './ledger.ts';
 import { type Storage, storageOf, type StoragePlace } from './storage.ts';
 
@@ -70,7 +71,7 @@ export class LedgerService implements AsyncDisposable {
     this.fleets.add(fleet);
     if (this.timers.length > 0) return;
     this.timers = [
-      setInterval(() => this.answer(), fastIntervalMs),
+      setInterval(() => contain({ work: 'feature', feature: 'usage' }, () => this.answer()), fastIntervalMs),
       setInterval(() => void this.sync(), saveIntervalMs),
     ];
     void this.sync();

@@ -5,6 +5,7 @@ import { schemeOfListener } from '#proxy/common/contract/units/stream-unit.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { StartContext } from '#operator/extension.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import type { ChallengeType, WantedCertificate } from './compile/certificates.ts';
@@ -65,6 +66,11 @@ export class Renewer implements AsyncDisposable {
   /** Aborts the jobs that are no longer wanted, starts those that are due, and sets a timer for the next one. */
   reconcile(): void {
     clearTimeout(this.timer);
+    const retryLater = (): void => void (this.timer = setTimeout(() => this.reconcile(), writeRetryMs).unref());
+    contain({ work: 'feature', feature: 'acme' }, () => this.startAndStopJobs(), retryLater);
+  }
+
+  private startAndStopJobs(): void {
     const { inventory, leadership, storage } = this.deps;
     const now = Date.now();
     const states =

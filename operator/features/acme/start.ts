@@ -2,6 +2,7 @@
 // plane.
 
 import { systemClock } from '#proxy/common/process/clock.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { connectPolicyFor } from '#operator/control/connect-policy.ts';
 import type { Running, StartContext } from '#operator/extension.ts';
 import { noAcks } from '#operator/fleet/publish/acks.ts';
@@ -29,14 +30,15 @@ export async function startAcme(context: StartContext): Promise<Running> {
   // The timer batches changes, for longer with many names. It also keeps `store.apply` out of a running compile.
   const changed = (): void => {
     pending ??= setTimeout(
-      () => {
-        pending = undefined;
-        if (unreported.size > 0) store.apply(inventory.problemEvents(unreported));
-        unreported.clear();
-        renewer.reconcile();
-        domains = domainStatuses(inventory, renewer);
-        refresh([...inventory.managers.keys()]);
-      },
+      () =>
+        contain({ work: 'feature', feature: 'acme' }, () => {
+          pending = undefined;
+          if (unreported.size > 0) store.apply(inventory.problemEvents(unreported));
+          unreported.clear();
+          renewer.reconcile();
+          domains = domainStatuses(inventory, renewer);
+          refresh([...inventory.managers.keys()]);
+        }),
       10 + domains.length / 20,
     );
   };

@@ -5,6 +5,7 @@
 import type { V1Service, V1ServicePort } from '@kubernetes/client-node';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { Settings, StartContext } from '#operator/extension.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { Json } from '#operator/kubernetes/json.ts';
@@ -52,7 +53,7 @@ export function keepUdpPorts({ settings, leadership, log, run }: StartContext, c
       },
     );
   };
-  run.use(setInterval(check, intervalMs));
+  run.use(setInterval(() => contain({ work: 'feature', feature: 'UDP ports' }, check), intervalMs));
   run.defer(leadership.onChange(check));
   check();
 }

@@ -20,6 +20,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
 import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/common/process/unverified-limits.ts';
 import { TimeShares, type TimeShare } from '#proxy/common/process/time-shares.ts';
+import { contain, containBug } from '#proxy/common/process/contain.ts';
 import { ThrottledLog, handshakeReason } from './throttled-log.ts';
 import { proxyHandler, type StreamHandler, type Talk } from './stream-handler.ts';
 import type { Outlet } from './sessions/session.ts';
@@ -183,7 +184,11 @@ class PushConnection {
     session.on('close', () => this.clear());
     session.on('stream', (stream, headers) => {
       stream.on('error', () => deps.counts.broken++);
-      void this.accept(stream, headers);
+      void contain(
+        { work: 'connection' },
+        () => this.accept(stream, headers),
+        () => this.session.destroy(),
+      );
     });
   }
 
@@ -262,17 +267,21 @@ class PushConnection {
       try {
         talk.take(chunk);
       } catch (error) {
-        if (!(error instanceof FramingError)) throw error;
         counts.broken++;
-        talk.end(error.message);
+        if (error instanceof FramingError) talk.end(error.message);
+        else {
+          containBug({ work: 'connection' }, error);
+          this.session.destroy();
+        }
       }
       reading.take('', performance.now() - begun);
       if (handler.paced) this.pause(stream, reading.waitMs(''));
     });
-    stream.on('drain', () => talk.writable());
-    stream.on('end', () => talk.closed());
+    const guarded = (work: () => void): void => contain({ work: 'connection' }, work, () => this.session.destroy());
+    stream.on('drain', () => guarded(() => talk.writable()));
+    stream.on('end', () => guarded(() => talk.closed()));
     stream.on('close', () => {
-      talk.closed();
+      guarded(() => talk.closed());
       this.session.close();
     });
     this.pings = setInterval(() => this.ping(), this.deps.times.ping);

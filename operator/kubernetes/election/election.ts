@@ -11,6 +11,7 @@
 
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { contain, endThread } from '#proxy/common/process/contain.ts';
 import { pauseUntilBack } from '../back-off.ts';
 import { ApiError, SilentError, type ApiClient } from '../client/client.ts';
 import type { Leadership } from './leadership.ts';
@@ -116,7 +117,7 @@ class LeaseElection implements Election {
     this.times = options.times ?? electionTimes;
     this.lease = new Lease(options.client, options.place);
     this.looked = this.firstLook.promise;
-    this.running = this.run();
+    this.running = this.run().catch(endThread);
   }
 
   get term(): AbortSignal {
@@ -259,7 +260,7 @@ class LeaseElection implements Election {
     this.leading = true;
     this.counts.won++;
     log.info({ lease: `${place.namespace}/${place.name}` }, 'this replica leads: it writes status and events');
-    for (const listener of this.changes) listener(true);
+    for (const listener of this.changes) contain({ work: 'feature' }, () => listener(true));
   }
 
   private stepDown(reason: string): void {
@@ -270,7 +271,7 @@ class LeaseElection implements Election {
     this.stored = null;
     this.options.log.warn({ reason }, 'this replica no longer leads');
     this.endTerm?.abort(new Error(reason));
-    for (const listener of this.changes) listener(false);
+    for (const listener of this.changes) contain({ work: 'feature' }, () => listener(false));
   }
 
   private observe(stored: StoredLease): void {
@@ -286,7 +287,7 @@ class LeaseElection implements Election {
     if (record.holder !== '' && record.holder !== this.options.identity) this.resignedUntil = Number.NEGATIVE_INFINITY;
     // The Lease names another holder, which overrides our own state.
     if (this.leading && record.holder !== this.options.identity) this.stepDown('another replica holds the lease');
-    for (const listener of this.holders) listener(record.holder);
+    for (const listener of this.holders) contain({ work: 'feature' }, () => listener(record.holder));
   }
 
   private async release(): Promise<void> {

@@ -11,7 +11,7 @@
 
 import { isBefore, latest } from '#proxy/common/primitives/resource-versions.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { contain, containBug } from '#proxy/common/process/contain.ts';
+import { contain, containBug, containEach } from '#proxy/common/process/contain.ts';
 import { backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
 import { firstServed } from './first-served.ts';
@@ -182,7 +182,11 @@ export class ListWatch<T> implements Disposable {
       } catch (error) {
         if (signal.aborted) break;
         this.waiting = new AbortController();
-        const wait = this.failed(error);
+        const wait = contain(
+          { work: 'feature', collection: this.path },
+          () => this.failed(error),
+          () => absentMs,
+        );
         await pauseUntilBack(wait, { ...waiting, signal: AbortSignal.any([signal, this.waiting.signal]) });
       }
     }
@@ -266,15 +270,8 @@ export class ListWatch<T> implements Disposable {
 
   /** The changes already count as known, so no relist repeats them. If a bug throws, each is delivered again alone. */
   private deliver(changes: readonly Change<T>[]): void {
-    const [first] = changes;
-    if (first === undefined) return;
-    contain(
-      { work: 'object', collection: this.path, ...(changes.length === 1 && { object: first.key }) },
-      () => this.options.onChange(changes),
-      () => {
-        if (changes.length > 1) for (const change of changes) this.deliver([change]);
-      },
-    );
+    const ownerOf = ({ key }: Change<T>) => ({ work: 'object', collection: this.path, object: key }) as const;
+    if (changes.length > 0) containEach(changes, ownerOf, this.options.onChange);
   }
 
   /** A list is never older than earlier events unless the API server's store was replaced. */

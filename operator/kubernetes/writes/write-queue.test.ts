@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { type Attempt, nothing, WriteQueue } from './write-queue.ts';
@@ -367,4 +368,16 @@ describe('a queue of writes', () => {
     await world.pass(60_000);
     expect([world.begun, world.clock.pending]).toEqual([['a', 'b'], 0]);
   });
+});
+
+it('writes the other objects if a bug throws while one write is prepared', async () => {
+  const logged: unknown[] = [];
+  using _bugs = logBugsTo({ error: ({ object }) => void logged.push(object) });
+  const world = new World();
+  world.attempts.get = (key) => {
+    if (key === 'Pipeline/a/odd') throw new TypeError('a planted bug');
+    return undefined;
+  };
+  await world.mark('Pipeline/a/odd', 'Pipeline/a/other');
+  expect([logged, world.begun]).toEqual([['Pipeline/a/odd'], ['Pipeline/a/other']]);
 });

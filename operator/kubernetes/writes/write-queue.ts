@@ -11,6 +11,7 @@
 import { backOffMs } from '#operator/kubernetes/back-off.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { WritePauses } from './holds.ts';
 
 export type Attempt =
@@ -178,7 +179,7 @@ export class WriteQueue implements Disposable {
     const entry = this.entries.get(key);
     if (entry === undefined) return;
     const left = this.holds.left(key);
-    const attempt: Attempt = left > 0 ? { kind: 'later', ms: left } : this.options.attempt(key);
+    const attempt: Attempt = left > 0 ? { kind: 'later', ms: left } : this.attempt(key);
     if (attempt.kind === 'nothing') {
       this.entries.delete(key);
     } else if (attempt.kind === 'later') {
@@ -187,6 +188,15 @@ export class WriteQueue implements Disposable {
       entry.state = 'running';
       void this.write(key, entry, attempt.run);
     }
+  }
+
+  /** After a bug, the object is not written until it changes again. */
+  private attempt(key: string): Attempt {
+    return contain<Attempt>(
+      { work: 'object', object: key },
+      () => this.options.attempt(key),
+      () => ({ kind: 'nothing' }),
+    );
   }
 
   private async write(key: string, entry: Entry, run: () => Promise<void>): Promise<void> {

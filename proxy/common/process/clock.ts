@@ -1,5 +1,7 @@
 // Time and timers, injected so that tests can control them.
 
+import { contain } from './contain.ts';
+
 export interface Clock {
   /** Monotonic milliseconds. */
   now(): number;
@@ -9,9 +11,15 @@ export interface Clock {
 
 export const systemClock: Clock = {
   now: () => performance.now(),
-  timer: runLater,
+  timer: runContained,
 };
 
+/** Like runLater(), but a bug in `run` ends only that call. */
+export function runContained(ms: number, run: () => void): () => void {
+  return runLater(ms, () => contain({ work: 'feature' }, run));
+}
+
+/** An exception in `run` ends the thread. That suits work without which the thread is of no use. */
 export function runLater(ms: number, run: () => void): () => void {
   const timer = setTimeout(run, ms);
   return () => clearTimeout(timer);

@@ -29,6 +29,10 @@ export interface Owner extends LogFields {
   readonly work: Work;
 }
 
+export function unitOwner({ name }: { readonly name: string }): Owner {
+  return { work: 'unit', unit: name };
+}
+
 const kindsOfWork = Object.keys(messages);
 const countsKey = 'easegress-bug-counts';
 /** One counter for each kind of work, shared by all threads of the process. */
@@ -66,6 +70,38 @@ export function contain(owner: Owner, work: () => unknown, fallback?: () => unkn
   } catch (thrown) {
     return failed(thrown);
   }
+}
+
+/** Passes all items to `work`. If a bug throws, passes each item again alone, so `work` must tolerate repeats. */
+export function containEach<T>(
+  items: readonly T[],
+  ownerOf: (item: T) => Owner,
+  work: (some: readonly T[]) => void,
+): void {
+  try {
+    work(items);
+  } catch (thrown) {
+    const [first] = items;
+    if (items.length <= 1) return containBug(first === undefined ? { work: 'feature' } : ownerOf(first), thrown);
+    for (const item of items) containEach([item], ownerOf, work);
+  }
+}
+
+/** Contains the rejections of promises that nobody awaits. A loop that the process needs must end with endThread(). */
+export function containRejections(): void {
+  if (!process.listeners('unhandledRejection').includes(onRejection)) process.on('unhandledRejection', onRejection);
+}
+
+/** Lets `claim` handle unhandled rejections first. It returns false for those that are bugs of the gateway. */
+export function claimRejections(claim: (reason: unknown) => boolean): void {
+  isClaimed = claim;
+  containRejections();
+}
+
+let isClaimed: ((reason: unknown) => boolean) | undefined;
+
+function onRejection(reason: unknown): void {
+  if (isClaimed?.(reason) !== true) containBug({ work: 'feature' }, reason);
 }
 
 /** The boundary for a `catch` block, on paths that cannot afford the closures of contain(). */

@@ -1,6 +1,7 @@
 // Sends Node's warnings and fatal uncaught errors to the logger. Node would print them in its own format, which a
 // collector of JSON logs cannot parse, and with places in the bundle instead of the source.
 
+import { containRejections } from './contain.ts';
 import type { Log } from './log.ts';
 import { framesOf } from './stacks.ts';
 
@@ -14,6 +15,7 @@ export function logFaults(log: Log, end: () => void): Disposable {
   process.removeAllListeners('warning');
   process.on('warning', warned);
   process.on('uncaughtException', failed);
+  containRejections();
   return {
     [Symbol.dispose]() {
       process.off('uncaughtException', failed);

@@ -2,6 +2,7 @@
 // sidecars and other replicas use it. It does not reconnect, because each caller has its own rules for that.
 
 import type { ClientHttp2Stream } from 'node:http2';
+import { containBug } from './contain.ts';
 import { encodeMessage, FramingError, type MessageDecoder } from '../contract/framing.ts';
 import { operatorName } from '../contract/messages.ts';
 import { messageOf, rootCause } from '../primitives/errors.ts';
@@ -108,8 +109,9 @@ export class PushStream<T> {
     try {
       for (const message of this.isOver ? [] : decoder.push(chunk)) if (!this.isOver) take(message);
     } catch (error) {
-      if (!(error instanceof FramingError)) throw error;
-      undecodable(error.message);
+      if (error instanceof FramingError) return undecodable(error.message);
+      containBug({ work: 'connection', peer: this.options.peer }, error);
+      this.end('internal error');
     }
   }
 

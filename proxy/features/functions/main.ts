@@ -21,6 +21,7 @@ import type { ProxySelf } from '#proxy/runtime/sources/stream-conversation.ts';
 import type { UnitSource } from '#proxy/runtime/sources/source.ts';
 import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
 import { Functions } from './functions.ts';
 import { parentLog, parentSource } from './parent-source.ts';
 import { workerModules } from './program.ts';
@@ -91,6 +92,7 @@ export async function runRunner(settings: RunnerSettings): Promise<number> {
   const isChild = settings.operator.length === 0 && process.send !== undefined;
   const log = isChild ? parentLog : createLogger({ level: settings.logLevel, format: settings.logFormat });
   using _faults = settings.logFormat === 'json' && !isChild ? logFaults(log, () => process.exit(1)) : null;
+  using _bugs = logBugsTo(log);
   using _reopen = onReopen(() => {});
   const self: ProxySelf = { name: settings.name, build, unitKinds: ['function'], filterKinds: [] };
   const ending = Promise.withResolvers<{ graceMs: number; deadlineMs: number; code: number }>();

@@ -43,7 +43,14 @@ export function createBroker(options: BrokerOptions): Broker {
   const { wills } = context;
   const timer = setInterval(() => {
     const now = performance.now();
-    for (const connection of connections) if (!connection.tick(now)) connections.delete(connection);
+    for (const connection of connections) {
+      try {
+        if (!connection.tick(now)) connections.delete(connection);
+      } catch (error) {
+        context.onError(error);
+        connection.destroy();
+      }
+    }
   }, tickMs).unref();
   let disposed = false;
 

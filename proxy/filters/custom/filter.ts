@@ -7,6 +7,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type FilterInstance, type FilterScope, defineFilter } from '#proxy/pipeline/filter.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { claimRejections } from '#proxy/common/process/contain.ts';
 import { createFilter, forgottenReturn, readDefinition, readResult } from './definition.ts';
 import { framesOf, importedPlaceOf, isOfModule, loadModule } from './load-module.ts';
 import { OwnContext } from './own-context.ts';
@@ -136,30 +137,28 @@ function withPlace(error: unknown, { name, file, placeOf }: LoadedModule): Error
   return new Error(parts.filter((part) => part !== '').join(': '), { cause: error });
 }
 
-// Handles promises that a module does not await, as in `void fetch(url)`. Their rejection would end the whole data
-// thread, so it is only logged. Other rejections remain fatal, because they are bugs in the gateway.
+// Handles promises that a module does not await, as in `void fetch(url)`. Their rejection is logged for the module,
+// and does not count as a bug of the gateway.
 interface ModuleInUse {
   readonly file: string;
   readonly report: (error: unknown) => void;
 }
 
 const inUse = new Set<ModuleInUse>();
-let watching = false;
 
 /** The returned function stops the reporting. */
 function reportRejections(module: ModuleInUse): () => void {
-  if (!watching) process.on('unhandledRejection', take);
-  watching = true;
+  claimRejections(take);
   inUse.add(module);
   return () => void inUse.delete(module);
 }
 
-function take(reason: unknown): void {
+function take(reason: unknown): boolean {
   const known = [...inUse].filter(({ file }) => framesOf(reason, file).length > 0);
   // Errors from Node's own functions often lack the caller's stack frame. The caller was one of the modules.
   const blamed = known.length === 0 && hasNoFile(reason) ? [...inUse] : known;
-  if (blamed.length === 0 && !isOfModule(reason)) throw reason;
   for (const { report } of blamed) report(reason);
+  return blamed.length > 0 || isOfModule(reason);
 }
 
 function hasNoFile(reason: unknown): boolean {

@@ -25,7 +25,7 @@ import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { addressOf, setVerification } from '#proxy/protocols/http/server-context.ts';
-import { tieTransport } from '#proxy/protocols/http/socket-events.ts';
+import { tieTransport, guarded } from '#proxy/protocols/http/socket-events.ts';
 import {
   clientPolicyHash,
   ticketKeys,
@@ -34,6 +34,7 @@ import {
 } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import { alertFor, fatalAlert, serverSecret } from '#proxy/common/primitives/crypto/tls-alert.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { ClientVerifier } from './client-verifier.ts';
 import { failureOf, type HandshakeFailure } from './handshake-failure.ts';
 import { alpnNames } from '../protocols.ts';
@@ -337,8 +338,8 @@ export class TlsAcceptor {
       handshakeTimeout: this.owner.handshakeTimeout,
       SNICallback: contextByName((name) => this.contextFor(name)),
     });
-    server.on('secureConnection', (socket) => this.onSecure(socket));
-    server.on('tlsClientError', (error, socket) => this.onError(error, socket));
+    server.on('secureConnection', (socket) => guarded(socket, () => this.onSecure(socket))());
+    server.on('tlsClientError', (error, socket) => guarded(socket, () => this.onError(error, socket))());
     if (clientAuth !== 'none' && this.verifier === null) {
       server.on('keylog', (line, socket) => {
         const found = serverSecret(line);
@@ -407,7 +408,13 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string | nu
  */
 function contextByName(contextFor: (name: string) => SecureContext | undefined): TlsOptions['SNICallback'] {
   return function (this: unknown, name, done) {
-    done(null, contextFor(name));
+    const context = contain<SecureContext | undefined | null>(
+      { work: 'connection' },
+      () => contextFor(name),
+      () => null,
+    );
+    if (context === null) return done(new Error('internal error'));
+    done(null, context);
     const handle: unknown = this instanceof TLSSocket ? Reflect.get(this, '_handle') : null;
     if (typeof handle === 'object' && handle !== null) Reflect.set(handle, 'sni_context', undefined);
   };

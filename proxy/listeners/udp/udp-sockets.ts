@@ -2,6 +2,7 @@
 // asked, because Node has no IP_PKTINFO. Each local address therefore gets its own socket.
 
 import { createSocket, type RemoteInfo, type Socket, type SocketOptions } from 'node:dgram';
+import { containBug } from '#proxy/common/process/contain.ts';
 import type { ListenAddress } from '../listen-sockets.ts';
 import { localAddresses } from './local-addresses.ts';
 
@@ -77,7 +78,13 @@ export class UdpSockets {
     const { promise, resolve } = Promise.withResolvers<void>();
     const { port, reusePort } = this.address;
     const socket = createSocket({ type: address.includes(':') ? 'udp6' : 'udp4', reusePort, lookup: noLookup });
-    socket.on('message', (data, from) => this.owner.onDatagram(data, from, number));
+    socket.on('message', (data, from) => {
+      try {
+        this.owner.onDatagram(data, from, number);
+      } catch (error) {
+        containBug({ work: 'request' }, error);
+      }
+    });
     // Later errors concern single datagrams.
     socket.on('error', (error) => {
       if (this.sockets[number] === socket) return;

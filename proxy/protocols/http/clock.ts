@@ -1,6 +1,8 @@
 // A coarse clock for all connections of a thread. Deadlines are numbers that are checked four times per second, which is
 // cheaper than a timer per request. The Date field is rendered once per second. The clock only runs while it has watchers.
 
+import { containBug } from '#proxy/common/process/contain.ts';
+
 export const tickMs = 250;
 
 /** An object with deadlines. `now` is in monotonic milliseconds. */
@@ -37,7 +39,13 @@ export function unwatchClock(watcher: Swept): void {
 
 function tick(): void {
   update();
-  for (const watcher of watchers) watcher.sweep(clock.now);
+  for (const watcher of watchers) {
+    try {
+      watcher.sweep(clock.now);
+    } catch (error) {
+      containBug({ work: 'feature' }, error);
+    }
+  }
 }
 
 function update(): void {

@@ -1,9 +1,10 @@
 // Dispatches socket events to the owner of the socket, which is stored in a property. All sockets share the same listeners,
-// so connections need no closures.
+// so connections need no closures. A bug in an owner destroys only its socket.
 
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { containBug } from '#proxy/common/process/contain.ts';
 import { copyOfRead, readShared } from './shared-reads.ts';
 
 export interface SocketOwner {
@@ -53,12 +54,20 @@ export function readCheaply(socket: Socket): void {
 
 function onSharedData(this: Socket, data: Buffer): void {
   const owner = (this as OwnedSocket)[ownerOf];
-  if (owner.receiveShared === undefined) owner.receive(copyOfRead(data));
-  else owner.receiveShared(data);
+  try {
+    if (owner.receiveShared === undefined) owner.receive(copyOfRead(data));
+    else owner.receiveShared(data);
+  } catch (error) {
+    failSocket(this, error);
+  }
 }
 
 function onData(this: Socket, data: Buffer): void {
-  (this as OwnedSocket)[ownerOf].receive(data);
+  try {
+    (this as OwnedSocket)[ownerOf].receive(data);
+  } catch (error) {
+    failSocket(this, error);
+  }
 }
 
 /**
@@ -69,23 +78,58 @@ function push(this: Socket, chunk: Buffer | null): boolean {
   if (chunk === null || this.readableFlowing !== true || this.readableLength > 0 || this.destroyed) {
     return Readable.prototype.push.call(this, chunk);
   }
-  (this as OwnedSocket)[ownerOf].receive(chunk);
+  try {
+    (this as OwnedSocket)[ownerOf].receive(chunk);
+  } catch (error) {
+    failSocket(this, error);
+  }
   return true;
 }
 
 function onEnd(this: Socket): void {
-  (this as OwnedSocket)[ownerOf].inputEnded();
+  try {
+    (this as OwnedSocket)[ownerOf].inputEnded();
+  } catch (error) {
+    failSocket(this, error);
+  }
 }
 
 function onDrain(this: Socket): void {
-  (this as OwnedSocket)[ownerOf].drained();
+  try {
+    (this as OwnedSocket)[ownerOf].drained();
+  } catch (error) {
+    failSocket(this, error);
+  }
 }
 
 /** Ignored, because `close` follows. */
 function onError(): void {}
 
 function onClose(this: Socket): void {
-  (this as OwnedSocket)[ownerOf].closed();
+  try {
+    (this as OwnedSocket)[ownerOf].closed();
+  } catch (error) {
+    failSocket(this, error);
+  }
+}
+
+/** The fault boundary of a connection. The owner's state may be half-changed, so the owner only gets the event `close`. */
+export function failSocket(socket: Socket, error: unknown): void {
+  containBug({ work: 'connection' }, error);
+  // A plain close could pass for the end of a response without a length.
+  if (!socket.connecting) resetSocket(socket);
+  socket.destroy();
+}
+
+/** Puts a listener for the events of a socket behind the fault boundary. */
+export function guarded<A extends unknown[]>(socket: Socket, listener: (...args: A) => void): (...args: A) => void {
+  return (...args) => {
+    try {
+      listener(...args);
+    } catch (error) {
+      failSocket(socket, error);
+    }
+  };
 }
 
 /**

@@ -4,6 +4,7 @@
 
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { failSocket } from './socket-events.ts';
 import { type BufferRecycler, LentMemory } from './lent-memory.ts';
 
 export interface WriteOwner {
@@ -124,6 +125,12 @@ export class WriteBatch {
     }
   }
 
+  /** Destroys the socket after a bug in flush(). */
+  fail(error: unknown): void {
+    this.drop();
+    failSocket(this.socket, error);
+  }
+
   private gather(): void {
     this.parts = [copyOf(this.parts, this.queued)];
     this.lent?.copied();
@@ -200,6 +207,13 @@ function flushAll(): void {
   const batch = waiting;
   waiting = flushing;
   flushing = batch;
-  for (let i = 0; i < batch.length; i++) (batch[i] as WriteBatch).flush();
+  for (let i = 0; i < batch.length; i++) {
+    const writer = batch[i] as WriteBatch;
+    try {
+      writer.flush();
+    } catch (error) {
+      writer.fail(error);
+    }
+  }
   batch.length = 0;
 }

@@ -24,7 +24,7 @@ import { answerLimits } from '#proxy/protocols/http/limits.ts';
 import { MessageParser, parseEvent } from './parser.ts';
 import { readAfterReset, type WriteGuard } from '#proxy/protocols/http/read-after-reset.ts';
 import { freeSlab, readBytes, type Slab, takeSlab } from '#proxy/protocols/http/read-memory.ts';
-import { resetSocket } from '#proxy/protocols/http/socket-events.ts';
+import { resetSocket, failSocket, guarded } from '#proxy/protocols/http/socket-events.ts';
 import { wasOffered } from './upgrade.ts';
 import { WriteBatch, type WriteOwner } from '#proxy/protocols/http/write-batch.ts';
 
@@ -81,13 +81,15 @@ export class ClientConnection implements WriteOwner {
     this.socket = socket;
     this.writes = readAfterReset(socket);
     this.writer = new WriteBatch(socket, this);
-    socket.on('drain', () => {
+    const onDrain = (): void => {
       this.writer?.drained();
       this.uploaded();
-    });
-    socket.on('end', () => this.onEnd());
-    socket.on('error', (error: NodeJS.ErrnoException) => this.onError(error));
-    socket.on('close', () => this.onError(null));
+    };
+    const onEnd = (): void => this.onEnd();
+    const onError = (error: NodeJS.ErrnoException): void => this.onError(error);
+    const onClose = (): void => this.onError(null);
+    socket.on('drain', guarded(socket, onDrain)).on('end', guarded(socket, onEnd));
+    socket.on('error', guarded(socket, onError)).on('close', guarded(socket, onClose));
   }
 
   /** Memory in use, in bytes. */
@@ -192,8 +194,12 @@ export class ClientConnection implements WriteOwner {
   private received(size: number): boolean {
     const { slab, held } = this;
     const data = (slab?.memory ?? sharedBuffer).subarray(0, size);
-    if (held !== null) this.held = Buffer.concat([held, data]);
-    else this.consume(data, slab, false);
+    try {
+      if (held !== null) this.held = Buffer.concat([held, data]);
+      else this.consume(data, slab, false);
+    } catch (error) {
+      this.abort(error);
+    }
     if (slab !== null && slab.lent > 0) {
       // Lent buffers must be returned before they are reused.
       slab.busy = false;
@@ -201,6 +207,18 @@ export class ClientConnection implements WriteOwner {
     }
     this.longBody = size >= longRead && this.exchange?.headSeen === true && !this.exchange.rests;
     return true;
+  }
+
+  /** After a bug, the call fails at once. The event `close` could otherwise pass for the end of the response. */
+  private abort(error: unknown): void {
+    const { exchange, socket } = this;
+    if (socket === null) throw error;
+    failSocket(socket, error);
+    this.reading = false;
+    guarded(socket, () =>
+      exchange?.fail(new ProxyError('UpstreamProtocol', 'internal error while reading the response')),
+    )();
+    this.destroy();
   }
 
   /** `data` is in a pooled buffer, in its own memory (`owned`), or in the shared read buffer. */

@@ -2,6 +2,7 @@
 // held here while the socket is paused, so at most one read is buffered for clients that send requests ahead.
 
 import type { Socket } from 'node:net';
+import { guarded } from '#proxy/protocols/http/socket-events.ts';
 import { headsPerTurn } from '#proxy/protocols/http/limits.ts';
 import { copyOfRead } from '#proxy/protocols/http/shared-reads.ts';
 import { type MessageParser, parseEvent } from './parser.ts';
@@ -162,9 +163,11 @@ export class RequestReader {
   private yieldTurn(): void {
     if (this.turnDue) return;
     this.turnDue = true;
-    setImmediate(() => {
-      this.turnDue = false;
-      this.owner.goOn();
-    });
+    setImmediate(
+      guarded(this.socket, () => {
+        this.turnDue = false;
+        this.owner.goOn();
+      }),
+    );
   }
 }

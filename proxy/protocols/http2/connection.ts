@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net';
 import { deadlineIn } from '#proxy/protocols/http/clock.ts';
 import { LingeringClose } from '#proxy/protocols/http/lingering.ts';
-import { ownSocket, resetSocket, type SocketOwner } from '#proxy/protocols/http/socket-events.ts';
+import { ownSocket, resetSocket, type SocketOwner, guarded } from '#proxy/protocols/http/socket-events.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { FieldBlock } from './fields/field-block.ts';
 import { codeName, defaultWindow, drainPing, errorCode, frameType, lastStreamId } from './frames.ts';
@@ -145,11 +145,13 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner, Window
   }
 
   private goOnLater(): void {
-    setImmediate(() => {
-      this.take(this.waiting.shift() as Buffer);
-      if (this.waiting.length > 0) this.goOnLater();
-      else if (!this.untaken) this.socket.resume();
-    });
+    setImmediate(
+      guarded(this.socket, () => {
+        this.take(this.waiting.shift() as Buffer);
+        if (this.waiting.length > 0) this.goOnLater();
+        else if (!this.untaken) this.socket.resume();
+      }),
+    );
   }
 
   private take(data: Buffer): void {
@@ -435,7 +437,10 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner, Window
   }
 
   closed(): void {
-    this.cut('the peer closed the connection', true);
-    this.role.closed();
+    try {
+      this.cut('the peer closed the connection', true);
+    } finally {
+      this.role.closed();
+    }
   }
 }

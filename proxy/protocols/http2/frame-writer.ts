@@ -3,6 +3,7 @@
 // must respect back-pressure (`blocked`).
 
 import type { Socket } from 'node:net';
+import { failSocket } from '#proxy/protocols/http/socket-events.ts';
 import { type BufferRecycler, LentMemory } from '#proxy/protocols/http/lent-memory.ts';
 import { frameHeaderBytes } from './frames.ts';
 
@@ -198,6 +199,12 @@ export class FrameWriter {
     return more;
   }
 
+  /** Destroys the socket after a bug in flush(). */
+  fail(error: unknown): void {
+    this.drop();
+    failSocket(this.socket, error);
+  }
+
   private close(): void {
     if (used > this.start) this.parts.push(scratch.subarray(this.start, used));
     this.start = used;
@@ -222,7 +229,11 @@ function flushAll(): void {
   if (asideReaders.length > 0 && !asideReaders.some(isBusy)) asideReaders.length = 0;
   for (let i = 0; i < batch.length; i++) {
     const writer = batch[i] as FrameWriter;
-    writer.flush();
+    try {
+      writer.flush();
+    } catch (error) {
+      writer.fail(error);
+    }
     if (writer.busy && writer.reads !== scratchNumber) {
       writer.reads = scratchNumber;
       readers.push(writer);

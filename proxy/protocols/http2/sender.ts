@@ -38,6 +38,7 @@ export class Sender implements WriterOwner {
   private head: Stream | null = null;
   private tail: Stream | null = null;
   private block = 0;
+  private isInBlock = false;
 
   constructor(socket: Socket, owner: SenderOwner) {
     this.owner = owner;
@@ -99,6 +100,9 @@ export class Sender implements WriterOwner {
 
   /** Reserves memory for `headers` and `extra` bytes for other fields, and prepares the encoder. */
   beginBlock(headers: HeaderList, extra: number): void {
+    // An exception has interrupted the previous block, so the encoder's table no longer matches the peer's.
+    if (this.isInBlock) this.abandonBlock();
+    this.isInBlock = true;
     const bound = blockOverhead + extra + fieldsBound(headers);
     const { writer } = this;
     writer.reserve(frameHeaderBytes + bound);
@@ -110,6 +114,7 @@ export class Sender implements WriterOwner {
   endBlock(stream: number, end: boolean): number {
     const { writer, encoder, block } = this;
     const length = encoder.at - block;
+    this.isInBlock = false;
     const flags = end ? flag.endStream | flag.endHeaders : flag.endHeaders;
     if (length > defaultFrameSize) return this.splitBlock(stream, end, length);
     writer.putHead(0, length, (frameType.headers << 8) | flags, stream);
@@ -119,6 +124,7 @@ export class Sender implements WriterOwner {
 
   /** Discards an invalid block, whose changes to the dynamic table have not reached the peer. */
   abandonBlock(): void {
+    this.isInBlock = false;
     this.encoder.startOver();
   }
 

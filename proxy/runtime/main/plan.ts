@@ -4,6 +4,7 @@
 import type { Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
+import { contain, unitOwner } from '#proxy/common/process/contain.ts';
 import type { Addresses } from './addresses.ts';
 import type { FilterEvents } from './metrics/filter-events.ts';
 import { namesOfUnit, type NamesInUse } from './names.ts';
@@ -11,7 +12,7 @@ import { OtherListeners } from './other-listeners.ts';
 import { familyOf, labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
 import type { BindAddress, PrepareStep, ResolvedNames, SharedBlock } from '#proxy/runtime/threads/thread-messages.ts';
-import { isRejection, readUnit } from '#proxy/runtime/worker/read-unit.ts';
+import { isRejection, readUnit, reject } from '#proxy/runtime/worker/read-unit.ts';
 import { acceptedOf } from './unit-table.ts';
 
 export interface PlanDeps {
@@ -39,9 +40,32 @@ export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Up
   const shared: SharedBlock[] = [];
   const rejected: Rejection[] = [];
   const others = new OtherListeners();
+  const failed = (unit: WireUnit): Rejection =>
+    reject(
+      unit,
+      'BuildFailed',
+      '',
+      "the proxy hit an internal error; report this bug with the stack from the proxy's log",
+    );
+  /** Runs a step for each unit that is not rejected yet, and rejects the units for which a bug throws. */
+  const forEachOffered = (step: (unit: WireUnit) => void): void => {
+    for (const unit of offeredUnits())
+      contain(
+        unitOwner(unit),
+        () => step(unit),
+        () => void rejected.push(failed(unit)),
+      );
+  };
+  const offeredUnits = (): readonly WireUnit[] =>
+    acceptedOf(change.upserts, new Map(rejected.map((rejection) => [rejection.unit, rejection])));
+
   for (const unit of change.upserts) {
     if (unit.kind !== 'listener') continue;
-    const place = await placeOf(unit, deps.addresses, others);
+    const place = await contain(
+      unitOwner(unit),
+      () => placeOf(unit, deps.addresses, others),
+      () => failed(unit),
+    );
     if ('diagnostics' in place) {
       rejected.push(place);
       continue;
@@ -49,10 +73,17 @@ export async function planChange(change: UnitChange, deps: PlanDeps): Promise<Up
     addresses[unit.name] = place;
     shared.push(deps.memory.addListener(unit.name));
   }
-  const refused = new Map(rejected.map((rejection) => [rejection.unit, rejection]));
-  const offered = { ...change, upserts: acceptedOf(change.upserts, refused) };
-  const [resolved] = await Promise.all([resolveNames(offered.upserts, deps), deps.events.load(offered.upserts)]);
-  const series = { ...assignSeries(offered.upserts, deps.series), ...deps.events.assign(offered.upserts) };
+  const names = new Set<string>();
+  forEachOffered((unit) => namesOfUnit(unit).forEach((name) => names.add(name)));
+  const [resolved] = await Promise.all([resolveNames(names, deps), deps.events.load(offeredUnits())]);
+  const series: Record<string, number> = {};
+  forEachOffered((unit) => {
+    const family = familyOf(unit);
+    const slot = family === null ? null : deps.series.assign(unit.name, family, labelOf(unit));
+    if (slot !== null) series[unit.name] = slot;
+    Object.assign(series, deps.events.assign([unit]));
+  });
+  const offered = { ...change, upserts: offeredUnits() };
   return {
     change,
     rejected,
@@ -75,9 +106,8 @@ async function placeOf(wire: WireUnit, addresses: Addresses, others: OtherListen
   return addresses.claim(unit, others);
 }
 
-/** Waits for new names; the returned function gives the addresses of all names of these units. */
-async function resolveNames(units: readonly WireUnit[], deps: PlanDeps): Promise<() => ResolvedNames> {
-  const names = new Set(units.flatMap(namesOfUnit));
+/** Waits for new names; the returned function gives the addresses of all of `names`. */
+async function resolveNames(names: ReadonlySet<string>, deps: PlanDeps): Promise<() => ResolvedNames> {
   if (names.size === 0) return () => ({});
   if (!deps.names.hasAll(names)) {
     let cancel = (): void => undefined;
@@ -89,14 +119,4 @@ async function resolveNames(units: readonly WireUnit[], deps: PlanDeps): Promise
     const known = deps.resolver.current();
     return Object.fromEntries([...names].flatMap((name) => (known[name] === undefined ? [] : [[name, known[name]]])));
   };
-}
-
-function assignSeries(units: readonly WireUnit[], table: SeriesTable): Record<string, number> {
-  const slots: Record<string, number> = {};
-  for (const unit of units) {
-    const family = familyOf(unit);
-    const slot = family === null ? null : table.assign(unit.name, family, labelOf(unit));
-    if (slot !== null) slots[unit.name] = slot;
-  }
-  return slots;
 }

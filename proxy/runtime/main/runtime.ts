@@ -16,10 +16,12 @@ import type { TicketSecret, TicketSecrets } from '#proxy/common/primitives/crypt
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
+import { CrashCount } from '#proxy/runtime/sources/crash-count.ts';
 import { loadUnits, openJournal, type Journal, type JournalStats } from '#proxy/runtime/sources/disk.ts';
 import type { ApplyResult, UnitSink, UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
+import { containEach, unitOwner } from '#proxy/common/process/contain.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
 import { addressText } from '#proxy/runtime/threads/bind-rejection.ts';
 import { Addresses } from './addresses.ts';
@@ -106,6 +108,8 @@ export type ReadyUntil = 'close' | 'sigterm';
 const defaultRetryMs = 10_000;
 const operatorTimeoutMs = 5_000;
 const expireMs = 30_000;
+/** A proxy that has served the units from disk for this long is not in a crash loop. */
+const steadyMs = 60_000;
 
 /** Resolves once the units from disk, if any, are serving. */
 export async function createRuntime(settings: RuntimeSettings, deps: RuntimeDeps): Promise<Runtime> {
@@ -141,6 +145,11 @@ class MainRuntime implements Runtime {
   private readonly open = new Set<string>();
   private readonly gates: ReadinessGate[] = [];
   private journal: Journal | null = null;
+  private crashes: CrashCount | null = null;
+  /** After repeated crashes: the late opening of the journal, by an operator's first change or for lack of one. */
+  private opening: Promise<void> | null = null;
+  /** Units from disk that an operator may not know of, because they were restored after it had got the table. */
+  private unreported: ReadonlySet<string> = new Set();
   private stateLock: AddressLock | null = null;
   private fromOperator = false;
   private fromDisk = false;
@@ -181,34 +190,56 @@ class MainRuntime implements Runtime {
 
   async start(): Promise<void> {
     const { stateDir } = this.settings;
-    const { log, now } = this.deps;
+    const { log } = this.deps;
     await this.threads.started();
     if (stateDir !== '') {
       this.stateLock = await takeLock(`state/${sha256(path.resolve(stateDir)).toString('hex', 0, 16)}`);
       if (this.stateLock === null) throw new Error(`another proxy already uses ${stateDir}`);
-      const { version, units } = await loadUnits(stateDir, log);
-      this.units.keep(units.values());
-      if (units.size > 0) {
-        const { rejected } = await this.queue.push({ version, upserts: [...units.values()], removes: [] });
-        log.info({ units: units.size, rejected: rejected.length }, 'serving units from disk');
-        this.fromDisk = true;
-      }
-      this.journal = await openJournal({
-        dir: stateDir,
-        log,
-        now,
-        state: () => ({ version: this.units.lastGoodVersion, units: this.units.lastGood() }),
-      });
+      this.crashes = await CrashCount.open(stateDir);
+      if (this.crashes.isLooping)
+        log.warn({}, 'the proxy keeps crashing on the units from disk; asking an operator first');
+      else await this.restore();
     }
-    this.setTimer('operator', operatorTimeoutMs, () => {
-      this.waitedForOperator = true;
-      if (this.stale) log.warn({}, 'no operator responds; serving units from disk');
-    });
+    this.setTimer('operator', operatorTimeoutMs, () => void this.endWaitForOperator());
     this.setTimer('expire', expireMs, () => this.expireSeries());
   }
 
-  async apply(change: UnitChange): Promise<ApplyResult> {
+  private async endWaitForOperator(): Promise<void> {
+    if (this.crashes?.isLooping === true) await (this.opening ??= this.restore());
+    this.waitedForOperator = true;
+    if (this.stale) this.deps.log.warn({}, 'no operator responds; serving units from disk');
+  }
+
+  /** Serves the units from disk, and stores all later changes. */
+  private async restore(): Promise<void> {
+    const { log } = this.deps;
+    const { version, units } = await loadUnits(this.settings.stateDir, log);
+    this.units.keep(units.values());
+    if (units.size > 0) {
+      await this.crashes?.begin();
+      if (this.crashes?.isLooping === true) this.unreported = new Set(units.keys());
+      const { rejected } = await this.queue.push({ version, upserts: [...units.values()], removes: [] });
+      log.info({ units: units.size, rejected: rejected.length }, 'serving units from disk');
+      this.fromDisk = true;
+      for (const gate of this.gates) gate.begin();
+      this.setTimer('steady', steadyMs, () => this.crashes?.reset());
+    }
+    await this.openJournal();
+  }
+
+  /** Replaces the file with the current units. */
+  private async openJournal(): Promise<void> {
+    const { log, now } = this.deps;
+    const state = () => ({ version: this.units.lastGoodVersion, units: this.units.lastGood() });
+    this.journal = await openJournal({ dir: this.settings.stateDir, log, now, state });
+  }
+
+  async apply(sent: UnitChange): Promise<ApplyResult> {
+    if (this.crashes?.isLooping === true) await (this.opening ??= this.openJournal());
+    const change = this.unreported.size === 0 ? sent : { ...sent, removes: [...sent.removes, ...this.unreported] };
+    this.unreported = new Set();
     const result = await this.queue.push(change);
+    if (!this.fromOperator) this.crashes?.reset();
     if (!this.fromOperator && this.notReady() !== null) for (const gate of this.gates) gate.begin();
     this.fromOperator = true;
     return result;
@@ -218,7 +249,7 @@ class MainRuntime implements Runtime {
     const change = this.units.lasting(offered, Date.now());
     this.threads.post({ type: 'live', change });
     this.units.applyLive(change);
-    this.pools.apply(change);
+    containEach(change.upserts, unitOwner, (upserts) => this.pools.apply({ ...change, upserts }));
     this.journal?.append({ version: this.units.lastGoodVersion, upserts: change.upserts, removes: change.removes });
   }
 
@@ -227,6 +258,7 @@ class MainRuntime implements Runtime {
   }
 
   table(): SentTable {
+    if ([...this.unreported].some((name) => this.units.accepted.has(name))) this.unreported = new Set();
     return this.units.sent();
   }
 
@@ -277,7 +309,9 @@ class MainRuntime implements Runtime {
     this.resolver.dispose();
     this.pools[Symbol.dispose]();
     await this.threads[Symbol.asyncDispose]();
+    await this.opening;
     await this.journal?.[Symbol.asyncDispose]();
+    if (this.fromDisk) this.crashes?.reset();
     await this.addresses[Symbol.asyncDispose]();
     await this.stateLock?.release();
   }
@@ -357,10 +391,12 @@ class MainRuntime implements Runtime {
     const accepted = acceptedOf(change.upserts, new Map(rejections.map((rejection) => [rejection.unit, rejection])));
     const { version, removes } = change;
     this.journal?.append({ version: this.units.lastGoodVersion, upserts: accepted, removes });
-    this.names.settle(accepted, removes, this.resolver);
-    this.breakers.settle(accepted, removes);
-    this.events.settle(accepted, removes);
-    this.pools.apply({ upserts: accepted, removes });
+    containEach(accepted, unitOwner, (upserts) => {
+      this.names.settle(upserts, removes, this.resolver);
+      this.breakers.settle(upserts, removes);
+      this.events.settle(upserts, removes);
+      this.pools.apply({ upserts, removes });
+    });
     for (const unit of accepted) this.logListening(unit);
     for (const name of removes) {
       this.deps.series.remove(name);

@@ -2,7 +2,7 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
-import { runLater } from '#proxy/common/process/clock.ts';
+import { runContained, runLater } from '#proxy/common/process/clock.ts';
 import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
 import { CacheManager } from '#proxy/toolkit/cache/store/manager.ts';
 import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
@@ -25,7 +25,7 @@ import { checkAccessLog } from '#proxy/telemetry/access-log/access-log-settings.
 import { slotWanted } from '#proxy/telemetry/metrics/backend-series.ts';
 import { seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
 import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
-import { logBugsTo } from '#proxy/common/process/contain.ts';
+import { logBugsTo, contain } from '#proxy/common/process/contain.ts';
 import {
   type BodyBufferSettings,
   createBodyBuffer,
@@ -125,13 +125,13 @@ export async function startServing(
   const runtime = await createRuntime(settings, {
     log,
     now,
-    timer: runLater,
+    timer: runContained,
     series,
     tickets,
     mesh: mesh.client,
     applied: trimAfter,
     resolver: (changed) =>
-      createResolver({ lookup: lookupAddresses, timer: runLater, changed, failing: failingName(log) }),
+      createResolver({ lookup: lookupAddresses, timer: runContained, changed, failing: failingName(log) }),
     connectPolicy: connectPolicyOf(settings),
     threads: (full, memory, pools) => {
       const startOf = (index: number): ThreadStart => ({
@@ -203,7 +203,7 @@ export async function startServing(
   // Rotate here too, or the main thread would keep the first secret for restarted threads.
   const rotation = setInterval(() => tickets.at(Date.now()), hourMs).unref();
   const sweeps = setInterval(
-    () => backends.sweep(runtime.units.accepted.names(), runtime.threads),
+    () => contain({ work: 'feature' }, () => backends.sweep(runtime.units.accepted.names(), runtime.threads)),
     sweepSeriesMs,
   ).unref();
   const freeSpace = followFreeSpace(bodyBuffer);

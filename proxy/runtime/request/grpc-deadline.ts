@@ -2,6 +2,7 @@
 // head, the request ends like one that exceeds a limit. After it, this object relays the response body and ends it with the
 // status in trailers. The client has its own timer; it only gets the status for its log.
 
+import { contain } from '#proxy/common/process/contain.ts';
 import { BodyRelay, noBody } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
@@ -18,7 +19,7 @@ export class GrpcDeadline extends BodyRelay {
   constructor(ms: number, passed: (cause: ProxyError) => void) {
     super(noBody);
     this.passed = passed;
-    if (ms <= maxTimerMs) this.timer = setTimeout(this.expire, ms);
+    if (ms <= maxTimerMs) this.timer = setTimeout(() => contain({ work: 'request' }, this.expire), ms);
   }
 
   /** Becomes the body of the response. */

@@ -1,8 +1,9 @@
 // Hands the final response of a request to its exchange. If the gateway itself has failed the request, a gRPC client gets
 // the failure as a gRPC status, and the client of a sidecar gets a description. Other errors may get a page.
 
-import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
-import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import { reportUnexpected } from '#proxy/pipeline/unexpected-errors.ts';
+import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { Body, ResponseHead, BodySink, Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { grpcAnswer, grpcNotFound, isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { GrpcStatus } from './grpc-status.ts';
@@ -43,7 +44,21 @@ function respondWithPage(run: RespondingRequest, response: PipelineResponse): vo
   if (!renderErrorPage(run, response, () => respond(run, response))) respond(run, response);
 }
 
+/** After a bug, no other response can follow, and the client must not be left waiting. */
 function respond(run: RespondingRequest, response: PipelineResponse): void {
+  try {
+    handToExchange(run, response);
+  } catch (thrown) {
+    reportUnexpected(thrown);
+    const cause = new ProxyError('Internal', 'cannot send the response', { cause: thrown });
+    // An exchange is the sink of its response's body. Unlike abort(), error() is also allowed after respond().
+    const exchange: Exchange & Partial<BodySink> = run.exchange;
+    exchange.error?.(cause);
+    response.body?.cancel(cause);
+  }
+}
+
+function handToExchange(run: RespondingRequest, response: PipelineResponse): void {
   const own = ownFailure(run, response);
   let { body } = response;
   let head: ResponseHead = response;

@@ -14,6 +14,7 @@ import { pause, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { PushStream } from '#proxy/common/process/push-client.ts';
 import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
+import { endThread } from '#proxy/common/process/contain.ts';
 import { OperatorAddresses } from './operator-addresses.ts';
 import { StreamConversation, type Connection, type ProxySelf } from './stream-conversation.ts';
 import type { UnitSink, UnitSource, StreamStatus } from './source.ts';
@@ -77,7 +78,7 @@ export class StreamSource implements UnitSource {
 
   start(sink: UnitSink): Promise<void> {
     this.conversation = new StreamConversation(sink, this.options.self, this.options.log);
-    this.running = this.run(this.conversation);
+    this.running = this.run(this.conversation).catch(endThread);
     return Promise.resolve();
   }
 

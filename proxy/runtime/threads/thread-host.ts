@@ -9,6 +9,7 @@ import type { LiveChange, Rejection } from '#proxy/common/contract/messages.ts';
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
+import { contain, containEach, endThread, unitOwner } from '#proxy/common/process/contain.ts';
 import type { FromThread, ReceivedStep, ResolvedNames, ServerNews, ToThread } from './thread-messages.ts';
 
 /** The serving part of a data plane, without the thread's own concerns. */
@@ -40,11 +41,14 @@ export interface DataPlane {
   drain(graceMs: number, deadlineMs: number): Promise<Cut>;
 }
 
-/** Returns the handler for the main thread's messages. A throw ends the thread; `failed` gets later errors. */
+/**
+ * Returns the handler for the main thread's messages. A throw ends the thread, and `failed` gets later errors. A
+ * question, a live unit or a report that hits a bug fails alone.
+ */
 export function hostDataPlane(
   plane: DataPlane,
   answer: (message: FromThread) => void,
-  failed: (error: unknown) => void = rethrow,
+  failed: (error: unknown) => void = endThread,
 ): (message: ToThread<ReceivedStep>) => void {
   return (message) => {
     switch (message.type) {
@@ -63,9 +67,11 @@ export function hostDataPlane(
       case 'abort':
         plane.abort();
         return;
-      case 'live':
-        plane.live(message.change);
+      case 'live': {
+        const { upserts, removes } = message.change;
+        containEach(upserts, unitOwner, (some) => plane.live({ upserts: some, removes }));
         return;
+      }
       case 'resolved':
         plane.resolved(message.names);
         return;
@@ -85,7 +91,7 @@ export function hostDataPlane(
         plane.meshCredentials?.(message.credentials);
         return;
       case 'topic':
-        plane.topic?.(message.topic, message.values);
+        contain({ work: 'feature', topic: message.topic }, () => plane.topic?.(message.topic, message.values));
         return;
       case 'cacheSegments':
         plane.cacheSegments?.(message.segments);
@@ -100,25 +106,33 @@ export function hostDataPlane(
         answer({ type: 'stats', values: measure() });
         return;
       case 'states':
-        answer({ type: 'states', id: message.id, states: plane.states() });
+        answer({
+          type: 'states',
+          id: message.id,
+          states: contain(
+            { work: 'feature' },
+            () => plane.states(),
+            () => [],
+          ),
+        });
         return;
       case 'ask':
         // The main thread has validated the input for this question.
-        Promise.resolve(plane.answers?.[message.question]?.(message.input as never))
+        contain<unknown>(
+          { work: 'feature', question: message.question },
+          async () => plane.answers?.[message.question]?.(message.input as never),
+          () => undefined,
+        )
           .then((value) => answer({ type: 'answer', id: message.id, value }))
           .catch(failed);
         return;
       case 'crash':
         throw new Error('the thread was asked to crash');
       case 'drain':
-        void plane.drain(message.graceMs, message.deadlineMs).then((cut) => answer({ type: 'drained', cut }));
+        plane.drain(message.graceMs, message.deadlineMs).then((cut) => answer({ type: 'drained', cut }), failed);
         return;
       default:
         message satisfies never;
     }
   };
-}
-
-function rethrow(error: unknown): never {
-  throw error;
 }

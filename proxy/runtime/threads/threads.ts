@@ -12,6 +12,7 @@ import type { Rejection } from '#proxy/common/contract/messages.ts';
 import type { TableRequest } from '#proxy/common/contract/reports/shared-data.ts';
 import { sumOfCuts, type Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { contain, endThread } from '#proxy/common/process/contain.ts';
 import type { ServerFailures } from '#proxy/upstream/health/failure-tally.ts';
 import type { Ejection } from '#proxy/upstream/health/outliers.ts';
 import type { FromThread, PrepareStep, ToThread } from './thread-messages.ts';
@@ -272,7 +273,7 @@ export class ThreadGroup implements AsyncDisposable {
       startedAt: this.options.now(),
       backOffMs,
     };
-    port.onMessage = (message) => this.receive(thread, message);
+    port.onMessage = (message) => contain({ work: 'feature', thread: index }, () => this.receive(thread, message));
     port.onExit = (error) => this.ended(thread, error);
     return thread;
   }
@@ -280,7 +281,7 @@ export class ThreadGroup implements AsyncDisposable {
   private receive(thread: Thread, message: FromThread): void {
     switch (message.type) {
       case 'ready':
-        void this.enqueue(() => this.fill(thread));
+        this.enqueue(() => this.fill(thread)).catch(endThread);
         return;
       case 'log':
         this.options.log[message.level]({ thread: thread.index, ...message.fields }, message.message);

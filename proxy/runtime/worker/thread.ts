@@ -1,7 +1,7 @@
 // Starts a data thread and connects its parts. Without data threads, the main thread uses the same composition.
 
 import { parentPort, workerData } from 'node:worker_threads';
-import { runLater } from '#proxy/common/process/clock.ts';
+import { runContained } from '#proxy/common/process/clock.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/common/contract/reports/upstream-events.ts';
@@ -26,7 +26,7 @@ import {
   tunnelCells,
 } from '#proxy/common/process/metrics/series.ts';
 import { collectIfLarge, trimHeap } from '#proxy/common/process/trim.ts';
-import { logBugsTo } from '#proxy/common/process/contain.ts';
+import { logBugsTo, contain, containRejections } from '#proxy/common/process/contain.ts';
 import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
 import { slotWanted } from '#proxy/telemetry/metrics/backend-series.ts';
 import { easegressCounter } from '#proxy/telemetry/metrics/easegress-counts.ts';
@@ -94,7 +94,7 @@ function assemblePlane(
     wantSlot: (name) => answer({ type: 'notice', subject: slotWanted, value: name }),
   });
   const observer = createObserver(series, accessLog.lines, [figures.counter, backends, requests, ...optional]);
-  const clock = { now: () => performance.now(), timer: runLater };
+  const clock = { now: () => performance.now(), timer: runContained };
   const connectPolicy = connectPolicyOf(start);
   const tracing = new Tracing(start.tracing, {
     outbound: new Outbound(connectPolicy),
@@ -162,7 +162,7 @@ function assemblePlane(
       cache,
       now: processNow,
       random: Math.random,
-      timer: runLater,
+      timer: runContained,
       shared: (key, slots) => arena.counters(key, slots),
       counter: (name) => {
         const handle = series.handle(name);
@@ -199,7 +199,7 @@ function assemblePlane(
       limits: { ...(start.tunnelIdle === undefined ? {} : { tunnelTimeout: start.tunnelIdle }), ...start.limits },
       tls,
       log,
-      timer: runLater,
+      timer: runContained,
     },
   });
   return {
@@ -251,6 +251,7 @@ export function runThread(features: readonly ThreadFeature[]): void {
   if (port === null) throw new Error('only the main thread can start a data thread');
   const answer = (message: FromThread): void => port.postMessage(message);
   logBugsTo(logThrough(answer));
+  containRejections();
   const plane = collectingAfterLoad(startPlane(workerData as ThreadStart, answer, features));
   const receive = hostDataPlane(plane, answer);
   port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));
@@ -285,7 +286,7 @@ function monotonicNow(): number {
 
 /** Does not keep the process alive. */
 function runInBackground(ms: number, fn: () => void): () => void {
-  const timer = setTimeout(fn, ms).unref();
+  const timer = setTimeout(() => contain({ work: 'feature' }, fn), ms).unref();
   return () => clearTimeout(timer);
 }
 

@@ -5,6 +5,7 @@
 //            └─ full ─▶ dropped                      ▲─ back-off ─┴─▶ dropped after exportTimeout, or if it is refused
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { CollectorClient } from './collector-client.ts';
 import { ExportError } from './export-error.ts';
 
@@ -92,7 +93,11 @@ export class ExportQueue<T> {
   private schedule(): void {
     if (this.sending !== null || this.items.length === 0) return;
     if (this.items.length >= this.batchSize || this.closing.signal.aborted) this.start();
-    else this.timer ??= setTimeout(() => this.start(), this.parts.limits.batchTimeout).unref();
+    else
+      this.timer ??= setTimeout(
+        () => contain({ work: 'feature', feature: 'OTLP' }, () => this.start()),
+        this.parts.limits.batchTimeout,
+      ).unref();
   }
 
   private start(): void {

@@ -15,11 +15,12 @@ import {
 import type { UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
-import { tieTransport } from '#proxy/protocols/http/socket-events.ts';
+import { tieTransport, failSocket } from '#proxy/protocols/http/socket-events.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
 import { meshServerNames, tunnelAccepted } from '#proxy/common/contract/mesh-identity.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 
 export const connectTimeoutMs = 10_000;
 const tcpKeepAliveMs = 60_000;
@@ -269,7 +270,11 @@ class ConnectAttempt implements Deadline {
     const { onread } = this;
     const { tls, relay, tunnel } = this.target;
     if (onread !== null && (tunnel !== undefined || (tls !== null && relay !== undefined))) feed(socket, onread);
-    this.callbacks.connected(socket);
+    try {
+      this.callbacks.connected(socket);
+    } catch (error) {
+      failSocket(socket, error);
+    }
   };
 
   private readonly onError = (error: NodeJS.ErrnoException): void => {
@@ -293,7 +298,7 @@ class ConnectAttempt implements Deadline {
     if (this.settled) return;
     if (this.target.tls !== null) this.target.tls.session = null;
     this.cancel();
-    this.callbacks.failed(error);
+    contain({ work: 'request' }, () => this.callbacks.failed(error));
   }
 }
 

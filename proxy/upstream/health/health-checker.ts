@@ -10,6 +10,7 @@ import { runProbe } from './health-probe.ts';
 import type { UpstreamDeps } from '../deps.ts';
 import { endpointOf } from '../connections/pool.ts';
 import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { createUpstream } from '../upstream-instance.ts';
 
 /** Per pool. Further checks wait for their turn. */
@@ -96,13 +97,17 @@ export class HealthChecker implements Disposable {
   private async check(member: Member): Promise<void> {
     const { probes, interval } = member.content.health;
     let failure: string | null = null;
+    /** A check that hits a bug says nothing about the server, so the verdict stays as it is. */
+    let isVoid = false;
+    const owner = { work: 'check', upstream: member.content.title, endpoint: member.endpoint } as const;
+    const voided = (): string => ((isVoid = true), '');
     for (const probe of probes) {
-      failure ??= await this.probe(member, probe);
+      failure ??= await contain<string | null>(owner, () => this.probe(member, probe), voided);
       if (member.stopped.signal.aborted) return;
     }
     // Jitter keeps pools and proxies from checking in lockstep.
     this.schedule(member, interval * (1 - this.deps.random() / 10));
-    this.record(member, failure);
+    if (!isVoid) contain(owner, () => this.record(member, failure));
   }
 
   /** Uses a new connection, because a server that no longer accepts connections is not healthy. */

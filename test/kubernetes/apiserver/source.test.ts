@@ -4,6 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
+import { logBugsTo } from '#proxy/common/process/contain.ts';
+import { type Mapping, mappingOf, memberOf } from '#proxy/common/primitives/mapping.ts';
 import { httpServerKind } from '#operator/resources/http-server/http-server.ts';
 import { serviceKind } from '#operator/resources/builtin/service.ts';
 import { openSource, openSourceOf } from '#test/support/kubernetes/cluster-source.ts';
@@ -247,5 +249,35 @@ describe('the Kubernetes source', () => {
     await opened.source.start(witness.listen);
     expect(witness.names()).toHaveLength(count);
     expect(witness.batches.map((batch) => batch.length)).toEqual([500, count - 500, 1]);
+  });
+});
+
+describe('a bug that one object of a list triggers', () => {
+  it('costs no other object of its page, wherever it throws', async () => {
+    using namespace = await TestNamespace.create();
+    // The first page has 500 objects.
+    const names = Array.from({ length: 520 }, (_, index) => `site-${String(index).padStart(3, '0')}`);
+    for (let at = 0; at < names.length; at += 20)
+      await Promise.all(names.slice(at, at + 20).map((name) => namespace.put('HTTPServer', name, { port: 80 })));
+    const failFor = (name: unknown, odd: string) => {
+      if (name === odd) throw new TypeError(`a planted bug for ${odd}`);
+    };
+    const kind = {
+      ...httpServerKind,
+      project: ({ metadata, spec }: Mapping) => (failFor(memberOf(metadata, 'name'), 'site-001'), mappingOf(spec)),
+      references: ({ name }: { name: string }) => (failFor(name, 'site-002'), []),
+    };
+    const logged: unknown[] = [];
+    using _bugs = logBugsTo({ error: ({ object }) => void logged.push(object) });
+    await using opened = await openSourceOf(kubeconfig, { namespaces: [namespace.name], kinds: [kind] });
+    const witness = new ObjectWitness();
+    await opened.source.start((events) => {
+      for (const event of events) failFor(event.type === 'upsert' && event.object.name, 'site-003');
+      witness.listen(events);
+    });
+    const objects = [...witness.objects.values()];
+    expect(objects.map(({ name }) => name).toSorted()).toEqual(names.filter((name) => name !== 'site-003'));
+    expect(objects.filter(({ faulty }) => faulty).map(({ name }) => name)).toEqual(['site-001', 'site-002']);
+    expect(logged).toContain(`HTTPServer/${namespace.name}/site-001`);
   });
 });

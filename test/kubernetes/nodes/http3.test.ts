@@ -1,6 +1,7 @@
 // What clients of HTTP/3 see of a rollout, in which kube-proxy moves their UDP flows to proxies on other nodes.
 
-import { afterAll, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { until } from '#test/support/gateway/fleet.ts';
 import { placeOf } from '#hack/cluster/workers.ts';
 import { get, responseOf } from '#test/support/clients/http3-frames.ts';
 import { RawQuic, startLoad } from '#test/support/clients/quic-client.ts';
@@ -8,24 +9,38 @@ import { kubectl, TestSpace, untilReplaced, upgradeTo } from '#test/support/kube
 
 const name = 'a.test';
 /**
- * X25519 alone, so that a ClientHello fits into one datagram. With two datagrams, some handshakes hang on these nodes even without
- * a rollout. The nodes queue the packets of new flows for their NetworkPolicies, which probably lets each pick another proxy.
+ * With a post-quantum key, the ClientHello takes two datagrams. These nodes queue the packets of new flows for their
+ * NetworkPolicies, so each of the two can reach another proxy.
  */
-const curves = [29];
+const curves = [4588, 29];
+let address = '';
 
-afterAll(() => upgradeTo());
-
-it('answers every request or fails it at once while the proxies are replaced', { timeout: 600_000 }, async () => {
+beforeAll(async () => {
   const space = await TestSpace.create();
   await space.echo('web');
   await space.ingress('web', name, 'web');
   await upgradeTo({ proxy: { service: { type: 'NodePort' }, http3: true }, networkPolicy: { enabled: true } });
   const port = await kubectl('get', 'service/easegress-proxy', '-o', 'jsonpath={.spec.ports[1].nodePort}');
-  const address = `${placeOf(2).address}:${port}`;
+  address = `${placeOf(2).address}:${port}`;
   using quic = new RawQuic();
-  const status = async () => responseOf(await quic.ask(await quic.dial({ address, name, curves }), get()))[':status'];
-  await expect.poll(status, { timeout: 90_000, interval: 1000 }).toBe('200');
+  await until('HTTP/3 is served', async () => (await visit(quic)).status === '200', 90);
+}, 600_000);
 
+afterAll(() => upgradeTo());
+
+const served = { status: '200', curve: 4588 };
+
+async function visit(quic: RawQuic) {
+  const connection = await quic.dial({ address, name, curves });
+  return { status: responseOf(await quic.ask(connection, get()))[':status'], curve: connection.curve };
+}
+
+it('finishes every handshake whose ClientHello takes two datagrams', async () => {
+  using quic = new RawQuic();
+  for (let handshake = 0; handshake < 100; handshake++) expect(await visit(quic)).toEqual(served);
+});
+
+it('answers every request or fails it at once while the proxies are replaced', { timeout: 600_000 }, async () => {
   // The keep-alive period is the default of quic-go's HTTP/3 client.
   const common = {
     address,

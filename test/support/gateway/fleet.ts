@@ -72,10 +72,26 @@ export class Fleet {
 
   /** Proxy `n` listens on the objects' ports plus 10,000·(n−1) and keeps its units in its own folder. */
   async startProxy(n: number, via = this.pushPort): Promise<Member> {
+    const member = await this.launchProxy(n, via);
+    await until(
+      'the proxy is ready',
+      async () => {
+        const response = await fetch(`http://127.0.0.1:${member.adminPort}/readyz`).catch(() => null);
+        return response?.status === 200;
+      },
+      this.options.readySeconds,
+    ).catch((cause: unknown) => {
+      throw new Error(`proxy ${n} did not become ready\n${this.logEnds('operator', `proxy-${n}`)}`, { cause });
+    });
+    return member;
+  }
+
+  /** Does not wait for readiness. */
+  launchProxy(n: number, via = this.pushPort): Promise<Member> {
     const dir = path.join(this.options.dir, `proxy-${n}`);
     mkdirSync(dir, { recursive: true, mode: 0o700 });
     const operatorDir = path.join(this.options.dir, 'operator');
-    const member = await this.start(`proxy-${n}`, [
+    return this.start(`proxy-${n}`, [
       'proxy',
       '--name',
       `proxy-${n}`,
@@ -99,17 +115,6 @@ export class Fleet {
       this.options.deadline ?? '20s',
       ...(this.options.proxyFlags ?? []),
     ]);
-    await until(
-      'the proxy is ready',
-      async () => {
-        const response = await fetch(`http://127.0.0.1:${member.adminPort}/readyz`).catch(() => null);
-        return response?.status === 200;
-      },
-      this.options.readySeconds,
-    ).catch((cause: unknown) => {
-      throw new Error(`proxy ${n} did not become ready\n${this.logEnds('operator', `proxy-${n}`)}`, { cause });
-    });
-    return member;
   }
 
   /** The scratch folder is removed after a failure, so an error has to carry the logs that explain it. */

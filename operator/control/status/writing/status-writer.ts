@@ -8,6 +8,7 @@
 
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { ChangeObserver } from '#operator/control/loop/change-observer.ts';
 import { ApiError, SilentError, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
@@ -175,7 +176,7 @@ export class StatusWriter implements Disposable {
   }
 
   private look(key: string, status: ObjectStatus): void {
-    this.events.look(key, status);
+    contain({ work: 'object', object: key }, () => this.events.look(key, status));
     this.queue.mark(key);
   }
 

@@ -10,6 +10,7 @@ import { protocolVersion, type ToProxy } from '#proxy/common/contract/messages.t
 import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import { Departures } from './departures.ts';
 import { FleetParts, fleetOf, type FleetPlace } from '../fleet-parts.ts';
 import { FleetTickets } from '../fleet-tickets.ts';
@@ -164,10 +165,21 @@ export class Sessions {
   }
 
   publish(delta: CompileDelta): void {
-    const changed = new Set(this.views.update(delta));
-    this.observer?.published(delta);
+    // The proxies of a broken view connect again, and get a new view.
+    const endSessionsOf = (view: View): void => {
+      for (const session of this.sessions.values()) if (session.view === view) session.end('internal error');
+    };
+    const changed = new Set(this.views.update(delta, endSessionsOf));
+    contain({ work: 'feature', feature: 'replicas' }, () => this.observer?.published(delta));
     if (changed.size === 0) return;
-    for (const session of this.sessions.values()) if (changed.has(session.view)) session.poke();
+    for (const session of this.sessions.values()) {
+      if (!changed.has(session.view)) continue;
+      contain(
+        { work: 'connection', proxy: session.proxy },
+        () => session.poke(),
+        () => session.end('internal error'),
+      );
+    }
   }
 
   /** Distributes the secret that lets TLS clients resume a session at any proxy of a fleet. */

@@ -7,6 +7,7 @@
 import { type CompiledUnit, type CompileDelta, listenerOf } from '#operator/compile/result.ts';
 import { protocolVersion } from '#proxy/common/contract/messages.ts';
 import { fieldsKnownTo } from '#proxy/common/contract/units/older-units.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { UnitStep, UnitTables } from './known-unit.ts';
 import { View } from './view.ts';
 
@@ -42,8 +43,8 @@ export class Views {
     return view;
   }
 
-  /** Returns the views that changed. */
-  update(delta: CompileDelta): View[] {
+  /** Returns the views that changed. A view that hits a bug is half-changed, so it is dropped and passed to `onBroken`. */
+  update(delta: CompileDelta, onBroken?: (view: View) => void): View[] {
     // There is no view at the initial compile, where a step for every unit would only raise the peak of memory.
     if (this.views.size === 0) {
       for (const name of delta.removes) this.index(this.units.get(name), undefined);
@@ -51,7 +52,14 @@ export class Views {
       return [];
     }
     const steps = this.take(delta);
-    return [...this.views.values()].filter((view) => view.update(steps));
+    return [...this.views].flatMap(([key, view]) => {
+      const drop = (): View[] => {
+        this.views.delete(key);
+        onBroken?.(view);
+        return [];
+      };
+      return contain({ work: 'feature', view: key }, () => (view.update(steps) ? [view] : []), drop);
+    });
   }
 
   /** Every unit, for debug pages. */

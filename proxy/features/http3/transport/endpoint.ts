@@ -5,6 +5,7 @@
 
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { contain, containBug } from '#proxy/common/process/contain.ts';
 import type { TransportOwner } from '#proxy/listeners/transport.ts';
 import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -42,6 +43,13 @@ const bytesOfHandshake = 64 * 1024;
 /** Idle timeout of QUIC. Clients may ask for less, and so may `keepAliveTimeout`. */
 const idleMs = 60_000;
 
+/** A datagram whose Initial packet carries data is padded to this size (RFC 9000 14.1). */
+const minInitialBytes = 1200;
+/** The form of the header and the type of a long header, in the first byte (RFC 9000 17.2). */
+const packetTypeBits = 0xb0;
+const initialPacket = 0x80;
+
+const connectionOwner = { work: 'connection' } as const;
 const events = new Float64Array(bufferBytes / 8);
 const eventBytes = Buffer.from(events.buffer);
 
@@ -159,6 +167,15 @@ export class Endpoint implements QuicHost {
   }
 
   answer(asked: number, id: number, number: number, data: Buffer): Buffer | null {
+    // An exception that passed through the module would cost all of its connections.
+    return contain(
+      connectionOwner,
+      () => this.answerQuestion(asked, id, number, data),
+      () => null,
+    );
+  }
+
+  private answerQuestion(asked: number, id: number, number: number, data: Buffer): Buffer | null {
     if (asked !== question.address) return this.handshakes.get(id)?.answer(asked, number, data) ?? null;
     const client = this.deps.dispatcher.clientAt({ host: data.toString('latin1'), port: number });
     if (client !== undefined) this.connections.get(id)?.onMoved(client.host, client.port);
@@ -167,7 +184,17 @@ export class Endpoint implements QuicHost {
   }
 
   send(socket: number, data: Buffer, segment: number, to: Destination): void {
-    this.deps.dispatcher.send(socket, data, segment, to);
+    if (!this.isEarlyAck(data, to)) this.deps.dispatcher.send(socket, data, segment, to);
+  }
+
+  /**
+   * Whether the datagram only acknowledges a part of a ClientHello. The other part may have reached another proxy, as
+   * after a clash in conntrack. The client adopts the connection ID of the first reply, and would hang if its flow then
+   * led to the other proxy. Without a reply, the client repeats the whole ClientHello along the settled path.
+   */
+  private isEarlyAck(data: Buffer, to: Destination): boolean {
+    if (data.length >= minInitialBytes || ((data[0] ?? 0) & packetTypeBits) !== initialPacket) return false;
+    return [...this.handshakes.values()].some((handshake) => handshake.awaitsHelloFrom(to));
   }
 
   /** Reports the trap later, because the code that called the module may be in the middle of a request. */
@@ -190,22 +217,47 @@ export class Endpoint implements QuicHost {
     const { quic, active } = this;
     for (let count = quic.call((each) => each.poll()); count > 0; count = quic.call((each) => each.poll())) {
       quic.buffer.copy(eventBytes, 0, 0, count * 8);
-      for (let at = 0; at < count; at += 3)
-        this.onEvent(events[at] as number, events[at + 1] as number, events[at + 2] as number);
+      for (let at = 0; at < count; at += 3) {
+        const id = events[at + 1] as number;
+        try {
+          this.onEvent(events[at] as number, id, events[at + 2] as number);
+        } catch (error) {
+          this.fail(id, error);
+        }
+      }
     }
     this.active = new Set();
     this.awake = false;
-    for (const id of active) this.connections.get(id)?.turn();
+    for (const id of active) {
+      try {
+        this.connections.get(id)?.turn();
+      } catch (error) {
+        this.fail(id, error);
+      }
+    }
     this.setTimer(quic.call((each) => each.flush(), -1));
     let hasClosed = false;
     for (const id of active) {
-      if (this.connections.get(id)?.afterTurn() !== true) continue;
+      try {
+        if (this.connections.get(id)?.afterTurn() !== true) continue;
+      } catch (error) {
+        this.fail(id, error);
+        continue;
+      }
       hasClosed = this.connections.delete(id);
       this.deps.add('connections', -1);
     }
     this.setPending(Math.max(0, quic.call((each) => each.connections()) - this.connections.size));
     if (hasClosed && this.connections.size === 0) this.deps.onEmpty();
   };
+
+  /** The fault boundary of a connection. The next turn reports its end. */
+  private fail(id: number, error: unknown): void {
+    containBug(connectionOwner, error);
+    this.reject(id, errorCode.internalError);
+    contain(connectionOwner, () => this.connections.get(id)?.onLost('internal error'));
+    this.active.add(id);
+  }
 
   private onEvent(kind: number, id: number, stream: number): void {
     if (kind === event.connected) return this.establish(id);

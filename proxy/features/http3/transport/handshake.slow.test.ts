@@ -1,3 +1,4 @@
+import { createSocket } from 'node:dgram';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
@@ -10,6 +11,7 @@ import { goodClient, revocationList, revokingCa } from '#test/support/fixtures/r
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { authority, type Http3Listener, startHttp3 } from '#test/support/harness/http3-listener.ts';
 import { pair } from '#test/support/harness/tls-listener.ts';
+import { startUdpPath } from '#test/support/servers/udp-path.ts';
 
 const quic = new RawQuic();
 afterAll(() => quic[Symbol.dispose]());
@@ -47,6 +49,31 @@ describe('the handshake', () => {
     await using server = await startHttp3({}, { ciphers: [cipher], curves: [group] });
     expect(await visit(server)).toMatchObject({ served: true, suite, curve });
     expect(server.exchanges[0]?.peer.tls).toMatchObject({ servername: 'a.test', protocol: 'TLSv1.3', cipher });
+  });
+
+  it('finishes although the second datagram of the ClientHello reaches another proxy', async () => {
+    await using owner = await startHttp3();
+    await using stray = await startHttp3();
+    const portOf = ({ address }: Http3Listener) => Number(address.split(':')[1]);
+    await using detour = createSocket('udp4');
+    let sent = 0;
+    // The first datagram is lost, so that the other proxy would be the first to reply.
+    using path = await startUdpPath(portOf(owner), {
+      loses(_, direction, datagram) {
+        if (direction === 'toClient') return false;
+        if (++sent === 2) detour.send(datagram, portOf(stray), '127.0.0.1');
+        return sent <= 2;
+      },
+    });
+    const strayReplies: Buffer[] = [];
+    detour.on('message', (datagram) => {
+      strayReplies.push(datagram);
+      path.toClient(datagram);
+    });
+    detour.bind(0, '127.0.0.1');
+    expect(await visit(owner, { address: path.address, curves: [0x11ec, 0x1d] })).toMatchObject({ served: true });
+    await expect.poll(() => stray.stat('handshakes')).toBe(1);
+    expect(strayReplies).toEqual([]);
   });
 
   it('is not offered without TLS 1.3', async () => {

@@ -25,6 +25,11 @@ interface Addresses {
 }
 
 const yes = Buffer.alloc(0);
+/**
+ * How long a partial ClientHello gets no acknowledgement. Only a repeated datagram can cause a later one, and a client
+ * that has lost a datagram then learns which one.
+ */
+const silenceMs = 500;
 
 export class Handshake {
   readonly deadline: number;
@@ -34,6 +39,7 @@ export class Handshake {
   private readonly owner: TransportOwner;
   private readonly deps: TlsDeps;
   private readonly addresses: Addresses;
+  private readonly silentUntil = performance.now() + silenceMs;
   private host = '';
   private suite = 0;
   private signer: Signer | null = null;
@@ -55,6 +61,12 @@ export class Handshake {
 
   get address(): string {
     return this.addresses.from.host;
+  }
+
+  awaitsHelloFrom({ address, port }: { readonly address: string; readonly port: number }): boolean {
+    const { from } = this.addresses;
+    const isWaiting = this.suite === 0 && !this.reported;
+    return isWaiting && from.port === port && from.host === address && performance.now() < this.silentUntil;
   }
 
   /** A result of null fails the handshake. For a session ticket, it only means that none is issued or accepted. */

@@ -3,6 +3,7 @@
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { ThreadContext, ThreadGroupFacts } from '#proxy/runtime/worker/thread-feature.ts';
 import { type AddStat, maxThreads } from '../stats.ts';
 
@@ -40,7 +41,7 @@ export class ThreadRelay {
       // Only forward() writes to this channel.
       const batch = (message as MessageEvent).data as Datagram[];
       Atomics.sub(this.queued, index, batch.length);
-      for (const datagram of batch) receive(datagram);
+      for (const datagram of batch) contain({ work: 'request' }, () => receive(datagram));
     });
   }
 

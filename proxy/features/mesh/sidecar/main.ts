@@ -24,6 +24,7 @@ import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
 import { compileWhenBusy, keepHeapsSmall } from '#proxy/common/process/engine-flags.ts';
+import { containRejections } from '#proxy/common/process/contain.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
 import { incomingFailures, outgoingFailures } from './failures.ts';
@@ -163,6 +164,7 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
   using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
+  containRejections();
   keepHeapsSmall();
   const start =
     settings.intercept === 'on' ? (await import('../interception/start.ts')).startIntercepting : startSidecar;

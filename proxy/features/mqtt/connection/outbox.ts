@@ -3,6 +3,7 @@
 
 import type { Writable } from 'node:stream';
 
+import { containBug } from '#proxy/common/process/contain.ts';
 import type { EncodedPublish } from '../wire/encode-publish.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
 
@@ -68,8 +69,13 @@ export class PacketWriter {
     this.#scheduled = false;
     if (this.blockedSince !== undefined) return;
     const wasFull = !this.writable;
-    if (!this.#write(false)) this.#block();
-    else if (wasFull) this.#owner.onWritable();
+    try {
+      if (!this.#write(false)) this.#block();
+      else if (wasFull) this.#owner.onWritable();
+    } catch (error) {
+      containBug({ work: 'connection' }, error);
+      this.#stream.destroy();
+    }
   }
 
   /** Hands everything to the stream and ends it. */

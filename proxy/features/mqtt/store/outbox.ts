@@ -6,6 +6,7 @@
 // A message leaves `waiting` when the socket takes data and the client's Receive Maximum allows it. Retained messages
 // are not queued: a replay reads them one by one, in the place that its subscription has among the waiting messages.
 
+import { containBug } from '#proxy/common/process/contain.ts';
 import { ENTRY_BYTES, hasExpired, type MemoryAccount, type SharedMessage } from './kept.ts';
 import type { RetainedSearch } from './retained.ts';
 import type { Delivery, Message, QoS, Reader, Receiver, StoreOptions } from './store.ts';
@@ -164,6 +165,10 @@ export class SessionOutbox {
     let steps = 0;
     try {
       while (steps < STEPS_PER_TURN && this.#receiver?.writable && this.#step()) steps++;
+    } catch (error) {
+      // The publisher's connection may be on the call stack, but the bug concerns this subscriber.
+      containBug({ work: 'connection' }, error);
+      this.#receiver?.end('unavailable');
     } finally {
       this.#flushing = steps === STEPS_PER_TURN;
     }

@@ -14,6 +14,8 @@ import type { DropReason, Store, StoreOptions } from '../store/store.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { reportBug } from '#proxy/common/process/contain.ts';
+import { isBug } from '#proxy/common/process/stacks.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import { BrokerLog } from './broker-log.ts';
@@ -155,6 +157,7 @@ export class RunningBroker {
   }
 
   private failed(err: unknown): void {
+    if (isBug(err)) return reportBug({ work: 'connection', object: this.object }, err);
     const now = performance.now();
     if (now - this.loggedAt < quietMs) return;
     this.loggedAt = now;

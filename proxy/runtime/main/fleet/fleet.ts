@@ -14,6 +14,7 @@ import {
   type FleetValues,
   type TopicName,
 } from '#proxy/common/contract/reports/fleet-topics.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { FleetMember } from '#proxy/runtime/sources/source.ts';
 
 export interface FleetDeps {
@@ -88,7 +89,7 @@ export class Fleet implements FleetMember, Disposable {
     const read = readValues(fleetTopics[name], values);
     if (read === null) return;
     this.received.set(name, { values: read, proxies, at: this.deps.now() });
-    this.listeners.get(name)?.({ values: read, proxies });
+    contain({ work: 'feature', topic: name }, () => this.listeners.get(name)?.({ values: read, proxies }));
   }
 
   async answer(question: string, input: unknown, signal: AbortSignal): Promise<unknown> {
@@ -103,16 +104,18 @@ export class Fleet implements FleetMember, Disposable {
 
   private schedule(topic: TopicName): void {
     const cancel = this.deps.timer(isFast(topic) ? fastIntervalMs : fleetIntervalMs, () => {
-      this.sendNow(topic);
       this.schedule(topic);
+      this.sendNow(topic);
     });
     this.timers.set(topic, cancel);
   }
 
   sendNow(topic: TopicName): void {
-    const values = this.parts.get(topic)?.() ?? null;
-    if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));
-    else if (values !== null) this.send(topic, values);
+    contain({ work: 'feature', topic }, () => {
+      const values = this.parts.get(topic)?.() ?? null;
+      if (values instanceof Promise) void values.then((late: FleetValues) => this.send(topic, late));
+      else if (values !== null) this.send(topic, values);
+    });
   }
 
   private send(topic: TopicName, part: FleetValues): void {

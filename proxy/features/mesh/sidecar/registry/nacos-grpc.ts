@@ -2,10 +2,11 @@
 // stream open on the same connection. Changes to the services that it subscribes to are pushed on that stream.
 
 import { randomUUID } from 'node:crypto';
-import { performServerHandshake, type ServerHttp2Stream } from 'node:http2';
+import { performServerHandshake, type ServerHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import { z } from 'zod';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives/nacos-payload.ts';
+import { guarded } from '#proxy/protocols/http/socket-events.ts';
 import { notKnownYet } from './answer.ts';
 import { registryBounds } from './bounds.ts';
 import type { Catalog } from './catalog.ts';
@@ -55,14 +56,17 @@ export function serveNacosGrpc(socket: Socket, catalog: Catalog, onRequest: () =
   const listening = catalog.onChange(() => client.push());
   // The client connects again, and repeats its subscriptions.
   session.on('error', () => {}).once('close', () => listening[Symbol.dispose]());
-  session.on('stream', (stream, { ':path': path }) => {
-    stream.on('error', () => {});
-    if (path === '/BiRequestStream/requestBiStream') client.takePushStream(stream);
-    else if (path === '/Request/request') {
-      onRequest();
-      answerCall(stream, client);
-    } else refuse(stream, grpcStatus.unimplemented, 'the sidecar only emulates the naming API of Nacos');
-  });
+  session.on(
+    'stream',
+    guarded(socket, (stream: ServerHttp2Stream, { ':path': path }: IncomingHttpHeaders) => {
+      stream.on('error', () => {});
+      if (path === '/BiRequestStream/requestBiStream') client.takePushStream(stream);
+      else if (path === '/Request/request') {
+        onRequest();
+        answerCall(stream, client);
+      } else refuse(stream, grpcStatus.unimplemented, 'the sidecar only emulates the naming API of Nacos');
+    }),
+  );
 }
 
 function answerCall(stream: ServerHttp2Stream, client: Client): void {

@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { guarded } from '#proxy/protocols/http/socket-events.ts';
 
 /** Connections to the outgoing listener that a ServicePort has made, by their source port. */
 export type RelayedConnections = Map<number, { readonly address: string; readonly service: string }>;
@@ -26,7 +27,9 @@ export class ServicePort implements Disposable {
   private constructor(service: string, deps: PortDeps) {
     this.service = service;
     this.deps = deps;
-    this.server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => this.relay(client));
+    this.server = createServer({ allowHalfOpen: true, noDelay: true }, (client) =>
+      guarded(client, () => this.relay(client))(),
+    );
   }
 
   static async open(service: string, port: number, deps: PortDeps): Promise<ServicePort> {
