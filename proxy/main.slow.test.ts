@@ -1,7 +1,7 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { createServer, connect, type AddressInfo } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { watchedLog } from '#test/support/logged-errors.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
 import type { UnitSink, UnitSource } from '#proxy/runtime/sources/source.ts';
+import { accepts } from '#test/bench/processes.ts';
 import { cli } from '#test/support/command.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { listenerUnit, ownerUnit, ruleUnit } from '#test/support/fixtures/units.ts';
@@ -147,10 +148,7 @@ describe('a proxy', () => {
 describe('a proxy that is asked to shut down', () => {
   /** Starts a process with a file of units and waits until it serves. */
   async function spawnProxy(flags: string[]): Promise<{ child: ChildProcess; port: number; log: string[] }> {
-    const probe = createServer().listen({ host: '127.0.0.1', port: 0 });
-    await once(probe, 'listening');
-    const { port } = probe.address() as AddressInfo;
-    await new Promise((resolve) => probe.close(resolve));
+    const port = await reservePort();
     const file = path.join(dir, 'units.json');
     await writeFile(file, JSON.stringify({ version: '1', units: units(port) }));
     const fixed = ['proxy', '--units', file, '--threads', '1', '--admin', '127.0.0.1:0', '--access-log', 'off'];
@@ -184,6 +182,8 @@ describe('a proxy that is asked to shut down', () => {
     await once(socket, 'data');
     const exit = once(child, 'exit');
     child.kill('SIGTERM');
+    // The request must end after the shutdown has reached the thread, which then closes its port.
+    await expect.poll(() => accepts(port)).toBe(false);
     socket.write('\r\n');
     await once(socket, 'close');
     expect(text.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200']);

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { connect, createServer, type AddressInfo } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { reservePort } from '#test/support/ports.ts';
 import type { Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Deferred, FilterDefinition, FilterInstance } from '#proxy/pipeline/filter.ts';
@@ -94,11 +95,7 @@ class World {
   }
 
   static async open(): Promise<World> {
-    const probe = createServer().listen({ host: '127.0.0.1', port: 0 });
-    await once(probe, 'listening');
-    const { port } = probe.address() as AddressInfo;
-    await new Promise((resolve) => probe.close(resolve));
-    return new World(port);
+    return new World(await reservePort());
   }
 
   prepare(upserts: WireUnit[], removes: string[] = []): Promise<readonly Rejection[]> {

@@ -104,10 +104,13 @@ function objectsOf(all: readonly Route[], port: number) {
   return [...servers, ...others];
 }
 
-it('reports every difference between two real gateways', { timeout: 600_000 }, async () => {
+const numRuns = isFullRun ? 400 : 40;
+
+// A run takes over a second on a busy machine, so the timeout follows the number of runs.
+it('reports every difference between two real gateways', { timeout: numRuns * 10_000 }, async () => {
   using one = await serveLocally(({ url }, response) => response.end(`one ${url}`));
   using two = await serveLocally(({ url }, response) => response.end(`two ${url}`));
-  const port = await reservePort();
+  const port = await reservePort(2);
   const operatorFlags = { 'ingress-ports': `${port},${await reservePort()}`, 'nginx-class': 'nginx' };
   const shared = manifest(
     proxying('one', one.port),
@@ -143,9 +146,13 @@ it('reports every difference between two real gateways', { timeout: 600_000 }, a
       ({ listener }) => listener.port === port,
     );
     const listed = new Set(diff?.changes);
-    for (const { method, host, path, header, query } of sent) {
+    const answers = sent.map(async (request) => {
+      const { method, host, path, header, query } = request;
       const text = `${method} ${path}${query} HTTP/1.1\r\nHost: ${host}\r\nX-Variant: ${header}\r\nConnection: close\r\n\r\n`;
       const [a, b] = await Promise.all([old.ask(port, text), now.ask(port + portStep, text)]);
+      return { ...request, text, a, b };
+    });
+    for (const { method, host, path, header, query, text, a, b } of await Promise.all(answers)) {
       if (a.status === b.status && (a.status !== 200 || a.body === b.body)) continue;
       const met =
         diff?.changesOf({ method, host, target: path + query, headers: [['X-Variant', header]], ip: '127.0.0.1' }) ??
@@ -159,7 +166,7 @@ it('reports every difference between two real gateways', { timeout: 600_000 }, a
       seen[isListed ? 'listed' : 'undecided']++;
     }
   });
-  await fc.assert(property, { numRuns: isFullRun ? 400 : 40, endOnFailure: true });
+  await fc.assert(property, { numRuns, endOnFailure: true });
   console.log('differences:', seen);
   expect(seen.listed).toBeGreaterThan(20 + 5 * seen.undecided);
 });

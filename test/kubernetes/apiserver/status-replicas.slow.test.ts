@@ -99,20 +99,29 @@ describe('three replicas over a thousand objects', { timeout: 600_000 }, () => {
     const added = 200;
     const leader = await holder(fleet);
     const name = (i: number): string => `new-${i}`;
-    const putting = each(added, (i) => {
+    const put = (i: number) => {
       const rules = [{ host: `${name(i)}.test`, paths: [{ pathPrefix: '/', backend: 'mock-0' }] }];
       return namespace.put('HTTPServer', name(i), { port: fleet.port, rules });
-    });
-    const written = async (): Promise<number> => (await running.writes()).length - before.length;
-    await until('it is in the middle', async () => (await written()) > 20);
+    };
+    // The last objects appear after the kill, so that the next leader has work however fast the first one was.
+    const early = added - 20;
+    const putting = each(early, put);
+    await until('it is in the middle', async () => (await running.writes()).length - before.length > 20);
     await fleet.fleet.stop(running.operator(leader), 'SIGKILL');
     await putting;
-    expect(await written(), 'when it was killed').toBeLessThan(added);
+    await each(added - early, (i) => put(early + i));
     // Four servers, the server of the replicas' first object, and the new servers.
     await allProgrammed(running, 'httpservers', count / perServer + 1 + added);
     await running.settled(2);
     const times = timesWritten((await running.writes()).slice(before.length));
-    expect([...times].filter(([, writes]) => writes > 1)).toEqual([]);
+    // If the proxies take over two seconds to acknowledge an object, its status is first written as `Pending`.
+    const servers = await statuses(running, 'httpservers');
+    const allowedWrites = (key: string): number => {
+      const object = servers.get(key.replace('httpservers/', ''));
+      const since = (type: string) => object && conditionOf(object, type)?.lastTransitionTime;
+      return since('Accepted') === since('Programmed') ? 1 : 2;
+    };
+    expect([...times].filter(([key, writes]) => writes > allowedWrites(key))).toEqual([]);
     // The audit log may show no success for the writes that were in flight at the kill, although they landed.
     expect(times.size).toBeGreaterThanOrEqual(added - 4);
     expect([...times.keys()].filter((key) => !key.startsWith('httpservers/new-'))).toEqual([]);

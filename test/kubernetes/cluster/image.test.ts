@@ -1,4 +1,4 @@
-// The image of operator and proxy, as stored on the node and as a Pod sees it.
+// The image of operator and proxy, as stored on the node.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { command } from '#test/support/kubernetes/cluster.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
@@ -99,15 +98,12 @@ describe('the image', () => {
   });
 
   it('contains a software bill of materials', async () => {
-    const { image, namespace } = inject('cluster');
-    const script = 'process.stdout.write(require("node:fs").readFileSync("/usr/share/easegress/sbom.spdx.json"))';
-    const kubectl = (line: string, ...more: string[]): Promise<string> =>
-      command('kubectl', ['--namespace', namespace, ...line.split(' '), ...more]);
-    await kubectl(`run bill --restart=Never --image=${image} --command -- /usr/bin/node -e`, script);
-    // Attached to a Pod that ends at once, kubectl may print nothing.
-    await kubectl('wait pod/bill --for=jsonpath={.status.phase}=Succeeded --timeout=60s');
-    const bill = await kubectl('logs bill');
-    await kubectl('delete pod bill --now');
+    const file = './usr/share/easegress/sbom.spdx.json';
+    expect((await files()).filter((line) => line.endsWith(file))).toEqual([expect.stringMatching(/^-rw-r--r--/)]);
+    const manifests: Manifest[] = JSON.parse(await member('manifest.json'));
+    const extract = 'tar -xOf "$1" "$2" | tar -xOf - "$3"';
+    const layer = manifests[0]?.Layers.at(-1) ?? '';
+    const { stdout: bill } = await run('bash', ['-c', extract, 'bash', archive, layer, file]);
     const { packages }: { packages: { name: string }[] } = JSON.parse(bill);
     expect(packages.map(({ name }) => name)).toEqual(expect.arrayContaining(['easegress', 'node', 'zod', 'libc6']));
   });
