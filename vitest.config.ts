@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 import { secondTries } from './test/support/second-tries.ts';
 
 // In CI, tests that wait for sockets, processes or a cluster are retried, so that one late packet among thousands does
-// not block a change. Retried tests are listed at the end of the run. Local runs and mutants never retry.
+// not block a change. Retried tests are listed at the end of the run. Unit tests, local runs and mutants never retry.
 const retry = process.env['CI'] === 'true' ? 1 : 0;
 
 // Tests wait for events or states, and timeouts only catch hangs. Each timeout is therefore far above what a busy
@@ -21,8 +21,7 @@ process.env['EASEGRESS_WARM_UP'] ??= 'false';
 
 // Node loads the modules itself, as it does for users, and caches the compiled code. This takes half the time of Vite's
 // runner.
-const native = { experimental: { viteModuleRunner: false, nodeLoader: false } };
-const shared = { ...native, setupFiles: ['test/support/fail-on-logged-errors.ts'], retry };
+const shared = { experimental: { viteModuleRunner: false, nodeLoader: false }, setupFiles: ['test/support/fail-on-logged-errors.ts'], retry };
 
 // A test file that takes more than about five seconds is named `*.slow.test.ts`: `npm test` leaves it to
 // `npm run test:integration`.
@@ -65,6 +64,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           ...shared,
+          retry: 0,
           include: unit,
           exclude: [slow, ...isolated],
           isolate: false,
@@ -83,7 +83,7 @@ export default defineConfig({
           maxWorkers: fastWorkers,
         },
       },
-      { test: { name: 'isolated', ...shared, include: isolated, ...longTimeouts, maxWorkers: fastWorkers } },
+      { test: { name: 'isolated', ...shared, retry: 0, include: isolated, ...longTimeouts, maxWorkers: fastWorkers } },
       {
         test: {
           name: 'slow',
@@ -119,6 +119,7 @@ export default defineConfig({
         test: {
           name: 'chart',
           ...shared,
+          retry: 0,
           include: ['test/kubernetes/chart/**/*.test.ts'],
           isolate: false,
           ...timeouts,
@@ -144,6 +145,7 @@ export default defineConfig({
           name,
           retry,
           globalSetup: ['test/kubernetes/cluster/global-setup.ts'],
+          setupFiles: ['test/support/kubernetes/fail-on-logged-bugs.ts'],
           include: [`test/kubernetes/${name}/**/*.test.ts`],
           ...timeouts,
           // Longer than several waits of a minute, so that a failure names the wait that ran out.
