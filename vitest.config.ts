@@ -21,7 +21,11 @@ process.env['EASEGRESS_WARM_UP'] ??= 'false';
 
 // Node loads the modules itself, as it does for users, and caches the compiled code. This takes half the time of Vite's
 // runner.
-const shared = { experimental: { viteModuleRunner: false, nodeLoader: false }, setupFiles: ['test/support/fail-on-logged-errors.ts'], retry };
+const shared = {
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  setupFiles: ['test/support/fail-on-logged-errors.ts'],
+  retry,
+};
 
 // A test file that takes more than about five seconds is named `*.slow.test.ts`: `npm test` leaves it to
 // `npm run test:integration`.
