@@ -28,12 +28,19 @@ interface TargetLookup {
   find(read: Reader, target: PolicyTarget, namespace: string): TargetState | null;
   /** Returns the listeners on which the target receives requests, including requests that match none of its routes. */
   listeners?(read: Reader, target: PolicyTarget, namespace: string): readonly TargetListener[];
+  /** Returns the hostnames of an Ingress or route, in the form of TargetListener. Those that lead to `service` come first. */
+  hostnames?(read: Reader, route: Origin, service: string | undefined): readonly string[];
 }
 
 export const targetLookups: Hook<TargetLookup> = { name: 'target-lookups' };
 
 export function targetKey({ kind, name, sectionName = '' }: Omit<PolicyTarget, 'index'>, namespace: string): string {
   return kind === 'IngressClass' ? `${kind}//${name}` : `${kind}/${namespace}/${name}/${sectionName}`;
+}
+
+/** Whether the target with this key is a class, a Gateway or a listener, and so covers the backends of many owners. */
+export function isGeneralTarget(key: string): boolean {
+  return key.startsWith('IngressClass/') || key.startsWith('Gateway/');
 }
 
 /** Whether objects of the namespace may attach themselves to the target with this key. */

@@ -18,29 +18,41 @@ const nameAndKind = { name: true, kind: true } as const;
 const healthCheckSchema = pool.healthCheck
   .unwrap()
   .omit({ pass: true, username: true, password: true })
-  .extend({ headers: map(text('Value.', 8192), 64, 'Request headers; `Host` overrides the host.').default({}) })
+  .extend({
+    headers: map(text('Value.', 8192), 64, 'Request headers; `Host` overrides the host.').default({}),
+    useRouteHost: z
+      .boolean()
+      .meta({ description: "Sends the hostname of the Ingress or route as `Host`, instead of the Pod's address." })
+      .optional(),
+  })
   .meta({ description: 'Active health checks. Sidecars run none.' });
 
 export const backendSettingsSchema = z.strictObject({
   timeout: pool.timeout.meta({
-    description: 'Timeout of each attempt until the response starts; 0 disables it. Default: that of the route.',
+    description:
+      'Timeout of each attempt until the response starts; 0 disables it. Default: that of the route. gRPC calls do not inherit it from a class, Gateway or listener.',
   }),
   connectTimeout: pool.connectTimeout,
   idleTimeout: pool.idleTimeout,
   timeLimiter: timeLimiterSchema
     .omit(nameAndKind)
-    .meta({ description: 'Limits the time of a request, retries included.' })
+    .meta({
+      description:
+        'Limits the time of a request, retries included. gRPC calls do not inherit it from a class, Gateway or listener.',
+    })
     .optional(),
   retry: retrySchema.omit(nameAndKind).meta({ description: 'Retries failed attempts.' }).optional(),
   circuitBreaker: circuitBreakerSchema
     .omit(nameAndKind)
-    .meta({ description: 'Stops sending requests to a backend that fails too often. Each backend has its own.' })
+    .meta({
+      description: 'Stops sending requests to a backend that fails too often. Each route has its own for each backend.',
+    })
     .optional(),
   failureCodes: pool.failureCodes
     .unwrap()
     .meta({
       description:
-        'Status codes that retries, breakers and outlier detection count as failures. Default: 500 and above.',
+        'Status codes that retries, breakers and outlier detection count as failures. gRPC statuses count as their HTTP equivalents. Default: 500 and above.',
     })
     .optional(),
   outlierDetection: pool.outlierDetection,
@@ -51,7 +63,7 @@ export const backendSettingsSchema = z.strictObject({
     .meta({ description: 'Load balancing between the endpoints of a backend, and sticky sessions.' })
     .optional(),
   maxConcurrentRequests: pool.maxConcurrentRequests.unwrap().optional().meta({
-    description: 'Maximum requests in progress at each backend, per proxy. Further ones get 503.',
+    description: 'Maximum requests in progress from each route to each backend, per proxy. Further ones get 503.',
   }),
   bufferRequests: pool.bufferRequests,
   compression: pool.compression

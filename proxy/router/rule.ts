@@ -254,11 +254,14 @@ function compilePatterns<T>(unit: string, paths: readonly CompiledPath<T>[], ope
 }
 
 /** Whether a path of a weighted split takes a request that matches it. */
-export function takesShare<T>({ chance, sessions }: CompiledPath<T>, headers: HeaderList): boolean {
+export function takesShare<T>(path: CompiledPath<T>, headers: HeaderList): boolean {
+  const { sessions } = path;
+  let { chance } = path;
   if (sessions !== null) {
     for (const { backend } of sessionTokensOf(headers, sessions)) {
-      if (backend === sessions.own) return true;
-      if (sessions.later.includes(backend)) return false;
+      if (sessions.ended?.includes(backend) === true) chance = sessions.chanceAgain ?? chance;
+      else if (backend === sessions.own) return true;
+      else if (sessions.later.includes(backend)) return false;
     }
   }
   return chance === 1 || Math.random() < chance;

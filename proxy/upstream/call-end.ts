@@ -1,6 +1,7 @@
 // Describes the end of a call for outcomeOf(). An HTTP call ends with its response head. A gRPC call may end later, with
 // a status in its trailers.
 
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -36,6 +37,15 @@ export function endByError(call: UpstreamCall | null, request: UpstreamRequest, 
 /** A reset with CANCEL means CANCELLED. gRPC servers send it when the client's deadline passes. */
 export function isGrpcCancellation(request: UpstreamRequest, { code }: ProxyError): boolean {
   return code === 'UpstreamCancelled' && isGrpc(request.headers);
+}
+
+/** A quiet gRPC stream looks like a slow call, so limits that were not set for this backend do not apply to gRPC. */
+export function isExempt(
+  { notForGrpc }: UpstreamContent,
+  limit: NonNullable<UpstreamContent['notForGrpc']>[number],
+  { method, headers }: UpstreamRequest,
+): boolean {
+  return notForGrpc !== undefined && notForGrpc.includes(limit) && method === 'POST' && isGrpc(headers);
 }
 
 /** A gRPC response whose status has not arrived. It reports one end: its trailers, an error, or its age. */

@@ -1,3 +1,5 @@
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { Selector } from './balancing/selector.ts';
 import type { Target } from './balancing/target.ts';
 import type { AwaitedCalls } from './health/awaited.ts';
@@ -11,8 +13,10 @@ export interface CallOwner {
   readonly name: string;
   readonly clock: Clock;
   now(): number;
-  /** Null = no timeout. */
-  readonly deadlines: DeadlineQueue | null;
+  readonly content: Pick<UpstreamContent, 'setUpstreamHost' | 'serverMaxBodySize'>;
+  readonly headLimits: ParserLimits;
+  /** Null = the request has no timeout. */
+  deadlinesOf(request: UpstreamRequest): DeadlineQueue | null;
   /** Schedules progress checks of responses; null = no idle timeout. */
   readonly stalls: DeadlineQueue | null;
   /** `stalls` also applies to tunnels and gRPC streams. */

@@ -15,9 +15,10 @@ import type { BodyAccount } from '#proxy/protocols/exchange/memory-budget.ts';
 import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 import { takeUndelivered } from '#proxy/protocols/exchange/undelivered.ts';
-import { asksUpgrade, type ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
+import { asksUpgrade, type Destination, type ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
+import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { AwaitingCall, Withdrawal } from './health/awaited.ts';
-import type { Deadline } from './resilience/deadlines.ts';
+import type { Deadline, DeadlineQueue } from './resilience/deadlines.ts';
 import { AwaitedTrailers, endByError, serverGrpcStatus } from './call-end.ts';
 import type { CallOwner } from './call-owner.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
@@ -39,7 +40,7 @@ import { checkProgress, startBodyTimeout } from './response-timeouts.ts';
 /** Maximum number of addresses that a call tries to connect to. */
 const maxConnects = 4;
 
-export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, Deadline, AwaitingCall {
+export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectionWaiter, Deadline, AwaitingCall {
   due = 0;
   previous: Deadline | null = null;
   next: Deadline | null = null;
@@ -52,6 +53,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   readonly owner: CallOwner;
   readonly request: UpstreamRequest;
   readonly callbacks: UpstreamCallbacks;
+  /** Null = no timeout. */
+  private readonly deadlines: DeadlineQueue | null;
   exchange: OriginExchange | null = null;
   private cancelConnect: (() => void) | null = null;
   /** Null, and not a number, because V8 would otherwise allocate the field for calls that never connect. */
@@ -91,15 +94,40 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.target = target;
     this.request = request;
     this.callbacks = callbacks;
+    this.deadlines = owner.deadlinesOf(request);
   }
 
   get account(): BodyAccount | null {
     return this.callbacks.account ?? null;
   }
 
+  // ── the destination: the target, with the settings of the upstream ──
+
+  get pathPrefix(): string {
+    return this.target.pathPrefix;
+  }
+
+  get host(): string | null {
+    return this.target.hostFor(this.owner.content.setUpstreamHost);
+  }
+
+  get ownHost(): string {
+    return this.target.ownHost;
+  }
+
+  get maxBody(): number {
+    return this.owner.content.serverMaxBodySize || -1;
+  }
+
+  get headLimits(): ParserLimits {
+    return this.owner.headLimits;
+  }
+
+  // ── start and cancellation ──
+
   begin(): void {
     const { target, owner } = this;
-    owner.deadlines?.add(this);
+    this.deadlines?.add(this);
     owner.awaited?.add(this);
     this.addLoad(1);
     this.address = target.pools.length === 1 ? 0 : target.next(0, owner.now(), owner.silent);
@@ -175,7 +203,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
 
   /** Restarts the timeout, because the origin was not expected to respond before it had the whole request. */
   requestTaken(): void {
-    const { deadlines } = this.owner;
+    const { deadlines } = this;
     this.taken = true;
     if (this.request.body !== null) this.uploadedAt = this.owner.now();
     if (deadlines === null || this.headSeen || this.over) return;
@@ -187,7 +215,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     if (takeUndelivered(head, this.endpoint) && this.redelivers()) return;
     this.headSeen = true;
     if (this.owner.timesBody && body !== null && head.status !== 101) startBodyTimeout(this);
-    this.owner.deadlines?.remove(this);
+    this.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     if (this.owner.silent.some) this.owner.silent.answered(this.endpoint);
     this.releaseBody(null);
@@ -237,7 +265,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
       this.repeated = true;
       this.exchange = null;
       // The timeout has expired, and the next attempt gets its own.
-      if (this.due === 0) this.owner.deadlines?.add(this);
+      if (this.due === 0) this.deadlines?.add(this);
       this.connect();
     } else {
       this.fail(error);
@@ -270,10 +298,10 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     const { progress } = this;
     if (this.request.body !== null && !this.taken && progress !== this.lastProgress) {
       this.lastProgress = progress;
-      this.owner.deadlines?.add(this);
+      this.deadlines?.add(this);
       return;
     }
-    const ms = this.owner.deadlines?.ms ?? 0;
+    const ms = this.deadlines?.ms ?? 0;
     const text = `no response within ${ms} ms`;
     if (this.withdrawal !== null) {
       this.abandonAnswer(text);
@@ -309,11 +337,11 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   moveIfSafe(why: string): void {
-    const { connecting, request, owner } = this;
+    const { connecting, request } = this;
     const reads = !this.repeated && !this.abandoned && request.body === null && safeMethods.has(request.method);
     if (this.over || !(connecting || reads)) return;
-    owner.deadlines?.remove(this);
-    owner.deadlines?.add(this);
+    this.deadlines?.remove(this);
+    this.deadlines?.add(this);
     if (connecting) this.abandonConnect(why);
     else this.abandonAnswer(why);
   }
@@ -331,8 +359,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   addLoad(change: number): void {
-    const { load } = this.target;
-    if (load !== null) load.active += change;
+    this.owner.selector?.addLoad(this.target, change);
   }
 
   private leave(): void {
@@ -371,8 +398,8 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
     this.callbacks.sent?.();
     const send = ++this.sends;
     const outgoing = this.owner.selector?.forServer(request) ?? request;
-    const final = outgoing.finalize?.(outgoing, this.target) ?? outgoing;
-    const exchange = connection.send(final, this.body?.copy() ?? null, this.target, this);
+    const final = outgoing.finalize?.(outgoing, this) ?? outgoing;
+    const exchange = connection.send(final, this.body?.copy() ?? null, this, this);
     // The exchange may have failed, and another may have started, before send() returned.
     if (send === this.sends && !this.over) this.exchange = exchange;
   }
@@ -399,7 +426,7 @@ export class Call implements UpstreamCall, ExchangeObserver, ConnectionWaiter, D
   }
 
   private stop(cause: ProxyError): void {
-    this.owner.deadlines?.remove(this);
+    this.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     this.exchange?.cancel(cause);
     if (this.connecting) noteAbortedConnect(this, cause);

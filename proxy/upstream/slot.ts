@@ -2,11 +2,19 @@
 // that refer to it need no rebuild. Calls in progress stay with the instance that took them.
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyBuffer } from './buffering/body-space.ts';
 import type { PoolRate } from './resilience/pool-rate.ts';
 import { isSessionCookie } from './balancing/persistent-sessions.ts';
 import { isOwnCookie } from './balancing/sticky.ts';
-import { noCall, type Upstream, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from './upstream.ts';
+import {
+  noCall,
+  type RelayedClient,
+  type Upstream,
+  type UpstreamCall,
+  type UpstreamCallbacks,
+  type UpstreamRequest,
+} from './upstream.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 
 export class UpstreamSlot implements Upstream {
@@ -54,7 +62,17 @@ export class UpstreamSlot implements Upstream {
 
   ownsHeader(name: string): boolean {
     const { persistence, sessionHeader } = this.current?.content ?? {};
-    return name === sessionHeader || (persistence?.in === 'header' && name === persistence.name);
+    return (
+      name === sessionHeader ||
+      (persistence?.in === 'header' && [persistence.name, persistence.stableName].includes(name))
+    );
+  }
+
+  keepSession(request: UpstreamRequest, response: HeaderList, client: RelayedClient | undefined): void {
+    const { content, selector } = this.current ?? {};
+    if (content?.persistence === undefined && content?.isInSplit !== true) return;
+    const target = selector?.pick(request, { client }) ?? null;
+    if (target !== null) selector?.responded(target, request, response);
   }
 
   get timeLimit(): number {

@@ -1,6 +1,7 @@
-// One running version of an upstream unit: its targets, their connection pools, the balancer and the timeouts. Addresses
-// come from resolved names and endpoints, and change in place. The next version takes over the pools of endpoints that
-// remain. The other pools close when this version is disposed of, after their calls have finished.
+// One running version of an upstream unit: its balancer, timeouts and policies. The targets and their connections are in
+// a PoolSet, which upstreams for the same Service share. Addresses come from resolved names and endpoints, and change in
+// place. The next version takes over the pools of endpoints that remain. The other pools close when their last user is
+// disposed of, after their calls have finished.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
@@ -9,6 +10,10 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { asksUpgrade } from '#proxy/protocols/http/client-exchange.ts';
 import { joinedPath } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
+import { answerHeadLimits, answerLimits, type ParserLimits } from '#proxy/protocols/http/limits.ts';
+import { idsOf } from './balancing/target-lists.ts';
+import { isExempt } from './call-end.ts';
+import { Outliers } from './health/outliers.ts';
 import { AwaitedCalls } from './health/awaited.ts';
 import { type Balancer, createBalancer } from './balancing/balancer.ts';
 import { Call } from './call.ts';
@@ -20,7 +25,7 @@ import type { DeadlineQueue } from './resilience/deadlines.ts';
 import { onlyTerminating } from './balancing/endpoint-servers.ts';
 import type { FailureTally } from './health/failure-tally.ts';
 import { createQueues, disposeQueues, queueOf, type UpstreamDeps, type UpstreamQueues } from './deps.ts';
-import type { Pool } from './connections/pool.ts';
+import { effectiveSettings, speakAlike } from './connections/connection-settings.ts';
 import { type Logins, logsIn } from './connections/logins.ts';
 import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
 import type { RetryOwner } from './resilience/retry.ts';
@@ -43,19 +48,31 @@ export interface UpstreamStats {
   readonly active: number;
 }
 
-/** Throws when the TLS settings cannot be used: the unit is rejected before it serves. */
-export function createUpstream(name: string, content: UpstreamContent, deps: UpstreamDeps): UpstreamInstance {
-  return new UpstreamInstance(name, content, deps);
+/**
+ * Only upstreams of one `namespace` share connections. Throws when the TLS settings cannot be used: the unit is rejected
+ * before it serves.
+ */
+export function createUpstream(
+  name: string,
+  content: UpstreamContent,
+  deps: UpstreamDeps,
+  namespace = '',
+): UpstreamInstance {
+  return new UpstreamInstance(name, content, deps, namespace);
 }
 
 export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   readonly name: string;
   readonly title: string;
-  readonly deadlines: DeadlineQueue | null;
+  readonly headLimits: ParserLimits;
+  private readonly namespace: string;
+  private readonly deadlines: DeadlineQueue | null;
   private readonly queues: UpstreamQueues;
   readonly content: UpstreamContent;
   readonly deps: UpstreamDeps;
-  private readonly pools: PoolSet;
+  private pools: PoolSet;
+  /** The version of the mesh's credentials that `targets` were made for. */
+  private meshGeneration = 0;
   /** Null until a name is resolved. */
   private resolved: Map<string, readonly string[]> | null = null;
   private endpoints: EndpointsContent | null = null;
@@ -64,13 +81,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** The version that has taken over. */
   private successor: UpstreamInstance | null = null;
   targets: readonly Target[] = [];
-  /** Null until first used. */
-  private serving: readonly string[] | null = null;
-  private ready: readonly string[] | null = null;
   balancer: Balancer<Target>;
   /** If there is one, it is also the balancer. */
   selector: Selector | null;
-  private readonly concurrency: Concurrency | null;
+  private concurrency: Concurrency | null;
   /** Null until a client logs in. */
   logins: Logins | null = null;
   /** Null if the pool has no policies. */
@@ -80,17 +94,20 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   active = 0;
   private disposed = false;
 
-  constructor(name: string, content: UpstreamContent, deps: UpstreamDeps) {
+  constructor(name: string, content: UpstreamContent, deps: UpstreamDeps, namespace: string) {
     this.name = name;
+    this.namespace = namespace;
     this.title = content.title;
     this.content = content;
     this.deps = deps;
+    const { serverMaxHeaderFields: fields } = content;
+    this.headLimits = fields === undefined ? answerLimits : answerHeadLimits(fields);
     this.queues = deps.shared ?? createQueues(deps);
     this.deadlines = content.timeout > 0 ? queueOf(this.queues, content.timeout, deps) : null;
     this.policies = this.policiesOf(content);
     this.awaited = content.endpoints === null && content.outliers === undefined ? null : new AwaitedCalls();
     this.selector = needsSelector(content) ? new Selector(name, content, deps) : null;
-    this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, deps.common);
+    this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, content, deps.common);
     this.pools = new PoolSet(content, deps, this.queues, deps.clientTargetsOf?.(name) ?? null);
     this.balancer = createBalancer(content.balancer, [], { random: () => deps.random(), position: 0 });
     this.rebuild();
@@ -135,15 +152,19 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   get readyServers(): readonly string[] {
-    return (this.ready ??= onlyTerminating(this.content, this.endpoints) ? [] : this.servingServers);
+    return onlyTerminating(this.content, this.endpoints) ? noServers : this.servingServers;
   }
 
   get servingServers(): readonly string[] {
-    return (this.serving ??= this.targets.map(({ id }) => id));
+    return idsOf(this.targets);
   }
 
   get usable(): readonly Target[] {
     return this.selector?.usable ?? this.targets;
+  }
+
+  deadlinesOf(request: UpstreamRequest): DeadlineQueue | null {
+    return isExempt(this.content, 'timeout', request) ? null : this.deadlines;
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
@@ -179,7 +200,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
         callbacks.error(noMeshCertificate());
         return noCall;
       }
-      if (mesh.generation !== this.pools.meshGeneration && !this.disposed) this.rebuild();
+      if (mesh.generation !== this.meshGeneration && !this.disposed) this.rebuild();
     }
     const tied = (this.logins !== null && this.logins.size > 0) || logsIn(request.headers);
     let target = failed === null ? null : this.another(request, callbacks, failed);
@@ -203,7 +224,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       callbacks.error(new ProxyError('BadRequest', "the path leads above that of the server's URL"));
       return noCall;
     }
-    if (this.concurrency?.acquire(this.content.maxConcurrent ?? 0, this.deps.thread) === false) {
+    if (this.concurrency?.acquire(this.deps.thread) === false) {
       callbacks.error(new ProxyError('PoolFull', `${this.title} has reached \`maxConcurrentRequests\``));
       return noCall;
     }
@@ -238,15 +259,29 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (known.size === 0) return;
     this.resolved ??= new Map();
     for (const [name, addresses] of known) this.resolved.set(name, addresses);
+    this.pools.setResolved(this.resolved);
     this.rebuild();
   }
 
   /** Content of the live unit that `endpoints` names; null = it does not exist. */
   setEndpoints(content: EndpointsContent | null): void {
     const before = this.endpoints;
-    this.endpoints = content;
+    this.useEndpoints(content);
     this.rebuild();
     this.notifyWaitingCalls(before);
+  }
+
+  private useEndpoints(endpoints: EndpointsContent | null): void {
+    const { content, deps, queues, pools: former } = this;
+    const isShareable = content.servers.length === 0 && (deps.clientTargetsOf?.(this.name) ?? null) === null;
+    if (endpoints !== null && isShareable && !speakAlike(this.endpoints, endpoints)) {
+      const settings = effectiveSettings(content, endpoints);
+      const key = [this.namespace, content.endpoints].join(' ');
+      this.pools = queues.pools.join(key, settings, () => new PoolSet(settings, deps, queues, null));
+      queues.pools.leave(former);
+    }
+    this.endpoints = endpoints;
+    this.pools.setEndpoints(endpoints);
   }
 
   /** A removed unit says nothing about its Pods, since it may simply be unused. */
@@ -263,17 +298,22 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
         (this.resolved ??= new Map()).set(host, addresses);
       }
     }
+    if (this.resolved !== null) this.pools.setResolved(this.resolved);
     const sameEndpoints = this.content.endpoints === previous.content.endpoints;
     if (sameEndpoints) {
-      this.endpoints ??= previous.endpoints;
+      this.useEndpoints(this.endpoints ?? previous.endpoints);
       this.awaited = previous.awaited ?? this.awaited;
     }
     previous.successor = this;
     if (this.selector !== null) this.selector = previous.selector ?? this.selector;
     this.budgetOfRetries = previous.budgetOfRetries;
+    this.concurrency &&= previous.concurrency?.changeTo(this.concurrency, this.deps.thread) ?? this.concurrency;
     this.rebuild();
     const position = this.content.balancer === previous.content.balancer ? previous.balancer.position : 0;
-    if (this.pools.inherit(previous.pools, previous.logins)) {
+    const { pools } = this;
+    // Pools only move between two sets that no other upstream uses.
+    const areExclusive = pools.users === 1 && previous.pools.users === 1;
+    if (pools === previous.pools || (areExclusive && pools.inherit(previous.pools, previous.logins))) {
       this.logins = previous.logins;
       previous.logins = null;
     }
@@ -281,25 +321,23 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (sameEndpoints) this.notifyWaitingCalls(previous.endpoints);
   }
 
-  /** Idle connections close immediately, and connections in use when they are done. */
+  /** Connections that no other upstream shares close immediately if they are idle, and otherwise when they are done. */
   dispose(): void {
+    if (this.disposed) return;
     this.disposed = true;
-    for (const pool of this.allPools()) pool.drain();
+    this.queues.pools.leave(this.pools);
+    for (const pool of this.logins?.pools ?? []) pool.drain();
     this.stopTimersWhenDone();
   }
 
   stats(): UpstreamStats {
     let open = 0;
     let idle = 0;
-    for (const pool of this.allPools()) {
+    for (const pool of [...this.pools.all, ...(this.logins?.pools ?? [])]) {
       open += pool.open;
       idle += pool.idleCount;
     }
     return { targets: this.targets.length, open, idle, active: this.active };
-  }
-
-  private allPools(): Pool[] {
-    return [...this.pools.all, ...(this.logins?.pools ?? [])];
   }
 
   now(): number {
@@ -320,22 +358,32 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (this.active === 0 && this.queues !== this.deps.shared) disposeQueues(this.queues);
   }
 
-  /** Rebuilds the targets, with pools for exactly their addresses. */
+  /** The rules of a route share their ejections if they have the same settings. */
+  private get outliers(): Outliers {
+    const { outliers, routeBackend = this.name } = this.content;
+    if (outliers === undefined) return new Outliers();
+    return this.queues.outliers.getOrInsert(`${routeBackend} ${JSON.stringify(outliers)}`, () => new Outliers());
+  }
+
+  /** Takes the current targets from the pool set, and builds the balancer for them. */
   private rebuild(position = this.balancer.position): void {
-    const targets = this.pools.update(this.endpoints, this.resolved);
+    const { targets } = this.pools;
+    this.meshGeneration = this.deps.mesh?.generation ?? 0;
     // Behind a single name, such as a headless Service, sessions and hashes have to tell the addresses apart.
     const splits = this.selector !== null && this.content.servers.length === 1 && this.content.endpoints === null;
-    this.targets = splits ? targets.flatMap((target) => target.split()) : targets.slice();
-    this.ready = this.serving = null;
+    this.targets = splits ? targets.flatMap((target) => target.split()) : targets;
     this.logins?.follow(this.targets);
     // If the pool has other servers besides the Service, the pool's balancer decides.
     const byClient = this.endpoints?.affinity === 'client' && this.content.servers.length === 0;
     const { selector, content, awaited } = this;
-    if (selector !== null) this.balancer = selector.update({ content, targets: this.targets, byClient, awaited });
+    if (selector !== null)
+      this.balancer = selector.update({ content, targets: this.targets, byClient, awaited, outliers: this.outliers });
     else if (byClient) this.balancer = createClientAffinity(this.targets);
     else this.balancer = createBalancer(content.balancer, this.targets, { random: () => this.deps.random(), position });
   }
 }
+
+const noServers: readonly string[] = [];
 
 function addressesOf(names: Addresses, servers: UpstreamContent['servers']): Map<string, readonly string[]> {
   const picked = new Map<string, readonly string[]>();

@@ -96,6 +96,8 @@ export interface Upstream {
   ownsCookie?(pair: string): boolean;
   /** Whether the header with this lower-case name carries the session tokens of this pool. */
   ownsHeader?(name: string): boolean;
+  /** For a response from the cache: adds the cookie or header that keeps the client on this backend of a split. */
+  keepSession?(request: UpstreamRequest, response: HeaderList, client: RelayedClient | undefined): void;
   /** Servers that have an address and are not terminating. The same array until they change. */
   readonly readyServers?: readonly string[];
   /** Like `readyServers`, but if there are none, the terminating servers. */

@@ -12,6 +12,7 @@ import { policyFields, type ResiliencePolicy } from '#operator/resources/pipelin
 import { digest, type Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
 import type { CompiledUnit, ConfiguredField } from '../result.ts';
+import { isGeneralTarget } from '../targets.ts';
 import { policyNamed, type RetryWithReserve } from '../upstreams/policies.ts';
 import { fieldsOf, mergedPolicies, serviceTargets, targetsWithPolicies } from './merge.ts';
 
@@ -26,8 +27,19 @@ export interface BackendScope {
   readonly defaults?: readonly SettingName[];
   /** Settings that policies cannot give to this backend. */
   readonly ignored?: readonly SettingName[];
+  /** The Ingress states a timeout, so the `timeLimiter` of its class does not apply. */
+  readonly hasOwnTimeout?: boolean;
+  /** A cookie of the pool's sticky sessions also keeps clients on this side of a split. */
+  readonly isInSplit?: boolean;
   /** The `sessionPersistence` of the route's rule, which replaces the sticky sessions of policies. */
   readonly persistence?: PersistenceContent | undefined;
+}
+
+/** The part of a scope that names a pipeline. The name must not change when a backend of the route loses its Pods. */
+export function identityOf(scope: BackendScope): BackendScope {
+  if (scope.persistence === undefined) return scope;
+  const { ended: _ended, stableName: _stableName, ...persistence } = scope.persistence;
+  return { ...scope, persistence };
 }
 
 /** A pool, and the resilience policies that the pool can refer to by name. */
@@ -39,6 +51,10 @@ interface PoolSettings {
 export interface AppliedPolicies extends PoolSettings {
   /** The fields that the pool has from BackendPolicies. */
   readonly inherited: Mapping;
+  /** The inherited settings that only a class, a Gateway or a listener has chosen. */
+  readonly general: ReadonlySet<SettingName>;
+  /** The health check is inherited, and has `useRouteHost`. */
+  readonly usesRouteHost: boolean;
   /** All effective settings, each with the object that configures it. */
   readonly fields: readonly ConfiguredField[];
   readonly sources: readonly Source[];
@@ -65,8 +81,11 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
   const { defaults = [], ignored = [] } = scope;
   const { settings, fields, sources } = mergedPolicies(read, scope.targets);
   const configured = configuredBy(own, defaults);
+  const general = generalSettings(read, scope.targets);
+  const isOverruled = (name: SettingName): boolean =>
+    ignored.includes(name) || (name === 'timeLimiter' && scope.hasOwnTimeout === true && general.includes(name));
   const names = settingNames.filter(
-    (name) => settings[name] !== undefined && configured[name] === undefined && !ignored.includes(name),
+    (name) => settings[name] !== undefined && configured[name] === undefined && !isOverruled(name),
   );
   const inherited: Record<string, unknown> = {};
   const policies = defaults.includes('failureCodes')
@@ -94,9 +113,34 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
     pool,
     policies,
     inherited,
+    general: new Set(names.filter((name) => general.includes(name))),
+    usesRouteHost: names.includes('healthCheck') && settings.healthCheck?.useRouteHost === true,
     fields: [...fields.filter(isEffective), ...fieldsOf(configured, own.origin)],
     sources,
   };
+}
+
+/** The fields that decide whether a setting fits a backend. Of other settings, any field does. */
+const decidingFields: Partial<Record<SettingName, readonly string[]>> = {
+  healthCheck: ['uri', 'grpc', 'port', 'protocol', 'scheme'],
+  circuitBreaker: ['slowCallDurationThreshold', 'slowCallRateThreshold'],
+};
+
+/** The settings that a class, a Gateway or a listener has, and that no policy closer to the backend decides. */
+function generalSettings(read: Reader, targets: readonly string[]): SettingName[] {
+  const general = targets.filter(isGeneralTarget);
+  if (general.length === 0) return [];
+  const { settings } = mergedPolicies(read, general);
+  const { fields, unset } = mergedPolicies(
+    read,
+    targets.filter((key) => !isGeneralTarget(key)),
+  );
+  const isDecided = (name: SettingName): boolean =>
+    unset.includes(name) ||
+    fields.some(
+      ({ path: [setting, field = ''] }) => setting === name && (decidingFields[name]?.includes(field) ?? true),
+    );
+  return settingNames.filter((name) => settings[name] !== undefined && !isDecided(name));
 }
 
 /**

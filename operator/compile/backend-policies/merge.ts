@@ -28,6 +28,8 @@ export interface MergedPolicies {
   /** The merged settings, completed with the defaults of the schema. */
   readonly settings: BackendSettings;
   readonly fields: readonly ConfiguredField[];
+  /** The settings that some of the policies do not inherit. */
+  readonly unset: readonly SettingName[];
   readonly sources: readonly Source[];
 }
 
@@ -103,7 +105,8 @@ const mergedCell: CellKind<MergedPolicies> = {
     // This cannot throw: each field was valid in its own policy, and the first policy with a mapping has its required
     // fields.
     const settings = mergedSettingsSchema.parse(mappingFrom(fields));
-    return { settings, fields, sources: [...new Set(policies.map(({ source }) => source))] };
+    const unset = policies.flatMap((policy) => policy.unset);
+    return { settings, fields, unset, sources: [...new Set(policies.map(({ source }) => source))] };
   },
 };
 
@@ -116,7 +119,7 @@ export function overrides({ fields, unset }: AttachedPolicy, { path }: Configure
 /** For each field that chooses the protocol of a health check, the fields that only fit the other protocol. */
 const fieldsOfOtherProtocol = new Map([
   ['uri', ['grpc']],
-  ['grpc', ['uri', 'method', 'body', 'match']],
+  ['grpc', ['uri', 'method', 'body', 'match', 'protocol']],
 ]);
 
 /** A health check that mixes HTTP and gRPC could never pass, and would take all servers out of the pool. */

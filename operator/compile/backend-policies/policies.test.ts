@@ -316,3 +316,72 @@ describe('a policy', () => {
     expect(compiler.units()).toEqual(compiled(users).units());
   });
 });
+
+const grpcRoute = edgeRoute('r', {}, 'GRPCRoute');
+const speaking = (appProtocol: string) => ({
+  ...service('app', 1)[0],
+  spec: { ports: [{ name: 'http', port: 80, appProtocol }] },
+});
+
+describe('time limits', () => {
+  const limits = { timeout: '3s', timeLimiter: { timeoutDuration: '10s' } };
+  const general = [policy('a', edge, limits), policy('b', ourClass, limits)];
+  const exemptions = (...objects: Fields[]) => contentsOf(compiled([...general, ...objects]))[0]?.notForGrpc;
+
+  it('of a class or Gateway spare gRPC wherever a backend speaks HTTP/2', () => {
+    const both = ['timeout', 'timeLimit'];
+    expect(exemptions(grpcRoute)).toEqual(both);
+    expect(exemptions(nginx('backend-protocol', 'GRPC'))).toEqual(both);
+    expect(exemptions(web(), speaking('grpc'))).toEqual(both);
+    expect(exemptions(edgeRoute('r'), speaking('kubernetes.io/h2c'))).toEqual(both);
+    expect(exemptions(edgeRoute('r'))).toBeUndefined();
+  });
+
+  it('of a Service or route apply to gRPC', () => {
+    const own = policy('c', app, { timeout: '5s' });
+    for (const backend of [grpcRoute, nginx('backend-protocol', 'GRPC')]) {
+      const [content] = contentsOf(compiled([...general, backend, own]));
+      expect(content).toMatchObject({ timeout: 5000, notForGrpc: ['timeLimit'] });
+    }
+    expect(exemptions(grpcRoute, policy('c', { kind: 'GRPCRoute', name: 'r' }, limits))).toBeUndefined();
+  });
+
+  it("of a class yield to an Ingress's own timeout, but those of a Service do not", () => {
+    const report = nginx('proxy-read-timeout', '3600');
+    const limitOf = (...objects: Fields[]) => contentsOf(compiled([...general, ...objects]))[0]?.timeLimit;
+    expect([limitOf(web()), limitOf(report), limitOf(report, policy('c', app, limits))]).toEqual([
+      10_000,
+      undefined,
+      10_000,
+    ]);
+  });
+});
+
+describe('a health check', () => {
+  const check = (target: Fields, healthCheck: Fields) => policy('check', target, { healthCheck });
+
+  it.each([
+    ['HTTP for a GRPCRoute', grpcRoute, edge, { uri: '/healthz' }, false],
+    ['gRPC for an HTTP/1.1 backend', edgeRoute('r'), edge, { grpc: {} }, false],
+    ['TLS for a cleartext backend', web(), ourClass, { scheme: 'https' }, false],
+    ['HTTP on another port', grpcRoute, edge, { uri: '/healthz', port: 8081 }, true],
+    ['HTTP with a protocol of its own', grpcRoute, edge, { uri: '/healthz', protocol: 'http1' }, true],
+    ['HTTP that the Service asks for', grpcRoute, app, { uri: '/healthz' }, true],
+  ])('by %s', (...[, backend, target, settings, isKept]) => {
+    const compiler = compiled([backend, check(target, settings)]);
+    expect(contentsOf(compiler)[0]?.health !== undefined).toBe(isKept);
+    expect(findingsOf(compiler).filter((found) => found.includes('PoolSettingIgnored'))).toHaveLength(isKept ? 0 : 1);
+  });
+
+  it('can send the hostname of its Ingress or route, unless it sets a host itself', () => {
+    const named = (...hostnames: string[]) => {
+      const plain = edgeRoute('r');
+      return { ...plain, spec: { ...(plain['spec'] as Fields), hostnames } };
+    };
+    const hostOf = (backend: Fields, headers = {}) =>
+      contentsOf(compiled([backend, check(app, { useRouteHost: true, headers })]))[0]?.health?.probes[0]?.headers;
+    expect(hostOf(named('two'))).toEqual({ Host: 'two' });
+    expect(hostOf(web())).toEqual({ Host: 'web' });
+    expect(hostOf(web(), { host: 'inner' })).toEqual({ host: 'inner' });
+  });
+});

@@ -53,6 +53,13 @@ export const hasReadyEndpoint: CellKind<boolean> = {
   compute: (key, read) => serviceEndpoints(read, key)?.content.addresses.some(({ ready }) => ready) === true,
 };
 
+/** Whether a Service port is missing or has no ready Pod. An ExternalName needs no Pods. Key: as for `endpointsCell`. */
+export function lacksPods(read: Reader, key: string): boolean {
+  const [namespace = '', name = ''] = key.split('/');
+  const spec = find(read, 'Service', namespace, name)?.object?.spec;
+  return spec?.type !== 'ExternalName' && !read.get(hasReadyEndpoint, key);
+}
+
 /** The endpoints of one port of a Service. Null if the Service or its port does not exist. */
 export function serviceEndpoints(read: Reader, key: string): { content: EndpointsContent; source: Source } | null {
   const [namespace = '', name = '', wanted = '', udp] = key.split('/');
@@ -109,14 +116,14 @@ export function addressesOf(slices: readonly Slice[], port: WantedPort, family: 
 function joined(slices: readonly Slice[], wanted: WantedPort, family: string): Address[] {
   const byPlace = new Map<string, Address>();
   const byNode = wanted.distribution === 'PreferSameNode';
-  const byHints = wanted.distribution === 'Auto';
+  const byHints = wanted.distribution === 'Auto' && hasAllHints(slices, family);
   const byZone = byNode || byHints || wanted.distribution === 'PreferSameZone' || wanted.distribution === 'PreferClose';
   for (const slice of slices) {
     if (slice.addressType !== family) continue;
     const port = portIn(slice, wanted);
     if (port === undefined) continue;
     for (const { addresses, conditions, hints, zone: ownZone, nodeName: node } of slice.endpoints) {
-      const zone = (byHints ? hints?.forZones?.[0]?.name : undefined) ?? ownZone;
+      const zone = byHints ? hints?.forZones?.[0]?.name : ownZone;
       const [ip] = addresses;
       if (ip === undefined) continue;
       const place = `${ip} ${port}`;
@@ -136,6 +143,12 @@ function joined(slices: readonly Slice[], wanted: WantedPort, family: string): A
     }
   }
   return [...byPlace.entries()].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, address]) => address);
+}
+
+/** Kubernetes withholds hints where they would overload a zone. As in kube-proxy, one missing hint disables them all. */
+function hasAllHints(slices: readonly Slice[], family: string): boolean {
+  const endpoints = slices.flatMap((slice) => (slice.addressType === family ? slice.endpoints : []));
+  return endpoints.every(({ conditions, hints }) => !conditions.ready || (hints?.forZones?.length ?? 0) > 0);
 }
 
 /** If a slice has no ports, the number is the target port of the Service. */

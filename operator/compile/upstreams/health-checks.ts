@@ -59,7 +59,7 @@ function probeOf(kind: ProbeContent['kind'], request: Request, values: FilterVal
     typeof field === 'string'
       ? field
       : fileText(Buffer.from(values[sourceId(field.valueFrom)]?.base64 ?? '', 'base64')).trim();
-  const { port, uri = '', path = '', method = '', username = '', password = '', match } = request;
+  const { port, protocol, scheme, uri = '', path = '', method = '', username = '', password = '', match } = request;
   const { statusCodes = [], headers = [], body } = match ?? {};
   const login = username === '' ? {} : { Authorization: `Basic ${btoa(utf8(`${username}:${resolved(password)}`))}` };
   const sent = Object.entries(request.headers ?? {}).map(
@@ -68,6 +68,8 @@ function probeOf(kind: ProbeContent['kind'], request: Request, values: FilterVal
   return {
     kind,
     ...(port === undefined ? {} : { port }),
+    ...(protocol === undefined ? {} : { protocol }),
+    ...(scheme === undefined ? {} : { scheme }),
     target: targetOf(uri || path),
     method: method.toUpperCase() || 'GET',
     headers: { ...Object.fromEntries(sent), ...login },
@@ -93,6 +95,9 @@ function utf8(text: string): string {
 function* faultsOf(probe: ProbeContent): Generator<{ field: string; problem: string; remedy: string }> {
   if (!token.test(probe.method) || probe.method === 'CONNECT') {
     yield { field: 'method', problem: `${JSON.stringify(probe.method)} cannot be sent`, remedy: 'use `GET`' };
+  }
+  if (probe.kind === 'websocket' && probe.protocol === 'http2') {
+    yield { field: 'protocol', problem: 'HTTP/2 has no WebSocket handshake', remedy: 'use `http1`' };
   }
   for (const [name, value] of Object.entries(probe.headers)) {
     if (token.test(name) && /^[\t -~\u0080-\u00ff]*$/.test(value)) continue;

@@ -3,7 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { FilterSchema, PoolUse } from '#proxy/common/contract/filter-schema.ts';
-import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { Origin, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -17,6 +17,7 @@ import {
   policiesBehind,
   withPolicyNote,
 } from '../backend-policies/apply.ts';
+import { type FittedBackend, fitToBackend } from '../backend-policies/fit.ts';
 import { balancingOf, type Warn } from './balancing.ts';
 import { emit, type Source } from '../engine/emit.ts';
 import { endpointsCell } from './endpoints.ts';
@@ -181,6 +182,7 @@ function upstreamOf(
   const found: Diagnostic[] = [];
   const place = { object: filter.place.object, path: `${filter.place.path}.${use.path}` };
   let ofService: string | null = null;
+  let servicePort: FittedBackend['service'];
   let overTls = pool.servers.some(({ url }) => url.startsWith('https:'));
   // If the entry refers to a Filter object, that is the last source.
   const from = filter.sources.at(-1)?.origin ?? place.object;
@@ -201,6 +203,7 @@ function upstreamOf(
     if ('missing' in service) found.push(service.missing);
     else {
       ofService = service.found.endpoints;
+      servicePort = { namespace: wanted.namespace || from.namespace, name: wanted.name, port: service.found.port };
       overTls ||= (pool.serviceScheme ?? spokenOf(service.found.port).scheme) === 'https';
       const findings = serviceFindings(read, service.found, { object: place.object, path: `${place.path}.service` });
       found.push(
@@ -240,6 +243,11 @@ function upstreamOf(
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.${path}`, origin + message));
   };
   if (pool.memoryCache !== undefined) for (const warning of cacheWarnings(pool.memoryCache)) warn(...warning);
+  const backend = { route: filter.sources[0].origin, service: servicePort, overTls };
+  const fitted = applied === null ? null : fitToBackend(read, applied, backend);
+  if (fitted?.warning !== undefined)
+    found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.healthCheck`, fitted.warning));
+  ineffective.push(...(fitted?.ineffective ?? []));
   const content: UpstreamContent = {
     title: `${filter.name}#${use.role}`,
     servers,
@@ -247,7 +255,9 @@ function upstreamOf(
     endpoints,
     ...balancingOf(pool, warn),
     ...(filter.scope?.persistence && { persistence: filter.scope.persistence }),
-    ...healthOf(pool, warn, filter.values),
+    ...(filter.scope?.isInSplit === true && { isInSplit: true }),
+    ...healthOf(fitted?.pool ?? pool, warn, filter.values),
+    ...fitted?.content,
     ...connectionSettings(pool),
     timeout: pool.timeout === undefined ? 0 : durationMs(pool.timeout),
     setUpstreamHost: pool.setUpstreamHost,
@@ -264,8 +274,22 @@ function upstreamOf(
   if (content.health === undefined) ineffective.push('healthCheck');
   if (content.sticky === undefined && content.sessionHeader === undefined)
     ineffective.push('loadBalance.stickySession');
-  return { content, found, ineffective };
+  if (filter.scope === undefined) return { content, found, ineffective };
+  // Paths of an Ingress may name one port by its name and by its number.
+  const target = servicePort
+    ? `${servicePort.namespace}/${servicePort.name}:${servicePort.port.port}`
+    : servers.map(({ host, port }) => `${host}:${port}`).join();
+  return { content: asRouteBackend(content, backend.route, target), found, ineffective };
 }
+
+/** Lets the rules of an Ingress or route share the breaker, the concurrency limit and the ejections for `target`. */
+export function asRouteBackend(content: UpstreamContent, route: Origin, target: string): UpstreamContent {
+  const hasState = (content.breaker ?? content.maxConcurrent ?? content.outliers) !== undefined;
+  if (!hasState || !routeKinds.has(route.kind)) return content;
+  return { ...content, routeBackend: `${route.kind}/${route.namespace}/${route.name} ${target}` };
+}
+
+const routeKinds: ReadonlySet<string> = new Set(['Ingress', 'HTTPRoute', 'GRPCRoute']);
 
 /** Shared by all upstreams without `mtls`. */
 const verified = { verify: true, ca: '', certificate: '', key: '' };

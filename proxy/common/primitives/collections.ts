@@ -25,6 +25,29 @@ export function getOrInsert<K, V>(
   return value;
 }
 
+/** Computes the result once for each object, and keeps it for as long as the object lives. */
+export function memoized<K extends object, V>(compute: (key: K) => V): (key: K) => V {
+  const results = new WeakMap<K, V>();
+  return (key) => getOrInsert(results, key, () => compute(key));
+}
+
+/** Keeps a value for as long as something else refers to it. */
+export class WeakValueMap<V extends object> {
+  private readonly values = new Map<string, WeakRef<V>>();
+  private readonly forgotten = new FinalizationRegistry<string>((key) => {
+    if (this.values.get(key)?.deref() === undefined) this.values.delete(key);
+  });
+
+  getOrInsert(key: string, create: () => V): V {
+    const known = this.values.get(key)?.deref();
+    if (known !== undefined) return known;
+    const value = create();
+    this.values.set(key, new WeakRef(value));
+    this.forgotten.register(value, key);
+    return value;
+  }
+}
+
 /** A map from strings to sets of strings. A single member is stored directly, because a Set is eight times as large. */
 export class ManyMap {
   private readonly sets = new Map<string, string | Set<string>>();

@@ -2,8 +2,9 @@
 // finds the same endpoint. It is not a credential: a client can change it, but only to reach another endpoint of the
 // same rule.
 //
-// A cookie or header holds one token per backend, joined by dots, newest first. Rules of one host that have the same session
-// name share the cookie, and would otherwise end each other's sessions.
+// A cookie or header holds one token per backend, joined by dots. Rules of one host that have the same session name share
+// the cookie, and would otherwise end each other's sessions. In a split, the first token that fits decides, so new tokens
+// go to the end.
 
 import { cookieOf } from './cookies.ts';
 import type { HeaderList } from './headers.ts';
@@ -20,12 +21,13 @@ export interface SessionToken {
 const maxTokens = 8;
 const tokenForm = /^([0-9a-f]{8})-([0-9a-f]{16})-(\d{1,11})$/;
 
-/** The tokens in a request whose sessions have not ended, newest first. */
+/** The tokens in a request whose sessions have not expired. */
 export function sessionTokensOf(
   headers: HeaderList,
-  place: { readonly in: 'cookie' | 'header'; readonly name: string },
+  place: { readonly in: 'cookie' | 'header'; readonly name: string; readonly stableName?: string | undefined },
 ): SessionToken[] {
-  const text = place.in === 'cookie' ? cookieOf(headers, place.name) : (headers.get(place.name) ?? '');
+  const read = (name: string): string => (place.in === 'cookie' ? cookieOf(headers, name) : (headers.get(name) ?? ''));
+  const text = (place.stableName === undefined ? '' : read(place.stableName)) || read(place.name);
   const tokens: SessionToken[] = [];
   for (const part of text.split('.', maxTokens)) {
     const [, backend, server, end] = tokenForm.exec(part) ?? [];
@@ -38,7 +40,7 @@ export function sessionTokensOf(
 
 export function formatSessionTokens(tokens: readonly SessionToken[]): string {
   return tokens
-    .slice(0, maxTokens)
+    .slice(-maxTokens)
     .map(({ backend, server, endsAt }) => `${backend}-${server}-${endsAt}`)
     .join('.');
 }

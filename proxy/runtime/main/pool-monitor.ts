@@ -1,13 +1,18 @@
 // The main thread's view of pools with health checks, outlier detection or a concurrency limit. It runs the checks,
-// forwards verdicts and ejections to all data threads, and produces their log lines, metrics and live states.
+// forwards verdicts and ejections to all data threads, and produces their log lines, metrics and live states. Pools of one
+// namespace with the same servers and an equal check share that check.
 
 import type { LiveChange, WireUnit } from '#proxy/common/contract/messages.ts';
-import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { isRejection, readUnit } from '#proxy/runtime/worker/read-unit.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import type { ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
+import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { effectiveSettings, speakAlike, withSharedTls } from '#proxy/upstream/connections/connection-settings.ts';
 import { Concurrency } from '#proxy/upstream/resilience/concurrency.ts';
 import { HealthChecker } from '#proxy/upstream/health/health-checker.ts';
 import type { UpstreamDeps } from '#proxy/upstream/deps.ts';
@@ -26,17 +31,33 @@ export interface MonitoredPool {
   readonly name: string;
   /** Name in logs and metrics. */
   readonly label: string;
+  readonly namespace: string;
   content: UpstreamContent;
-  checker: HealthChecker | null;
+  check: SharedCheck | null;
+  /** The pool's own counts of checks are those of its checker plus these. */
+  readonly resultOffsets: Record<'passed' | 'failed', number>;
   concurrency: Concurrency | null;
   /** By endpoint. */
   readonly ejected: Map<string, { readonly until: number; readonly reason: string }>;
   ejections: number;
 }
 
+interface SharedCheck {
+  /** A digest of the settings, and that digest with the list of servers. */
+  readonly settings: string;
+  key: string;
+  readonly checker: HealthChecker;
+  readonly pools: Set<MonitoredPool>;
+  /** The endpoints that the checker has now. Undefined until its first update. */
+  endpoints?: EndpointsContent | null;
+}
+
+const results = ['passed', 'failed'] as const;
+
 export class PoolMonitor implements Disposable {
   private readonly deps: MonitorDeps;
   private readonly pools = new Map<string, MonitoredPool>();
+  private readonly checks = new Map<string, SharedCheck>();
   private disposed = false;
 
   constructor(deps: MonitorDeps) {
@@ -54,11 +75,11 @@ export class PoolMonitor implements Disposable {
     for (const wire of upserts) {
       const unit = isMonitored(wire) ? readUnit(wire) : null;
       if (unit === null || isRejection(unit) || unit.kind !== 'upstream') this.remove(wire.name);
-      else this.set(unit.name, unit.content);
+      else this.set(unit.name, withSharedTls(unit.content), unit.origins[0]?.namespace ?? '');
     }
     if (this.pools.size === 0) return;
     const changed = new Set([...removes, ...upserts.map(({ name }) => name)]);
-    this.updateChecks(({ name, content }) => changed.has(name) || changed.has(content.endpoints ?? ''));
+    this.updateChecks(({ name, content }) => changed.has(name) || changed.has(content.endpoints ?? ''), changed);
   }
 
   namesResolved(names: ResolvedNames): void {
@@ -80,7 +101,9 @@ export class PoolMonitor implements Disposable {
 
   /** The current verdicts, for a starting data thread. */
   verdicts(): ServerNews[] {
-    return this.all().filter(hasUnhealthy).map(verdictOf);
+    return [...this.checks.values()]
+      .filter(({ checker }) => checker.unhealthy.size > 0)
+      .map((check) => verdictOf(check));
   }
 
   threadLost(thread: number): void {
@@ -89,24 +112,27 @@ export class PoolMonitor implements Disposable {
 
   [Symbol.dispose](): void {
     this.disposed = true;
-    for (const { checker } of this.pools.values()) checker?.[Symbol.dispose]();
+    for (const { checker } of this.checks.values()) checker[Symbol.dispose]();
+    this.checks.clear();
     this.pools.clear();
   }
 
-  private set(name: string, content: UpstreamContent): void {
+  private set(name: string, content: UpstreamContent, namespace: string): void {
     const label = labelOf({ kind: 'upstream', name });
     const pool: MonitoredPool = this.pools.get(name) ?? {
       name,
       label,
+      namespace,
       content,
-      checker: null,
+      check: null,
+      resultOffsets: { passed: 0, failed: 0 },
       concurrency: null,
       ejected: new Map(),
       ejections: 0,
     };
     this.pools.set(name, pool);
     pool.content = content;
-    pool.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, this.deps.arena);
+    pool.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, content, this.deps.arena);
     if (content.outliers === undefined) pool.ejected.clear();
     if (content.health === undefined) this.stopChecks(pool);
   }
@@ -118,34 +144,89 @@ export class PoolMonitor implements Disposable {
   }
 
   private stopChecks(pool: MonitoredPool): void {
-    if (hasUnhealthy(pool)) this.deps.post({ upstream: pool.name, unhealthy: [] });
-    pool.checker?.[Symbol.dispose]();
-    pool.checker = null;
+    const { check } = pool;
+    if (check === null) return;
+    if (check.checker.unhealthy.size > 0) this.deps.post({ upstreams: [pool.name], unhealthy: [] });
+    this.leaveCheck(pool, check);
   }
 
-  private updateChecks(affected: (pool: MonitoredPool) => boolean): void {
+  private leaveCheck(pool: MonitoredPool, { key, checker, pools }: SharedCheck): void {
+    for (const result of results) pool.resultOffsets[result] += checker.results[result];
+    pool.check = null;
+    pools.delete(pool);
+    if (pools.size > 0) return;
+    checker[Symbol.dispose]();
+    this.checks.delete(key);
+  }
+
+  /** `edited` has the names of the pools whose own settings may have changed. */
+  private updateChecks(affected: (pool: MonitoredPool) => boolean, edited?: ReadonlySet<string>): void {
     const { deps } = this;
+    const endpointsByUnit = new Map<string | null, EndpointsContent | null>();
+    const due = new Map<SharedCheck, () => void>();
     let resolved: ResolvedNames | undefined;
     for (const pool of this.pools.values()) {
-      const { health, endpoints } = pool.content;
+      const { health, endpoints: unit } = pool.content;
       if (health === undefined || !affected(pool)) continue;
-      const wire = endpoints === null ? undefined : deps.unit(endpoints);
-      const unit = wire === undefined ? null : readUnit(wire);
-      const addresses = unit === null || isRejection(unit) || unit.kind !== 'endpoints' ? null : unit.content;
-      pool.checker ??= new HealthChecker(deps.upstream, (endpoint, reason) =>
-        this.onHealthChecked(pool, endpoint, reason),
-      );
-      const before = pool.checker.unhealthy.size;
-      pool.checker.update({ ...pool.content, health }, addresses, (resolved ??= deps.resolved()));
-      if (pool.checker.unhealthy.size !== before) deps.post(verdictOf(pool));
+      const endpoints = getOrInsert(endpointsByUnit, unit, () => this.readEndpoints(unit));
+      const former = pool.check;
+      const isSame =
+        former !== null && edited?.has(pool.name) !== true && speakAlike(former.endpoints ?? null, endpoints);
+      const check = isSame ? former : this.joinCheck(pool, endpoints);
+      due.set(check, () => {
+        check.endpoints = endpoints;
+        check.checker.update({ ...pool.content, health }, endpoints, (resolved ??= deps.resolved()));
+      });
+    }
+    for (const [check, update] of due) {
+      if (check.pools.size === 0) continue;
+      const before = check.checker.unhealthy.size;
+      update();
+      if (check.checker.unhealthy.size !== before) deps.post(verdictOf(check));
     }
   }
 
-  private onHealthChecked(pool: MonitoredPool, endpoint: string, reason: string | null): void {
+  private readEndpoints(name: string | null): EndpointsContent | null {
+    const wire = name === null ? undefined : this.deps.unit(name);
+    const unit = wire === undefined ? null : readUnit(wire);
+    return unit === null || isRejection(unit) || unit.kind !== 'endpoints' ? null : unit.content;
+  }
+
+  /** Moves a pool to the check for its current settings. A new check starts with the pool's verdicts so far. */
+  private joinCheck(pool: MonitoredPool, endpoints: EndpointsContent | null): SharedCheck {
+    const former = pool.check;
+    const settings = checkDigestOf(pool, endpoints);
+    const key = `${settings} ${canonicalJson(pool.content.servers)}`;
+    if (former?.key === key) return former;
+    // If only the list of servers has changed, the servers that remain keep their schedule.
+    if (former?.settings === settings && former.pools.size === 1 && !this.checks.has(key)) {
+      this.checks.delete(former.key);
+      this.checks.set((former.key = key), former);
+      return former;
+    }
+    const check: SharedCheck = getOrInsert(this.checks, key, () => {
+      const checker = new HealthChecker(this.deps.upstream, (endpoint, reason) =>
+        this.onChecked(check, endpoint, reason),
+      );
+      for (const [endpoint, reason] of former?.checker.unhealthy ?? []) checker.unhealthy.set(endpoint, reason);
+      return { settings, key, checker, pools: new Set() };
+    });
+    if (former !== null) this.leaveCheck(pool, former);
+    pool.check = check;
+    check.pools.add(pool);
+    for (const result of results) pool.resultOffsets[result] -= check.checker.results[result];
+    if (check.checker.unhealthy.size + (former?.checker.unhealthy.size ?? 0) > 0)
+      this.deps.post(verdictOf(check, [pool]));
+    return check;
+  }
+
+  private onChecked(check: SharedCheck, endpoint: string, reason: string | null): void {
     const { log, post } = this.deps;
-    post(verdictOf(pool));
-    if (reason === null) log.info({ upstream: pool.label, endpoint }, 'server is healthy again');
-    else log.warn({ upstream: pool.label, endpoint, reason }, 'server is unhealthy');
+    post(verdictOf(check));
+    const [first] = check.pools;
+    const about = { upstream: first?.label, ...(check.pools.size > 1 && { pools: check.pools.size }), endpoint };
+    if (reason === null) log.info(about, 'server is healthy again');
+    else log.warn({ ...about, reason }, 'server is unhealthy');
   }
 
   private expire({ ejected }: MonitoredPool): void {
@@ -159,10 +240,15 @@ function isMonitored({ kind, content }: WireUnit): boolean {
   return 'health' in content || 'outliers' in content || 'maxConcurrent' in content;
 }
 
-function hasUnhealthy({ checker }: MonitoredPool): boolean {
-  return checker !== null && checker.unhealthy.size > 0;
+/** A digest of everything that decides what a check sends and where, except the list of servers. */
+function checkDigestOf({ namespace, content }: MonitoredPool, endpoints: EndpointsContent | null): string {
+  const { protocol, endpointScheme, tls, proxyProtocol } = effectiveSettings(content, endpoints);
+  // A check with its own scheme uses TLS settings that the pool's requests do not need.
+  const ownTls = content.health?.probes.some(({ scheme }) => scheme === 'https') === true ? content.tls : tls;
+  const connection = { protocol, endpointScheme, tls: ownTls, proxyProtocol };
+  return sha256Hex(canonicalJson([namespace, content.endpoints, connection, content.health]));
 }
 
-function verdictOf({ name, checker }: MonitoredPool): ServerNews {
-  return { upstream: name, unhealthy: [...(checker?.unhealthy.keys() ?? [])] };
+function verdictOf({ checker, pools }: SharedCheck, receivers: Iterable<MonitoredPool> = pools): ServerNews {
+  return { upstreams: Array.from(receivers, ({ name }) => name), unhealthy: [...checker.unhealthy.keys()] };
 }

@@ -38,11 +38,10 @@ export interface BindAddress {
   readonly port: number;
 }
 
-/** All endpoints of a pool that fail their health check, or one that a thread has ejected. */
-export type ServerNews = { readonly upstream: string } & (
-  | { readonly unhealthy: readonly string[] }
-  | { readonly ejection: Ejection }
-);
+/** All endpoints that fail the health check of some pools, or one that a thread has ejected. */
+export type ServerNews =
+  | { readonly upstreams: readonly string[]; readonly unhealthy: readonly string[] }
+  | { readonly upstream: string; readonly ejection: Ejection };
 
 /** Everything a thread needs for one change. */
 export interface PrepareStep {

@@ -8,6 +8,7 @@ import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { endpointServers, preferNear } from '#proxy/upstream/balancing/endpoint-servers.ts';
 import type { ConnectDeps } from '#proxy/upstream/connections/connect.ts';
+import { withSharedTls } from '#proxy/upstream/connections/connection-settings.ts';
 import { AwaitedCalls } from '#proxy/upstream/health/awaited.ts';
 import { ForwardingUpstream } from '#proxy/upstream/forwarding-upstream.ts';
 import { PoolRate } from '#proxy/upstream/resilience/pool-rate.ts';
@@ -64,11 +65,13 @@ export class Upstreams {
 
   /** Throws if the build fails. */
   prepare(unit: Unit<'upstream'>, resolved: ResolvedNames): Staged {
-    const { name, content } = unit;
-    const instance = createUpstream(name, content, this.deps);
+    const { name } = unit;
+    const content = withSharedTls(unit.content);
+    const namespace = unit.origins[0]?.namespace ?? '';
+    const instance = createUpstream(name, content, this.deps, namespace);
     instance.setResolved(resolved);
     const space = content.bufferRequests === true ? this.deps.bodySpace : undefined;
-    const bodyBuffer = space === undefined ? null : { space, namespace: unit.origins[0]?.namespace ?? '' };
+    const bodyBuffer = space === undefined ? null : { space, namespace };
     return {
       commit: () => {
         const slot = this.slots.slot(name);
@@ -132,14 +135,12 @@ export class Upstreams {
   }
 
   setServers(news: ServerNews): void {
-    const selector = this.slots.find(news.upstream)?.current?.selector;
-    if ('ejection' in news) {
-      selector?.eject(news.ejection);
-      return;
+    if ('ejection' in news) return void this.slots.find(news.upstream)?.current?.selector?.eject(news.ejection);
+    for (const upstream of news.upstreams) {
+      if (news.unhealthy.length === 0) this.unhealthy.delete(upstream);
+      else this.unhealthy.set(upstream, news.unhealthy);
+      this.slots.find(upstream)?.current?.selector?.setUnhealthy(news.unhealthy);
     }
-    if (news.unhealthy.length === 0) this.unhealthy.delete(news.upstream);
-    else this.unhealthy.set(news.upstream, news.unhealthy);
-    selector?.setUnhealthy(news.unhealthy);
   }
 
   dispose(): void {

@@ -112,6 +112,7 @@ class Lookup implements Requester, UpstreamCall {
       noteHit(reply.body, this.cache.store, entry);
     const left = record.expiresAt - now;
     this.report(left > 0 ? 'cache_hit' : 'cache_stale', reply.headers, `${parameters}; ttl=${Math.floor(left / 1000)}`);
+    this.cache.upstream.keepSession?.(this.request, reply.headers, this.client.client);
     this.client.respond(reply, reply.body);
   }
 

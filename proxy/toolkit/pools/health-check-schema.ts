@@ -29,6 +29,17 @@ const healthMatchSchema = z.strictObject({
 
 const requestSchema = z.strictObject({
   port: integer('Port to check. Default: the port of the server.', 1, 65535).optional(),
+  protocol: z
+    .enum(['http1', 'http2'])
+    .meta({
+      description:
+        "Protocol of the check. Default: the server's. On another `port` of an HTTP/2 server, both are tried.",
+    })
+    .optional(),
+  scheme: z
+    .enum(['http', 'https'])
+    .meta({ description: 'Whether the check uses TLS. Default: as the server.' })
+    .optional(),
   uri: text('Path and query to request. Default: the path of the server URL.', 2048).optional(),
   path: text('Older name of `uri`.', 2048).optional(),
   method: text('Request method.', 32).default('GET'),
@@ -67,7 +78,7 @@ export const webSocketHealthCheckSchema = anyHealthCheckSchema
   .pick({ ...timing, http: true, ws: true })
   .meta(described);
 export const grpcHealthCheckSchema = anyHealthCheckSchema
-  .pick({ ...timing, port: true, headers: true, grpc: true })
+  .pick({ ...timing, port: true, scheme: true, headers: true, grpc: true })
   .meta(described);
 
 export type HealthCheck = z.infer<typeof anyHealthCheckSchema>;

@@ -78,6 +78,7 @@ export const upstreamAccess = {
   ),
   ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'timeLimit', 'timesBody', 'maxConcurrent'),
   ...harmless('serverMaxBodySize', 'serverMaxHeaderFields', 'maxIdleConns', 'maxIdleConnsPerHost', 'bufferRequests'),
+  ...harmless('routeBackend', 'notForGrpc', 'isInSplit'),
   redirects: noDirection,
   rate: group(weakerIfUnset, {
     ...harmless('name', 'timeout'),

@@ -97,10 +97,11 @@ it.each([
 
 describe('least requests', () => {
   const loaded = (count: number) => Array.from({ length: count }, () => ({ weight: 1, load: { active: 0 } }));
+  const activeAt = ({ load }: { load: { active: number } }) => load.active;
 
   it('keeps queues short in a pool that it only samples, while requests end at random', () => {
     const [set, random] = [loaded(1000), seeded()];
-    const balancer = createBalancer('leastRequest', set, { random, position: 0 });
+    const balancer = createBalancer('leastRequest', set, { random, position: 0, activeAt });
     const inProgress: (typeof set)[number][] = [];
     let maxActive = 0;
     for (let i = 0; i < 10_000; i++) {
@@ -116,7 +117,7 @@ describe('least requests', () => {
 
   it('gives a server that is ten times slower at most 15 % of its fair share', () => {
     const set = loaded(5);
-    const balancer = createBalancer('leastRequest', set, { random: seeded(), position: 0 });
+    const balancer = createBalancer('leastRequest', set, { random: seeded(), position: 0, activeAt });
     const ends = new Map<number, typeof set>();
     let slow = 0;
     for (let time = 0; time < 10_000; time++) {

@@ -1,13 +1,12 @@
 // Policies that select a target without looking at the request; hashing.ts has the others. A balancer only sees the targets
 // that can serve, in the order of the spec. It is built once per set of targets, and `pick` runs per request.
 
+import { memoized } from '#proxy/common/primitives/collections.ts';
 import type { RelayedClient, UpstreamRequest } from '../upstream.ts';
 
 export interface BalancerTarget {
   /** -1 = not set. */
   readonly weight: number;
-  /** Requests of this thread in progress, if they are counted. */
-  readonly load?: { readonly active: number } | null;
 }
 
 /** What a choice may depend on besides the request. */
@@ -24,16 +23,18 @@ export interface Balancer<T extends BalancerTarget = BalancerTarget> {
   readonly position: number;
 }
 
-export interface BalancerOptions {
+export interface BalancerOptions<T = BalancerTarget> {
   /** [0, 1). */
   readonly random: () => number;
   /** The previous balancer's `position`. */
   readonly position: number;
+  /** The requests of this thread in progress at a target, for `leastRequest`. */
+  readonly activeAt?: (target: T) => number;
 }
 
 export type BalancerPolicy = keyof typeof balancers;
 
-type CreateBalancer = <T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions) => Balancer<T>;
+type CreateBalancer = <T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions<T>) => Balancer<T>;
 
 /** By their names in `loadBalance.policy`. */
 export const balancers = {
@@ -47,12 +48,12 @@ export const balancers = {
 export function createBalancer<T extends BalancerTarget>(
   policy: BalancerPolicy,
   targets: readonly T[],
-  options: BalancerOptions,
+  options: BalancerOptions<T>,
 ): Balancer<T> {
   return balancers[policy](targets, options);
 }
 
-function createRoundRobin<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions): Balancer<T> {
+function createRoundRobin<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions<T>): Balancer<T> {
   return new RoundRobin(targets, options.position);
 }
 
@@ -75,14 +76,17 @@ class RoundRobin<T extends BalancerTarget> implements Balancer<T> {
   }
 }
 
-function createRandom<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions): Balancer<T> {
+function createRandom<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions<T>): Balancer<T> {
   return {
     pick: () => targets[Math.floor(options.random() * targets.length)] ?? null,
     position: 0,
   };
 }
 
-function createWeightedRandom<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions): Balancer<T> {
+function createWeightedRandom<T extends BalancerTarget>(
+  targets: readonly T[],
+  options: BalancerOptions<T>,
+): Balancer<T> {
   const total = targets.reduce((sum, target) => sum + Math.max(0, target.weight), 0);
   // Easegress panics here. A spec without weights can only mean equal shares.
   if (total === 0) return createRandom(targets, options);
@@ -113,7 +117,7 @@ function firstAbove(bounds: readonly number[], point: number): number {
 /** Smooth: weights 5, 1, 1 give a a b a c a a instead of five requests in a row. */
 function createWeightedRoundRobin<T extends BalancerTarget>(
   targets: readonly T[],
-  options: BalancerOptions,
+  options: BalancerOptions<T>,
 ): Balancer<T> {
   const weights = weightsOf(targets);
   if (weights.every((weight) => weight === weights[0])) return createRoundRobin(targets, options);
@@ -141,9 +145,9 @@ function createWeightedRoundRobin<T extends BalancerTarget>(
 const maxCompared = 16;
 
 /** Fewest requests in progress per weight. The target whose turn it is wins a tie, so idle pools follow the weights. */
-function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions): Balancer<T> {
-  const weights = weightsOf(targets);
-  const rivals = targets.filter((_, index) => weights[index] !== 0);
+function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], options: BalancerOptions<T>): Balancer<T> {
+  const rivals = weighted(targets);
+  const loadOf = (target: T): number => (options.activeAt?.(target) ?? 0) / Math.max(1, target.weight);
   const turns = createWeightedRoundRobin(targets, options);
   return {
     pick(request, choice) {
@@ -167,12 +171,13 @@ function createLeastRequest<T extends BalancerTarget>(targets: readonly T[], opt
   };
 }
 
-function loadOf({ load, weight }: BalancerTarget): number {
-  return (load?.active ?? 0) / Math.max(1, weight);
-}
+const weighted = memoized(<T extends BalancerTarget>(targets: readonly T[]): readonly T[] => {
+  const weights = weightsOf(targets);
+  return targets.filter((_, index) => weights[index] !== 0);
+});
 
 /** A missing weight counts as 1. If all weights are 0, the targets share equally. */
-export function weightsOf(targets: readonly BalancerTarget[]): number[] {
+export const weightsOf = memoized((targets: readonly BalancerTarget[]): readonly number[] => {
   const allZero = targets.every(({ weight }) => weight === 0);
   return targets.map(({ weight }) => (allZero || weight < 0 ? 1 : weight));
-}
+});

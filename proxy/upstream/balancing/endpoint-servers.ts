@@ -8,7 +8,10 @@ type Server = UpstreamContent['servers'][number];
 type EndpointServer = Server & { readonly ip: string; readonly meshId?: string };
 
 /** The servers in the spec. In a pool with a registry, they are only used while no address is ready. */
-export function configuredServers({ servers }: UpstreamContent, endpoints: EndpointsContent | null): readonly Server[] {
+export function configuredServers(
+  { servers }: Pick<UpstreamContent, 'servers'>,
+  endpoints: EndpointsContent | null,
+): readonly Server[] {
   return endpoints?.discovery !== undefined && endpoints.addresses.some(isReady) ? [] : servers;
 }
 

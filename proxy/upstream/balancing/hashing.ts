@@ -3,6 +3,7 @@
 
 import type { KeyPart } from '#proxy/common/contract/units/balancing.ts';
 import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
+import { memoized } from '#proxy/common/primitives/collections.ts';
 import { fnv1 } from '#proxy/common/primitives/fnv.ts';
 import { type Balancer, type BalancerTarget, type Choice, weightsOf } from './balancer.ts';
 import type { UpstreamRequest } from '../upstream.ts';
@@ -46,13 +47,15 @@ export class Rendezvous<T extends NamedTarget> {
   }
 }
 
+export const rendezvousOf = memoized(<T extends NamedTarget>(targets: readonly T[]) => new Rendezvous(targets));
+
 /** Requests without any part of the key go to `keyless`, so that they do not all land on one target. */
 export function createConsistentHash<T extends NamedTarget>(
   targets: readonly T[],
   parts: readonly KeyPart[],
   keyless: Balancer<T>,
 ): Balancer<T> {
-  const hash = new Rendezvous(targets);
+  const hash = rendezvousOf(targets);
   return {
     position: 0,
     pick(request, choice) {

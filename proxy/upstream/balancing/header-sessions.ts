@@ -5,7 +5,7 @@
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 import type { NamedTarget } from './hashing.ts';
-import { serverDigest } from './sticky.ts';
+import { serverDigest, targetsByDigest } from './target-lists.ts';
 
 const tokenForm = /^eg([0-9a-f]{16})([\w-]+)$/;
 
@@ -16,7 +16,7 @@ export class HeaderSessions<T extends NamedTarget> {
 
   constructor(header: string, usable: readonly T[]) {
     this.header = header;
-    this.byDigest = new Map(usable.map((target) => [serverDigest(target.id), target]));
+    this.byDigest = targetsByDigest(usable);
   }
 
   /** Null if the pool's policy should decide. A server that does not know the session tells the client to start anew. */

@@ -1,11 +1,17 @@
 // Keeps the sessions of a Gateway API route on their endpoints. The gateway issues the token, in a cookie or a header.
 
 import type { PersistenceContent } from '#proxy/common/contract/units/session-persistence.ts';
+import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { formatSessionTokens, isSessionTokenList, sessionTokensOf } from '#proxy/protocols/exchange/session-token.ts';
+import {
+  formatSessionTokens,
+  isSessionTokenList,
+  type SessionToken,
+  sessionTokensOf,
+} from '#proxy/protocols/exchange/session-token.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 import type { NamedTarget } from './hashing.ts';
-import { serverDigest } from './sticky.ts';
+import { serverDigest, targetsByDigest } from './target-lists.ts';
 
 export class PersistentSessions<T extends NamedTarget> {
   private readonly spec: PersistenceContent;
@@ -13,7 +19,7 @@ export class PersistentSessions<T extends NamedTarget> {
 
   constructor(spec: PersistenceContent, usable: readonly T[]) {
     this.spec = spec;
-    this.byDigest = new Map(usable.map((target) => [serverDigest(target.id), target]));
+    this.byDigest = targetsByDigest(usable);
   }
 
   /**
@@ -26,24 +32,40 @@ export class PersistentSessions<T extends NamedTarget> {
     return target === undefined || passed?.has(target) === true ? null : target;
   }
 
-  /**
-   * Adds a new session token for `target` to the response, unless the request already has a session on that endpoint.
-   */
+  /** Adds the tokens to the response from `target`, unless the request already has them as they should be. */
   mark(request: UpstreamRequest, target: T, response: HeaderList): void {
-    if (this.find(request)?.id === target.id) return;
-    const { name, backend, timeout, attributes } = this.spec;
-    const endsAt = timeout === 0 ? 0 : Math.ceil((Date.now() + timeout) / 1000);
-    const others = sessionTokensOf(request.headers, this.spec).filter((token) => token.backend !== backend);
-    const value = formatSessionTokens([{ backend, server: serverDigest(target.id), endsAt }, ...others]);
-    if (this.spec.in === 'header') return response.set(name, value);
+    const { name, stableName = name, attributes } = this.spec;
+    const value = formatSessionTokens(this.tokensWith(request, target));
+    const { headers } = request;
+    if (this.spec.in === 'header') {
+      // Clients know the header by its name, so the former name is sent too.
+      if (value !== (headers.get(stableName) ?? headers.get(name)))
+        for (const each of [name, stableName]) response.set(each, value);
+      return;
+    }
+    if (value === cookieOf(headers, stableName)) return;
     // Browsers drop cookies with these prefixes unless they are secure.
-    const isSecure = request.scheme === 'https' || /^__(?:host|secure)-/i.test(name);
-    response.append('Set-Cookie', `${name}=${value}${attributes}${isSecure ? '; Secure' : ''}`);
+    const isSecure = request.scheme === 'https' || /^__(?:host|secure)-/i.test(stableName);
+    response.append('Set-Cookie', `${stableName}=${value}${attributes}${isSecure ? '; Secure' : ''}`);
+  }
+
+  /** Keeps the order of the request's tokens. Drops those of ended backends, so that their sessions do not move back. */
+  private tokensWith(request: UpstreamRequest, target: T): SessionToken[] {
+    const { backend, timeout, ended = [] } = this.spec;
+    const tokens = sessionTokensOf(request.headers, this.spec).filter(
+      (token) => token.backend === backend || !ended.includes(token.backend),
+    );
+    if (this.find(request)?.id === target.id) return tokens;
+    const endsAt = timeout === 0 ? 0 : Math.ceil((Date.now() + timeout) / 1000);
+    const own = { backend, server: serverDigest(target.id), endsAt };
+    const at = tokens.findIndex((token) => token.backend === backend);
+    return at === -1 ? [...tokens, own] : tokens.with(at, own);
   }
 }
 
 /** Whether `pair` starts with the `name=value` of the cookie that holds the session tokens for `spec`. */
 export function isSessionCookie(spec: PersistenceContent | undefined, pair: string): boolean {
-  if (spec?.in !== 'cookie' || !pair.startsWith(`${spec.name}=`)) return false;
-  return isSessionTokenList(pair.slice(spec.name.length + 1).split(';', 1)[0] ?? '');
+  if (spec?.in !== 'cookie') return false;
+  const [, name, value = ''] = /^([^=]*)=([^;]*)/.exec(pair) ?? [];
+  return name !== undefined && (name === spec.name || name === spec.stableName) && isSessionTokenList(value);
 }

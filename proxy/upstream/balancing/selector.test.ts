@@ -89,7 +89,7 @@ describe('outlier detection', () => {
     expect(sent.flatMap(({ status }, i) => (status === 200 ? [] : [i]))).toEqual([0, 2, 4, 18]);
     clock.advance(30_000);
     const later = Array.from({ length: 10 }, () => send());
-    expect(upstream.selector?.usable.map(({ load }) => load?.active)).toEqual([1, 9]);
+    expect(upstream.selector?.usable.map((target) => upstream.selector?.activeAt(target))).toEqual([1, 9]);
     for (const { call } of later) call?.cancel(new ProxyError('ClientAbort', ''));
   });
 

@@ -16,6 +16,7 @@ import { PersistentSessions } from './persistent-sessions.ts';
 import { Outliers, type Ejection } from '../health/outliers.ts';
 import { StickySessions } from './sticky.ts';
 import type { Target } from './target.ts';
+import { endpointsOf, idSetOf, without } from './target-lists.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 
 interface SelectorDeps {
@@ -30,6 +31,8 @@ interface Members {
   /** The Service asks for client affinity, which replaces the policy. */
   readonly byClient: boolean;
   readonly awaited: AwaitedCalls | null;
+  /** May be shared with the other rules of a route. */
+  readonly outliers: Outliers;
 }
 
 /** The fraction of its normal traffic that a server gets at the beginning of a slow start. */
@@ -63,9 +66,13 @@ export class Selector implements Balancer<Target> {
   usable: readonly Target[] = [];
   private readonly name: string;
   private readonly deps: SelectorDeps;
-  private readonly outliers = new Outliers();
+  private outliers = new Outliers();
+  /** The version of `outliers` that `usable` reflects. */
+  private outliersVersion = 0;
+  /** Requests in progress, by the id of their target. Idle targets have no entry. */
+  private readonly loads = new Map<string, number>();
   private members: Members;
-  private unhealthy: ReadonlySet<string> = new Set();
+  private unhealthy: readonly string[] = [];
   private healthyCount = 0;
   private policy: Balancer<Target>;
   private sticky: StickySessions<Target> | HeaderSessions<Target> | PersistentSessions<Target> | null = null;
@@ -78,7 +85,7 @@ export class Selector implements Balancer<Target> {
   constructor(name: string, content: UpstreamContent, deps: SelectorDeps) {
     this.name = name;
     this.deps = deps;
-    this.members = { content, targets: [], byClient: false, awaited: null };
+    this.members = { content, targets: [], byClient: false, awaited: null, outliers: this.outliers };
     this.policy = this.createPolicy(0);
   }
 
@@ -87,26 +94,26 @@ export class Selector implements Balancer<Target> {
   }
 
   update(members: Members): this {
-    const { content, targets } = members;
-    const loads = new Map(this.members.targets.map(({ id, load }) => [id, load]));
-    for (const target of targets) target.load = loads.get(target.id) ?? { active: 0 };
+    const { content, targets, outliers } = members;
     this.members = members;
-    if (content.health === undefined) this.unhealthy = new Set();
-    const watched = content.outliers === undefined ? [] : targets;
-    this.outliers.retain(new Set(watched.flatMap(({ pools }) => pools.map(({ endpoint }) => endpoint))));
+    if (content.health === undefined) this.unhealthy = [];
+    if (outliers !== this.outliers && content.outliers !== undefined) outliers.adopt(this.outliers);
+    this.outliers = outliers;
+    // A version that is not live yet has no targets, and must not make the other rules of its route forget theirs.
+    if (outliers.some && targets.length > 0) outliers.retain(endpointsOf(targets));
     this.refresh();
     return this;
   }
 
   setUnhealthy(endpoints: readonly string[]): void {
     if (this.members.content.health === undefined) return;
-    this.unhealthy = new Set(endpoints);
+    this.unhealthy = endpoints;
     this.refresh();
   }
 
   pick(request: UpstreamRequest, choice?: Choice<Target>): Target | null {
     this.used = true;
-    if (this.nextReturn !== Number.POSITIVE_INFINITY && this.deps.now() >= this.nextReturn) this.refresh();
+    this.followEjections();
     const assigned = this.sticky?.find(request, choice?.passed) ?? null;
     if (assigned !== null) return assigned;
     const first = this.policy.pick(request, choice);
@@ -119,6 +126,16 @@ export class Selector implements Balancer<Target> {
       passed.add(target);
     }
     return first;
+  }
+
+  activeAt({ id }: Target): number {
+    return this.loads.get(id) ?? 0;
+  }
+
+  addLoad(target: Target, change: number): void {
+    const active = this.activeAt(target) + change;
+    if (active === 0) this.loads.delete(target.id);
+    else this.loads.set(target.id, active);
   }
 
   /** The request as its server should see it. */
@@ -146,7 +163,7 @@ export class Selector implements Balancer<Target> {
     const { endpoint } = ejection;
     const { content, awaited } = this.members;
     const now = this.deps.now();
-    if (now >= this.nextReturn) this.refresh();
+    this.followEjections();
     const target = this.usable.find(({ pools }) => pools.some((pool) => pool.endpoint === endpoint));
     if (content.outliers === undefined || target === undefined || this.outliers.isEjected(endpoint, now)) return false;
     const allowed = Math.max(1, Math.floor((this.healthyCount * content.outliers.maxPercent) / 100));
@@ -169,7 +186,7 @@ export class Selector implements Balancer<Target> {
   /** A server that is back from an ejection gets one request at a time. A server in slow start gets a growing share. */
   private admits(target: Target): boolean {
     const { outliers, warming } = this;
-    const busy = outliers.some && (target.load?.active ?? 0) > 0;
+    const busy = outliers.some && this.activeAt(target) > 0;
     if (busy && target.pools.every(({ endpoint }) => outliers.isSuspect(endpoint))) return false;
     const since = warming.size === 0 ? undefined : warming.get(target.id);
     if (since === undefined) return true;
@@ -178,16 +195,23 @@ export class Selector implements Balancer<Target> {
     return this.deps.random() < Math.max(initialShare, share);
   }
 
+  /** Notices ejections that have ended, and those of the route's other rules. */
+  private followEjections(): void {
+    const hasEnded = this.nextReturn !== Number.POSITIVE_INFINITY && this.deps.now() >= this.nextReturn;
+    if (hasEnded || this.outliers.version !== this.outliersVersion) this.refresh();
+  }
+
   private refresh(): void {
     const { content, targets } = this.members;
     const now = this.deps.now();
-    const healthy = without(targets, (endpoint) => this.unhealthy.has(endpoint));
-    const left = without(healthy, (endpoint) => this.outliers.isEjected(endpoint, now));
+    const healthy = without(targets, this.unhealthy);
+    const left = without(healthy, this.outliers.ejected(now));
     // The other servers may have been removed since the ejection.
     const usable = left.length > 0 ? left : healthy;
     this.trackSlowStarts(usable, now);
     this.usable = usable;
     this.healthyCount = healthy.length;
+    this.outliersVersion = this.outliers.version;
     this.nextReturn = this.outliers.nextReturn(now);
     this.policy = this.createPolicy(this.policy.position);
     const { sticky, sessionHeader, persistence } = content;
@@ -203,16 +227,15 @@ export class Selector implements Balancer<Target> {
       this.warming.clear();
       return;
     }
-    const before = new Set(this.usable.map(({ id }) => id));
-    const after = new Set(usable.map(({ id }) => id));
-    for (const id of before) if (!after.has(id)) this.warming.delete(id);
+    const [before, after] = [idSetOf(this.usable), idSetOf(usable)];
+    for (const id of this.warming.keys()) if (!after.has(id)) this.warming.delete(id);
     for (const id of after) if (!before.has(id)) this.warming.set(id, now);
   }
 
   private createPolicy(position: number): Balancer<Target> {
     const { usable, members } = this;
     if (members.byClient) return createClientAffinity(usable);
-    const options = { random: () => this.deps.random(), position };
+    const options = { random: () => this.deps.random(), position, activeAt: (target: Target) => this.activeAt(target) };
     const { policy, key } = members.content.selection ?? { policy: members.content.balancer, key: [] };
     if (policy === 'moduloHash') return createModuloHash(usable, key);
     if (policy !== 'consistentHash') return createBalancer(policy, usable, options);
@@ -224,12 +247,4 @@ export class Selector implements Balancer<Target> {
 function failureKindOf({ status, grpcStatus, error }: CallEnd): string | undefined {
   if (error !== undefined && error !== null) return failureKinds[error];
   return grpcStatus === undefined ? `${status} responses` : 'gRPC errors';
-}
-
-function without(targets: readonly Target[], isOut: (endpoint: string) => boolean): Target[] {
-  return targets.flatMap((target) => {
-    const pools = target.pools.filter(({ endpoint }) => !isOut(endpoint));
-    if (pools.length === 0) return [];
-    return pools.length === target.pools.length ? target : target.with(...pools);
-  });
 }

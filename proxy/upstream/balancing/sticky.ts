@@ -7,8 +7,8 @@
 import type { StickyContent } from '#proxy/common/contract/units/balancing.ts';
 import { cookieOf } from '#proxy/protocols/exchange/cookies.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
-import { type NamedTarget, Rendezvous } from './hashing.ts';
+import { type NamedTarget, rendezvousOf } from './hashing.ts';
+import { digestsById, serverDigest, targetsByDigest } from './target-lists.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 
 /** This many pools behind one host can share the cookie, if they agree on `rebalance`. Older sessions are dropped. */
@@ -82,12 +82,12 @@ export function isOwnCookie(spec: StickyContent | undefined, pair: string): bool
 }
 
 function byName<T extends NamedTarget>({ changeOnFailure }: StickyContent, { all, usable }: Servers<T>): Assignment<T> {
-  const digests = new Map(all.map(({ id }) => [id, serverDigest(id)]));
-  const own = new Set(digests.values());
-  const targets = new Map(usable.map((target) => [digests.get(target.id), target]));
+  const digests = digestsById(all);
+  const own = targetsByDigest(all);
+  const targets = targetsByDigest(usable);
   const ownIn = (value: string): string | undefined =>
     own.has(value) ? value : value.split('.', serversPerCookie).find((digest) => own.has(digest));
-  const substitutes = new Rendezvous(usable);
+  const substitutes = rendezvousOf(usable);
   return {
     find(value, _, passed) {
       const digest = ownIn(value);
@@ -112,8 +112,8 @@ function byName<T extends NamedTarget>({ changeOnFailure }: StickyContent, { all
 const newKeys = new WeakMap<UpstreamRequest, string>();
 
 function byKey<T extends NamedTarget>(spec: StickyContent, servers: Servers<T>, random: () => number): Assignment<T> {
-  const usable = new Rendezvous(servers.usable);
-  const all = new Rendezvous(servers.all);
+  const usable = rendezvousOf(servers.usable);
+  const all = rendezvousOf(servers.all);
   const randomKey = (): string => Math.floor(random() * 2 ** 52).toString(16);
   const keyOf = (value: string, request: UpstreamRequest): string => {
     if (spec.holds === 'application' || keyForm.test(value)) return value;
@@ -135,10 +135,6 @@ function byKey<T extends NamedTarget>(spec: StickyContent, servers: Servers<T>, 
       return key;
     },
   };
-}
-
-export function serverDigest(id: string): string {
-  return sha256Hex(id).slice(0, 16);
 }
 
 function setsCookie(response: HeaderList, name: string): boolean {

@@ -5,8 +5,6 @@
 import { isIP } from 'node:net';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { bracketed } from '#proxy/common/primitives/net/address.ts';
-import type { Destination } from '#proxy/protocols/http/client-exchange.ts';
-import { answerHeadLimits, answerLimits, type ParserLimits } from '#proxy/protocols/http/limits.ts';
 import type { BalancerTarget } from './balancer.ts';
 import type { Pool } from '../connections/pool.ts';
 import type { SilentEndpoints } from '../health/silent.ts';
@@ -16,37 +14,33 @@ type Server = UpstreamContent['servers'][number];
 /** How long an address is tried last after a failed connection. */
 const avoidMs = 5_000;
 
-export class Target implements Destination, BalancerTarget {
+/** Upstreams share targets, so a target holds nothing that belongs to one route. */
+export class Target implements BalancerTarget {
   readonly weight: number;
-  readonly maxBody: number;
-  readonly headLimits: ParserLimits;
   readonly pathPrefix: string;
-  /** The Host header to send; null = the client's. */
-  readonly host: string | null;
+  private readonly keepsHost: boolean;
+  /** The server is given by a name, not by an address. */
+  private readonly isNamed: boolean;
   /** The Host header to send if the client sent none. */
   readonly ownHost: string;
   readonly pools: readonly Pool[];
   /** Whether it can serve upgrade requests. */
   readonly upgrades: boolean;
-  /** Requests in progress. Only pools with a selector count them. */
-  load: { active: number } | null = null;
   /** True if it represents a single address of a name. */
   private isAddress = false;
   private turn = 0;
   /** By pool index; null = no address has refused a connection yet. */
   private avoidUntil: number[] | null = null;
 
-  constructor(server: Server, content: UpstreamContent, pools: readonly Pool[]) {
+  constructor(server: Server, pools: readonly Pool[]) {
     this.weight = server.weight;
-    const { serverMaxBodySize, serverMaxHeaderFields: fields } = content;
-    this.maxBody = serverMaxBodySize === 0 ? -1 : serverMaxBodySize;
-    this.headLimits = fields === undefined ? answerLimits : answerHeadLimits(fields);
     this.pathPrefix = server.path;
     const own = hostOf(server);
     const [pool] = pools;
     // The two strings are usually equal, so keep one copy.
     this.ownHost = own === pool?.endpoint ? pool.endpoint : own;
-    this.host = chooseHost(server, content.setUpstreamHost, this.ownHost);
+    this.keepsHost = server.keepHost;
+    this.isNamed = isIP(server.host) === 0;
     this.pools = pools;
     this.upgrades = pool?.upgrades === true;
   }
@@ -54,6 +48,14 @@ export class Target implements Destination, BalancerTarget {
   /** Identifies the server in hashes and cookies. */
   get id(): string {
     return (this.isAddress ? (this.pools[0]?.endpoint ?? '') : this.ownHost) + this.pathPrefix;
+  }
+
+  /**
+   * The Host header to send; null = the client's. As in Easegress: keepHost, then setUpstreamHost, then whether the
+   * server is given by address or by name.
+   */
+  hostFor(setUpstreamHost: boolean): string | null {
+    return !this.keepsHost && (setUpstreamHost || this.isNamed) ? this.ownHost : null;
   }
 
   /** One target for each address, in an order that does not depend on DNS. */
@@ -94,13 +96,6 @@ export class Target implements Destination, BalancerTarget {
     this.avoidUntil ??= this.pools.map(() => 0);
     this.avoidUntil[index] = now + avoidMs;
   }
-}
-
-/** As in Easegress: keepHost, then setUpstreamHost, then whether the server is given by address or by name. */
-function chooseHost(server: Server, setUpstreamHost: boolean, ownHost: string): string | null {
-  if (server.keepHost) return null;
-  if (setUpstreamHost) return ownHost;
-  return isIP(server.host) === 0 ? ownHost : null;
 }
 
 function hostOf(server: Server): string {

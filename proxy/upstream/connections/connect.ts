@@ -14,6 +14,8 @@ import {
 } from 'node:tls';
 import type { UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
+import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { tieTransport, failSocket } from '#proxy/protocols/http/socket-events.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -92,9 +94,18 @@ export interface ConnectCallbacks {
   failed(error: ProxyError): void;
 }
 
-/** Throws if a certificate or key is unusable, so that the unit is rejected and the previous version keeps serving. */
-export function tlsContext(settings: UpstreamContent['tls']): SecureContext {
-  const { ca, certificate, key } = settings;
+/**
+ * Equal CAs and client certificates share one context. Sessions belong to a TlsTarget, so they are not shared. Throws if
+ * a certificate or key is unusable, so that the unit is rejected and the previous version keeps serving.
+ */
+export function tlsContext({ ca, certificate, key }: UpstreamContent['tls']): SecureContext {
+  const digest = [ca, certificate, key].map((pem) => sha256Hex(pem)).join();
+  return contexts.getOrInsert(digest, () => createContext(ca, certificate, key));
+}
+
+const contexts = new WeakValueMap<SecureContext>();
+
+function createContext(ca: string, certificate: string, key: string): SecureContext {
   checkAuthorities(ca);
   const ordered = checkClient(certificate, key);
   return createSecureContext({

@@ -63,6 +63,7 @@ export class Logins {
 
   /** Called when the upstream's targets change. */
   follow(targets: readonly Target[]): void {
+    if (this.clients.size === 0) return;
     const byPool = new Map(targets.flatMap((target) => target.pools.map((pool) => [pool, target])));
     for (const login of this.clients.values()) {
       login.target = byPool.get(login.shared)?.with(login.own) ?? null;

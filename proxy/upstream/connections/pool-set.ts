@@ -1,9 +1,12 @@
-// The connection pools of one version of an upstream, one for each address of its servers. A pool outlives changes of the
-// endpoints and of the upstream, as long as new connections would be opened in the same way.
+// The targets of an upstream and their connection pools, one for each address. Several upstreams may use one set
+// (shared-pools.ts). A pool outlives changes of the endpoints and of the upstream, as long as new connections would be
+// opened in the same way.
 
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
+import { fitted } from '#proxy/common/primitives/collections.ts';
+import type { ConnectionSettings } from './connection-settings.ts';
 import { createPool } from './create-pool.ts';
 import { type ConnectDeps, TlsTarget, tlsContext } from './connect.ts';
 import { endpointServers, configuredServers } from '../balancing/endpoint-servers.ts';
@@ -24,10 +27,13 @@ interface KeyedPool {
 
 export class PoolSet {
   /** The version of the mesh's credentials that the pools were made for. */
-  meshGeneration = 0;
+  private meshGeneration = 0;
+  /** The number of upstreams that use the set, and its key among the shared sets. */
+  users = 1;
+  sharedAs = '';
   /** Some endpoint has had a `meshId`. */
   hasSidecars = false;
-  private readonly content: UpstreamContent;
+  readonly settings: ConnectionSettings;
   private readonly deps: UpstreamDeps;
   private readonly queues: UpstreamQueues;
   private readonly budget: IdleBudget;
@@ -35,23 +41,27 @@ export class PoolSet {
   private readonly clientTargets: ClientTargets | null;
   /** An array, because most upstreams have few pools. Ten thousand Maps would be larger than their contents. */
   private pools: readonly KeyedPool[] = [];
+  private endpoints: EndpointsContent | null = null;
+  private resolved: ReadonlyMap<string, readonly string[]> | null = null;
+  /** Null if the targets have to be built again. */
+  private built: readonly Target[] | null = null;
   private secureContext: SecureContext | null = null;
 
   /** Throws if the TLS settings cannot be used. */
   constructor(
-    content: UpstreamContent,
+    settings: ConnectionSettings,
     deps: UpstreamDeps,
     queues: UpstreamQueues,
     clientTargets: ClientTargets | null,
   ) {
-    this.clientTargets = content.proxyProtocol === undefined ? clientTargets : withProxyHeader(content.proxyProtocol);
-    this.content = content;
+    this.clientTargets = settings.proxyProtocol === undefined ? clientTargets : withProxyHeader(settings.proxyProtocol);
+    this.settings = settings;
     this.deps = deps;
     this.queues = queues;
-    this.budget = new IdleBudget(content.maxIdleConns, content.maxIdleConnsPerHost, this.queues.idle, deps.idle);
-    const { ca, certificate, key, mesh } = content.tls;
+    this.budget = new IdleBudget(settings.maxIdleConns, settings.maxIdleConnsPerHost, this.queues.idle, deps.idle);
+    const { ca, certificate, key, mesh } = settings.tls;
     if (mesh === true) deps.mesh?.need();
-    if (ca !== '' || certificate !== '' || key !== '') this.secureContext = tlsContext(content.tls);
+    if (ca !== '' || certificate !== '' || key !== '') this.secureContext = tlsContext(settings.tls);
   }
 
   get all(): Pool[] {
@@ -61,25 +71,43 @@ export class PoolSet {
   private get connectDeps(): ConnectDeps {
     const {
       queues,
-      content: { connectTimeout: ms },
+      settings: { connectTimeout: ms },
     } = this;
     return ms === undefined ? queues.connect : { ...queues.connect, deadlines: queueOf(queues, ms, this.deps) };
   }
 
-  /** Returns a target for each server that has an address. The pools of all other addresses are drained. */
-  update(endpoints: EndpointsContent | null, resolved: ReadonlyMap<string, readonly string[]> | null): Target[] {
+  setEndpoints(endpoints: EndpointsContent | null): void {
+    if (endpoints !== this.endpoints) this.built = null;
+    this.endpoints = endpoints;
+  }
+
+  /** Sets the addresses of the servers' names. */
+  setResolved(resolved: ReadonlyMap<string, readonly string[]>): void {
+    this.resolved = resolved;
+    this.built = null;
+  }
+
+  /** A target for each server that has an address. The same array until the targets change. */
+  get targets(): readonly Target[] {
+    if (this.meshGeneration !== (this.deps.mesh?.generation ?? 0)) this.built = null;
+    return (this.built ??= fitted(this.build()));
+  }
+
+  /** Drains the pools of addresses that are gone. */
+  private build(): Target[] {
+    const { endpoints, resolved } = this;
     this.meshGeneration = this.deps.mesh?.generation ?? 0;
     const former = byKey(this.pools);
     const used = new Map<string, KeyedPool>();
     const poolOf = (server: Server, address: string): Pool => this.poolOf(server, address, { former, used });
     const targets: Target[] = [];
-    for (const server of configuredServers(this.content, endpoints)) {
+    for (const server of configuredServers(this.settings, endpoints)) {
       const addresses = isIP(server.host) === 0 ? (resolved?.get(server.host) ?? []) : [server.host];
       const pools = addresses.map((address) => poolOf(server, address));
-      if (pools.length > 0) targets.push(new Target(server, this.content, pools));
+      if (pools.length > 0) targets.push(new Target(server, pools));
     }
-    for (const server of endpointServers(endpoints, targets.length > 0, this.content.endpointScheme)) {
-      targets.push(new Target(server, this.content, [poolOf(server, server.ip)]));
+    for (const server of endpointServers(endpoints, targets.length > 0, this.settings.endpointScheme)) {
+      targets.push(new Target(server, [poolOf(server, server.ip)]));
     }
     for (const [key, { pool }] of former) if (!used.has(key)) pool.drain();
     // A copied array has no spare capacity.
@@ -89,9 +117,9 @@ export class PoolSet {
 
   /** Takes over the pools that both versions need, and those of `logins`. False if the settings rule that out. */
   inherit(previous: PoolSet, logins: Logins | null): boolean {
-    if (!sameTls(this.content, previous.content)) return false;
-    if (this.content.proxyProtocol !== previous.content.proxyProtocol) return false;
-    this.secureContext ??= previous.secureContext;
+    if (!sameTls(this.settings, previous.settings)) return false;
+    if (this.settings.proxyProtocol !== previous.settings.proxyProtocol) return false;
+    this.built = previous.built = null;
     const former = byKey(previous.pools);
     this.pools = this.pools.map((own) => {
       const taken = former.get(own.key);
@@ -110,21 +138,21 @@ export class PoolSet {
     address: string,
     { former, used }: { readonly former: ReadonlyMap<string, KeyedPool>; readonly used: Map<string, KeyedPool> },
   ): Pool {
-    const servername = this.content.tls.serverName ?? (isIP(server.host) === 0 ? server.host : '');
+    const servername = this.settings.tls.serverName ?? (isIP(server.host) === 0 ? server.host : '');
     const protocol =
-      this.content.keepsVersion === true
+      this.settings.keepsVersion === true
         ? 'auto'
-        : effectiveProtocol(this.content.protocol ?? server.protocol ?? 'http1', server.scheme);
+        : effectiveProtocol(this.settings.protocol ?? server.protocol ?? 'http1', server.scheme);
     // Use join(), because V8 keeps the result of a template literal as a rope until it is read.
     const parts = [server.scheme, protocol, address, server.port, server.scheme === 'https' ? servername : ''];
     const { outside = false, meshId } = server;
     if (outside) parts.push('outside');
-    if (this.content.tls.mesh === true || meshId !== undefined) parts.push(this.meshGeneration, meshId ?? '');
+    if (this.settings.tls.mesh === true || meshId !== undefined) parts.push(this.meshGeneration, meshId ?? '');
     this.hasSidecars ||= meshId !== undefined;
     const key = parts.join(' ');
     let keyed = used.get(key) ?? former.get(key);
     if (keyed === undefined) {
-      const isMeshOnly = meshId !== undefined && this.content.tls.mesh === true;
+      const isMeshOnly = meshId !== undefined && this.settings.tls.mesh === true;
       const tls = server.scheme === 'https' && !isMeshOnly ? this.tlsTarget(servername) : null;
       const to = { address, port: server.port, tls, protocol, ...(outside && { outside }), ...(meshId && { meshId }) };
       const settings = { clientTargets: this.clientTargets, clock: this.deps };
@@ -135,7 +163,7 @@ export class PoolSet {
   }
 
   private tlsTarget(servername: string): TlsTarget {
-    const { tls } = this.content;
+    const { tls } = this.settings;
     // Without credentials, the upstream lets no request reach the pools of the mesh.
     const ofMesh = tls.mesh === true ? this.deps.mesh?.context : null;
     const context = ofMesh ?? (this.secureContext ??= tlsContext(tls));
@@ -152,7 +180,7 @@ function byKey(pools: readonly KeyedPool[]): Map<string, KeyedPool> {
   return new Map(pools.map((keyed) => [keyed.key, keyed]));
 }
 
-function sameTls(a: UpstreamContent, b: UpstreamContent): boolean {
+function sameTls(a: ConnectionSettings, b: ConnectionSettings): boolean {
   return (
     a.tls.verify === b.tls.verify &&
     a.tls.mesh === b.tls.mesh &&

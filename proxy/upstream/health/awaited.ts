@@ -4,6 +4,8 @@
 // have started are not tracked, so streams continue. The connections of TCP and TLS routes are tracked until they end.
 
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
+import { memoized } from '#proxy/common/primitives/collections.ts';
+import { endpointsOf } from '../balancing/target-lists.ts';
 import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
 import { endpointOf } from '../connections/pool.ts';
 
@@ -74,9 +76,9 @@ export class AwaitedCalls {
 
   endpointsChanged({ before, now, targets }: EndpointsChange, { withdrawals: queue, isAlive }: WithdrawalPolicy): void {
     if (this.first === null) return;
-    const known = aliveOf(before);
+    const known = before === null ? new Set() : aliveOf(before);
     const alive = aliveOf(now);
-    const used = new Set(targets.flatMap(({ pools }) => pools.map(({ endpoint }) => endpoint)));
+    const used = endpointsOf(targets);
     for (const call of this.all()) {
       const { endpoint } = call;
       if (alive.has(endpoint)) call.withdrawal?.end();
@@ -112,13 +114,13 @@ export function withdrawalMs(ms: number): number {
 }
 
 /** Endpoints that are ready, or terminating but still serving according to their probe. */
-function aliveOf(content: EndpointsContent | null): Set<string> {
+const aliveOf = memoized((content: EndpointsContent): ReadonlySet<string> => {
   const alive = new Set<string>();
-  for (const { ip, port, ready, terminating } of content?.addresses ?? []) {
+  for (const { ip, port, ready, terminating } of content.addresses) {
     if (ready || terminating) alive.add(endpointOf({ address: ip, port }));
   }
   return alive;
-}
+});
 
 export class Withdrawal implements Deadline {
   due = 0;

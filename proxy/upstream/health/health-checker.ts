@@ -1,10 +1,10 @@
-// Runs the active health checks of one pool, in the main thread. Each address is checked on its own schedule, first as soon as
-// it appears, and counts as healthy until checks fail. Verdicts survive changes of the pool.
+// Runs one active health check in the main thread, for all pools that have it. Each address is checked on its own schedule,
+// first as soon as it appears, and counts as healthy until checks fail.
 
 import { isIP } from 'node:net';
 import type { HealthContent, ProbeContent } from '#proxy/common/contract/units/balancing.ts';
-import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
-import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { endpointServers } from '../balancing/endpoint-servers.ts';
 import { runProbe } from './health-probe.ts';
 import type { UpstreamDeps } from '../deps.ts';
@@ -13,10 +13,15 @@ import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import { createUpstream } from '../upstream-instance.ts';
 
-/** Per pool. Further checks wait for their turn. */
+/** Per checker. Further checks wait for their turn. */
 export const concurrentChecks = 32;
 /** Longer timers would fire at once. */
 const maxTimerMs = 2 ** 31 - 1;
+
+const protocolTitles = [
+  ['http2', 'HTTP/2'],
+  ['http1', 'HTTP/1.1'],
+] as const;
 
 type Server = UpstreamContent['servers'][number];
 type CheckedContent = UpstreamContent & { readonly health: HealthContent };
@@ -30,17 +35,20 @@ interface Member {
   /** Consecutive checks that contradict the current verdict. */
   streak: number;
   cancelTimer: (() => void) | null;
+  /** The protocol with which the address has passed, if the check had to try several. */
+  protocol?: UpstreamProtocol | undefined;
 }
 
 export class HealthChecker implements Disposable {
   /** Reasons by endpoint. */
   readonly unhealthy = new Map<string, string>();
   readonly results = { passed: 0, failed: 0 };
+  /** The address and the reason of the last failure. Null once any address has passed. */
+  neverPassed: string | null = '';
   private readonly deps: UpstreamDeps;
   private readonly changed: (endpoint: string, reason: string | null) => void;
   private readonly members = new Map<string, Member>();
   private readonly due = new Set<Member>();
-  private settings = '';
   private running = 0;
 
   /** `changed` gets each new verdict, with null for healthy. */
@@ -49,16 +57,14 @@ export class HealthChecker implements Disposable {
     this.changed = changed;
   }
 
-  /** Forgets the verdicts on endpoints that are gone, without calling `changed`. */
+  /** Forgets the verdicts on endpoints that are gone, without calling `changed`. Only the `servers` of `content` may change. */
   update(content: CheckedContent, endpoints: EndpointsContent | null, resolved: Addresses): void {
     const wanted = addressesOf(content, endpoints, resolved);
-    const settings = canonicalJson({ ...content, servers: [] });
     for (const [endpoint, member] of this.members) {
       const server = wanted.get(endpoint)?.server ?? null;
-      if (server === null) this.unhealthy.delete(endpoint);
-      if (settings !== this.settings || canonicalJson(server) !== canonicalJson(member.server)) this.stop(member);
+      if (!sameValue(server, member.server)) this.stop(member);
     }
-    this.settings = settings;
+    for (const endpoint of this.unhealthy.keys()) if (!wanted.has(endpoint)) this.unhealthy.delete(endpoint);
     for (const [endpoint, place] of wanted) {
       if (this.members.has(endpoint)) continue;
       const member = { ...place, endpoint, content, stopped: new AbortController(), streak: 0, cancelTimer: null };
@@ -110,8 +116,30 @@ export class HealthChecker implements Disposable {
     if (!isVoid) contain(owner, () => this.record(member, failure));
   }
 
+  /** A gRPC server often has its health endpoint on another port, which only speaks HTTP/1.1. */
+  private async probe(member: Member, probe: ProbeContent): Promise<string | null> {
+    const { content, server, stopped } = member;
+    const stated = probe.kind === 'grpc' ? 'http2' : (probe.protocol ?? member.protocol);
+    const ofServer = content.protocol ?? server.protocol;
+    const isUnknown = stated === undefined && ofServer === 'http2' && (probe.port ?? server.port) !== server.port;
+    if (!isUnknown) return this.probeWith(member, probe, stated ?? ofServer);
+    const failures: string[] = [];
+    for (const [protocol, title] of protocolTitles) {
+      const failure = await this.probeWith(member, probe, protocol);
+      if (failure === null) member.protocol = protocol;
+      if (failure === null || stopped.signal.aborted) return failure;
+      failures.push(`${failure} with ${title}`);
+    }
+    return failures.join(', and ');
+  }
+
   /** Uses a new connection, because a server that no longer accepts connections is not healthy. */
-  private async probe({ content, server, address, stopped }: Member, probe: ProbeContent): Promise<string | null> {
+  private async probeWith(
+    { content, server, address, stopped }: Member,
+    probe: ProbeContent,
+    protocol: UpstreamProtocol | undefined,
+  ): Promise<string | null> {
+    const { scheme = server.scheme, port = server.port } = probe;
     const { title, tls, proxyProtocol, health } = content;
     const upstream = createUpstream(
       title,
@@ -119,8 +147,8 @@ export class HealthChecker implements Disposable {
         title,
         tls,
         proxyProtocol,
-        protocol: probe.kind === 'grpc' ? 'http2' : content.protocol,
-        servers: [{ ...server, port: probe.port ?? server.port, path: '', keepHost: true }],
+        protocol,
+        servers: [{ ...server, scheme, port, path: '', keepHost: true }],
         endpoints: null,
         balancer: 'roundRobin',
         timeout: 0,
@@ -144,6 +172,7 @@ export class HealthChecker implements Disposable {
     const { endpoint, content } = member;
     const passed = failure === null;
     this.results[passed ? 'passed' : 'failed']++;
+    if (this.neverPassed !== null) this.neverPassed = passed ? null : `${endpoint}: ${failure}`;
     const agrees = passed !== this.unhealthy.has(endpoint);
     if (!agrees && ++member.streak < (passed ? content.health.passes : content.health.fails)) return;
     member.streak = 0;

@@ -4,6 +4,7 @@
 //                                     ▲────── one failure, for longer ───┘
 
 import type { OutliersContent } from '#proxy/common/contract/units/balancing.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 
 interface History {
   failures: number;
@@ -17,6 +18,8 @@ interface History {
 }
 
 export class Outliers {
+  /** Changes with each ejection, so that all rules of a route notice it. */
+  version = 0;
   private readonly histories = new Map<string, History>();
 
   get some(): boolean {
@@ -25,6 +28,10 @@ export class Outliers {
 
   isEjected(endpoint: string, now: number): boolean {
     return (this.histories.get(endpoint)?.until ?? 0) > now;
+  }
+
+  ejected(now: number): string[] {
+    return this.some ? [...this.histories.keys()].filter((endpoint) => this.isEjected(endpoint, now)) : [];
   }
 
   isSuspect(endpoint: string): boolean {
@@ -62,7 +69,14 @@ export class Outliers {
   }
 
   eject({ endpoint, times, ms }: Ejection, now: number): void {
+    this.version++;
     this.histories.set(endpoint, { failures: 0, kind: '', times, until: now + ms, suspect: true });
+  }
+
+  /** Takes over the histories from before a change of the settings. */
+  adopt(previous: Outliers): void {
+    this.version++;
+    for (const [endpoint, history] of previous.histories) getOrInsert(this.histories, endpoint, () => ({ ...history }));
   }
 
   /** Forgets all other endpoints. */

@@ -47,16 +47,16 @@ export function breakerWords({ window, size }: BreakerPolicy): number {
   return word.window + (window === 'calls' ? Math.ceil(size / 16) : Math.min(size, maxBuckets) * bucketWords);
 }
 
-/** The key contains the policy, so the state survives all other changes of the upstream. */
+/**
+ * `owner` is the upstream's `routeBackend`, or else its name. The key contains the policy, so the state survives all other
+ * changes of the upstream.
+ */
 export function sharedBreaker(
-  upstream: string,
+  owner: string,
   policy: BreakerPolicy,
   memory: { counters(key: string, slots: number): Int32Array },
 ): CircuitBreaker {
-  return new CircuitBreaker(
-    policy,
-    memory.counters(`breaker ${upstream} ${canonicalJson(policy)}`, breakerWords(policy)),
-  );
+  return new CircuitBreaker(policy, memory.counters(`breaker ${owner} ${canonicalJson(policy)}`, breakerWords(policy)));
 }
 
 export class CircuitBreaker {

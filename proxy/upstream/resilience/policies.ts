@@ -8,7 +8,7 @@ import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
 import { breakerState } from './breaker-state.ts';
-import { endByError, establishedStreamMs } from '../call-end.ts';
+import { endByError, establishedStreamMs, isExempt } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
 import { type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';
@@ -28,13 +28,13 @@ export interface SharedCounters {
 }
 
 export class Policies {
-  readonly limits: DeadlineQueue | null;
+  private readonly limits: DeadlineQueue | null;
   readonly breaker: CircuitBreaker | null;
   readonly shared: SharedCounters;
   readonly codes: readonly number[];
   private readonly retry: UpstreamContent['retry'];
   private readonly redirects: Redirects | null;
-  private readonly title: string;
+  readonly content: UpstreamContent;
   readonly owner: RetryOwner;
   private readonly name: string;
 
@@ -43,16 +43,16 @@ export class Policies {
     content: UpstreamContent,
     deps: { readonly owner: RetryOwner; readonly shared: SharedCounters; readonly limits: DeadlineQueue | null },
   ) {
-    const { breaker, retry, title } = content;
+    const { breaker, retry, routeBackend = name } = content;
     this.owner = deps.owner;
     this.shared = deps.shared;
     this.limits = deps.limits;
     this.retry = retry;
     this.redirects = content.redirects === undefined ? null : new Redirects(content, this);
-    this.title = title;
+    this.content = content;
     this.codes = breaker?.codes ?? [];
     this.name = name;
-    this.breaker = breaker === undefined ? null : sharedBreaker(name, breaker, deps.shared);
+    this.breaker = breaker === undefined ? null : sharedBreaker(routeBackend, breaker, deps.shared);
     const circuit = this.breaker;
     if (circuit === null) return;
     circuit.onChange = (to) => {
@@ -78,7 +78,8 @@ export class Policies {
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
-    const { breaker, limits } = this;
+    const { breaker } = this;
+    const limits = isExempt(this.content, 'timeLimit', request) ? null : this.limits;
     if (breaker === null && limits === null) return this.sendInside(request, callbacks);
     if (limits !== null && waited >= limits.ms) {
       callbacks.error(this.exceeded());
@@ -88,10 +89,10 @@ export class Policies {
     const permit = breaker?.acquire(now) ?? 0;
     if (permit === notPermitted) this.count('breaker_rejected');
     if (permit === notPermitted && breaker?.policy.mode !== 'metricsOnly') {
-      callbacks.error(new ProxyError('CircuitOpen', `the circuit breaker of ${this.title} is open`));
+      callbacks.error(new ProxyError('CircuitOpen', `the circuit breaker of ${this.content.title} is open`));
       return noCall;
     }
-    return new GuardedCall(this, request, callbacks).begin(permit, now, waited);
+    return new GuardedCall(this, request, callbacks, limits).begin(permit, now, waited);
   }
 
   /** Counts a request that exceeded its time limit, and returns its error. */
@@ -118,6 +119,8 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   next: Deadline | null = null;
   private readonly policies: Policies;
   private readonly request: UpstreamRequest;
+  /** Null if the request has no time limit. */
+  private readonly limits: DeadlineQueue | null;
   private permit = notPermitted;
   private startedAt = 0;
   private over = false;
@@ -126,8 +129,14 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   /** A separate timer for a request that has already waited, because all entries of the queue get the full time. */
   private rest: { readonly due: number; readonly isShort: boolean; cancel(): void } | null = null;
 
-  constructor(policies: Policies, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
+  constructor(
+    policies: Policies,
+    request: UpstreamRequest,
+    callbacks: UpstreamCallbacks,
+    limits: DeadlineQueue | null,
+  ) {
     super(callbacks);
+    this.limits = limits;
     this.policies = policies;
     this.request = request;
   }
@@ -137,7 +146,8 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   }
 
   begin(permit: number, now: number, waited: number): this {
-    const { limits, owner } = this.policies;
+    const { limits } = this;
+    const { owner } = this.policies;
     this.permit = permit;
     this.startedAt = now;
     if (limits !== null && waited > 0) {
@@ -192,11 +202,11 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
   private end(end: CallEnd, awaitsTrailers: boolean): void {
     if (this.over) return;
     this.over = true;
-    const { breaker, limits, shared } = this.policies;
-    limits?.remove(this);
+    const { breaker, content, shared } = this.policies;
+    this.limits?.remove(this);
     this.rest?.cancel();
     if (breaker === null || this.permit === notPermitted) return;
-    const ms = this.duration(shared.now());
+    const ms = isExempt(content, 'slowMs', this.request) ? 0 : this.duration(shared.now());
     if (awaitsTrailers && breaker.canWait(this.permit, establishedStreamMs)) {
       // A stream must not hold a trial permit.
       breaker.release(this.permit);

@@ -134,7 +134,7 @@ describe('health checks', () => {
     expect(await closed).toBe(1000);
     await eventually(async () => expect(await states()).toContain('status 200'));
     await eventually(() =>
-      expect(world.proxy().runtime.pools.all()[0]?.checker?.results).toEqual({ passed: 1, failed: 1 }),
+      expect(world.proxy().runtime.pools.all()[0]?.check?.checker.results).toEqual({ passed: 1, failed: 1 }),
     );
   });
 

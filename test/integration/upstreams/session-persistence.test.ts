@@ -2,7 +2,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { edgeGateway, edgeRoute } from '#test/support/fixtures/attached.ts';
-import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
@@ -132,10 +132,95 @@ it("does not give one client's token to others through the cache", async () => {
   };
   const cache = object('Filter', 'cache', { kind: 'Cache', memoryCache: { expiration: '1m' } });
   await serve({}, { more: [cache, edgeRoute('cached', rule)] });
-  expect((await gateway.ask('one', '/cached')).headers.has('x-session')).toBe(true);
+  const first = (await gateway.ask('one', '/cached')).headers.get('x-session');
   const { headers } = await gateway.ask('one', '/cached');
   expect(headers.get('cache-status')?.[0]).toContain('hit');
-  expect(headers.has('x-session')).toBe(false);
+  // The pool's other Pod has the next turn.
+  expect(headers.get('x-session')).toHaveLength(1);
+  expect(headers.get('x-session')).not.toEqual(first);
+  expect((await gateway.ask('one', '/cached', `X-Session: ${first?.[0]}`)).headers.has('x-session')).toBe(false);
+});
+
+const to = (...names: string[]) => names.map((name) => ({ name, port: 80 }));
+const under = (value: string) => [{ path: { value } }];
+
+/** A browser with one jar of cookies. Returns the backend that served a path. */
+function browser(jar = new Map<string, string>()) {
+  return async (path: string, host = 'one'): Promise<string> => {
+    const response = await gateway.ask(host, path, ...[...jar.values()].map((pair) => `Cookie: ${pair}`));
+    for (const line of response.headers.get('set-cookie') ?? [])
+      jar.set(line.split('=')[0] ?? '', line.split(';')[0] ?? '');
+    return response.status === 200 ? seenBy(response).server : String(response.status);
+  };
+}
+
+function routeWith(rules: object[]) {
+  const route = edgeRoute('more');
+  return { ...route, spec: { ...(route['spec'] as object), rules } };
+}
+
+it('does not move a session when another rule with the same name adds its own backend', async () => {
+  const sessionPersistence = { sessionName: 's' };
+  const more = [edgeRoute('help', { matches: under('/help'), backendRefs: to('a'), sessionPersistence })];
+  await serve(sessionPersistence, { weights: [0, 1], more });
+  const visit = browser();
+  const pod = await visit('/');
+  await serve(sessionPersistence, { weights: [1_000_000, 1], more });
+  expect([(await visit('/help')).charAt(0), await visit('/')]).toEqual(['a', pod]);
+});
+
+it('keeps sessions when a rule is inserted, also those with a cookie of 0.5.0', async () => {
+  const main = { matches: under('/main'), backendRefs: to('a', 'b'), sessionPersistence: {} };
+  await serve({}, { more: [routeWith([main])] });
+  const { headers } = await gateway.ask('one', '/main');
+  const token = headers.get('set-cookie')?.[0]?.split(/[=;]/)[1];
+  // The name that 0.5.0 gives to the first rule of this route.
+  const visit = browser(new Map([['old', `eg-session-18eaf605f9=${token}`]]));
+  const pods = new Set<string>();
+  for (let sent = 0; sent < 6; sent++)
+    pods.add(await browser(new Map([['old', `eg-session-18eaf605f9=${token}`]]))('/main'));
+  pods.add(await visit('/main'));
+  await serve({}, { more: [routeWith([{ matches: under('/first'), backendRefs: to('a') }, main])] });
+  for (let sent = 0; sent < 6; sent++) pods.add(await visit('/main'));
+  expect(pods.size).toBe(1);
+});
+
+it('moves the sessions of a backend without Pods once, although that backend has nearly all the weight', async () => {
+  await serve({}, { weights: [1, 0] });
+  const visit = browser();
+  await visit('/');
+  await serve({}, { weights: [1_000_000, 1], gone: 'a' });
+  const pod = await visit('/');
+  expect(pod).toMatch(/^b/);
+  await serve({}, { weights: [1_000_000, 1] });
+  expect(await visit('/')).toBe(pod);
+});
+
+it('starts a session on the version whose page comes from the cache, also for the canary of an Ingress', async () => {
+  const extensionRef = { group: 'easegress.megaease.com', kind: 'Filter', name: 'cache' };
+  const filters = [{ type: 'ExtensionRef', extensionRef }];
+  const ingressTo = (name: string, annotations: Record<string, string>) =>
+    ingress(name, { rules: [hostRule('site', { '/': name })] }, { annotations });
+  const nginx = 'nginx.ingress.kubernetes.io';
+  const cached = { 'easegress.ingress.kubernetes.io/filters': 'Filter/cache' };
+  const more = [
+    object('Filter', 'cache', { kind: 'Cache', memoryCache: { expiration: '1m' } }),
+    edgeRoute('cached', { matches: under('/cached'), filters, backendRefs: to('a', 'b'), sessionPersistence: {} }),
+    ingressTo('a', { ...cached, [`${nginx}/affinity`]: 'cookie' }),
+    ingressTo('b', { [`${nginx}/canary`]: 'true', [`${nginx}/canary-weight`]: '50' }),
+  ];
+  await serve({}, { more });
+  for (const host of ['one', 'site']) {
+    const versions = new Set<string>();
+    for (let visitor = 0; visitor < 16 || versions.size < 2; visitor++) {
+      const visit = browser();
+      const version = (await visit('/cached/page', host)).charAt(0);
+      versions.add(version);
+      expect((await visit(`/cached/api?${visitor}`, host)).charAt(0)).toBe(version);
+    }
+    expect([...versions].toSorted()).toEqual(['a', 'b']);
+    expect((await gateway.ask(host, '/cached/page')).headers.get('cache-status')?.[0]).toContain('hit');
+  }
 });
 
 it('ends a session after absoluteTimeout, although the browser keeps the cookie', async () => {

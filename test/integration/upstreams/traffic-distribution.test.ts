@@ -24,6 +24,8 @@ interface Distribution {
   readonly unready?: readonly string[];
   /** The endpoint whose hints assign it to the zone `b`. */
   readonly lent?: string;
+  /** The endpoint without hints. */
+  readonly unhinted?: string;
 }
 
 /** Each distribution, and the endpoints that it uses. */
@@ -33,12 +35,15 @@ const cases: readonly (readonly [Distribution, string])[] = [
   [{ trafficDistribution: 'PreferSameNode', unready: ['here'] }, 'near'],
   [{ trafficDistribution: 'PreferSameZone', unready: ['here', 'near'] }, 'far'],
   [{ mode: 'Auto' }, 'here,near'],
+  [{ mode: 'Auto', unhinted: 'far' }, 'far,here,near'],
+  [{ mode: 'Auto', unhinted: 'near', unready: ['near'] }, 'here'],
+  [{ mode: 'Auto', unhinted: 'here' }, 'far,here,near'],
   [{ trafficDistribution: 'PreferSameNode', mode: 'Disabled' }, 'here'],
   [{ trafficDistribution: 'PreferSameNode', mode: 'auto', lent: 'here' }, 'near'],
   [{ trafficDistribution: 'example.com/other' }, 'far,here,near'],
 ];
 
-function service({ trafficDistribution, mode, unready = [], lent }: Distribution, sliceLabels = {}) {
+function service({ trafficDistribution, mode, unready = [], lent, unhinted }: Distribution, sliceLabels = {}) {
   return [
     {
       apiVersion: 'v1',
@@ -57,7 +62,7 @@ function service({ trafficDistribution, mode, unready = [], lent }: Distribution
           addresses: ['127.0.0.1'],
           nodeName,
           zone,
-          hints: name === lent ? { forZones: [{ name: 'b' }] } : {},
+          hints: name === unhinted ? {} : { forZones: [{ name: name === lent ? 'b' : zone }] },
           conditions: { ready: !unready.includes(name) },
         },
       ],

@@ -92,7 +92,7 @@ spec:
                   description: The objects whose backends get the settings.
                   x-kubernetes-list-type: atomic
                 timeout:
-                  description: 'Timeout of each attempt until the response starts; 0 disables it. Default: that of the route.'
+                  description: 'Timeout of each attempt until the response starts; 0 disables it. Default: that of the route. gRPC calls do not inherit it from a class, Gateway or listener.'
                   type: string
                   maxLength: 64
                 connectTimeout:
@@ -110,7 +110,7 @@ spec:
                       type: string
                       maxLength: 64
                       description: Maximum time until the response starts, for all attempts together; 0 disables it.
-                  description: Limits the time of a request, retries included.
+                  description: Limits the time of a request, retries included. gRPC calls do not inherit it from a class, Gateway or listener.
                   x-kubernetes-preserve-unknown-fields: true
                 retry:
                   type: object
@@ -205,7 +205,7 @@ spec:
                         - FORCED_OPEN
                         - DISABLED
                       description: '`METRICS_ONLY` reports states but refuses no request. `FORCED_OPEN` refuses all requests.'
-                  description: Stops sending requests to a backend that fails too often. Each backend has its own.
+                  description: Stops sending requests to a backend that fails too often. Each route has its own for each backend.
                   x-kubernetes-preserve-unknown-fields: true
                 failureCodes:
                   maxItems: 500
@@ -216,7 +216,7 @@ spec:
                     format: int32
                     minimum: 100
                     maximum: 599
-                  description: 'Status codes that retries, breakers and outlier detection count as failures. Default: 500 and above.'
+                  description: 'Status codes that retries, breakers and outlier detection count as failures. gRPC statuses count as their HTTP equivalents. Default: 500 and above.'
                   x-kubernetes-list-type: atomic
                 outlierDetection:
                   type: object
@@ -272,6 +272,18 @@ spec:
                       format: int32
                       minimum: 1
                       maximum: 65535
+                    protocol:
+                      type: string
+                      enum:
+                        - http1
+                        - http2
+                      description: 'Protocol of the check. Default: the server''s. On another `port` of an HTTP/2 server, both are tried.'
+                    scheme:
+                      type: string
+                      enum:
+                        - http
+                        - https
+                      description: 'Whether the check uses TLS. Default: as the server.'
                     uri:
                       type: string
                       maxLength: 2048
@@ -370,6 +382,9 @@ spec:
                           description: 'Service to ask about. Default: the whole server.'
                       description: Checks with the gRPC health protocol (`grpc.health.v1`).
                       x-kubernetes-preserve-unknown-fields: true
+                    useRouteHost:
+                      type: boolean
+                      description: Sends the hostname of the Ingress or route as `Host`, instead of the Pod's address.
                   description: Active health checks. Sidecars run none.
                   x-kubernetes-preserve-unknown-fields: true
                 loadBalance:
@@ -483,7 +498,7 @@ spec:
                   description: Load balancing between the endpoints of a backend, and sticky sessions.
                   x-kubernetes-preserve-unknown-fields: true
                 maxConcurrentRequests:
-                  description: Maximum requests in progress at each backend, per proxy. Further ones get 503.
+                  description: Maximum requests in progress from each route to each backend, per proxy. Further ones get 503.
                   type: integer
                   format: int32
                   minimum: 1

@@ -1314,6 +1314,18 @@ spec:
                                       format: int32
                                       minimum: 1
                                       maximum: 65535
+                                    protocol:
+                                      type: string
+                                      enum:
+                                        - http1
+                                        - http2
+                                      description: 'Protocol of the check. Default: the server''s. On another `port` of an HTTP/2 server, both are tried.'
+                                    scheme:
+                                      type: string
+                                      enum:
+                                        - http
+                                        - https
+                                      description: 'Whether the check uses TLS. Default: as the server.'
                                     uri:
                                       type: string
                                       maxLength: 2048

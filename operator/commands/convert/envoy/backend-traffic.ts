@@ -237,7 +237,12 @@ function healthCheck(field: Field): Part {
     fails: field.at('unhealthyThreshold').number() ?? 3,
     passes: field.at('healthyThreshold').number() ?? 1,
   };
-  return { settings: { healthCheck: { ...schedule, ...request, port: field.at('overrides.port').number() } } };
+  // Envoy Gateway sends the hostname of the route, unless the check names a host.
+  const destination = {
+    port: field.at('overrides.port').number(),
+    useRouteHost: host === undefined ? true : undefined,
+  };
+  return { settings: { healthCheck: { ...schedule, ...request, ...destination } } };
 }
 
 function outlierDetection(field: Field): Part {

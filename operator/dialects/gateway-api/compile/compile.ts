@@ -25,7 +25,7 @@ import { gatewayApiKinds, isRoute } from '../resources/shared.ts';
 import { isSolver } from './routes/solvers.ts';
 import { streamRouteCell } from './routes/stream-routes.ts';
 import { targetLookups } from '#operator/compile/targets.ts';
-import { findRoute } from './routes/policy-targets.ts';
+import { findRoute, routeHostnames } from './routes/policy-targets.ts';
 import { findGatewayTarget, gatewayListeners } from './gateways/filter-targets.ts';
 
 export const gatewayCompile: CompileHooks = {
@@ -58,8 +58,8 @@ export const gatewayCompile: CompileHooks = {
   },
   provides: [
     provide(targetLookups, { kind: 'Gateway', find: findGatewayTarget, listeners: gatewayListeners }),
-    provide(targetLookups, { kind: 'HTTPRoute', find: findRoute }),
-    provide(targetLookups, { kind: 'GRPCRoute', find: findRoute }),
+    provide(targetLookups, { kind: 'HTTPRoute', find: findRoute, hostnames: routeHostnames }),
+    provide(targetLookups, { kind: 'GRPCRoute', find: findRoute, hostnames: routeHostnames }),
     provide(portOpeners, portOfGateways),
     provide(hostClaimFilters, (read, object) => !gatewayApiKinds.has(object.kind) || isOnSharedPorts(read, object)),
     provide(routeChecks, (object) =>

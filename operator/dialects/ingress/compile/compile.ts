@@ -27,7 +27,7 @@ import type { AddClaim, CompileHooks, ClaimContext } from '#operator/compile/opt
 import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { targetLookups } from '#operator/compile/targets.ts';
-import { classListeners, findIngress, findService } from './policy-targets.ts';
+import { classListeners, findIngress, findService, ingressHostnames } from './policy-targets.ts';
 
 export const ingressCompile: CompileHooks = {
   outputs: { Ingress: ingressCell, IngressClass: classCell },
@@ -45,7 +45,7 @@ export const ingressCompile: CompileHooks = {
   },
   provides: [
     provide(targetLookups, { kind: 'IngressClass', find: findClass, listeners: classListeners }),
-    provide(targetLookups, { kind: 'Ingress', find: findIngress }),
+    provide(targetLookups, { kind: 'Ingress', find: findIngress, hostnames: ingressHostnames }),
     provide(targetLookups, { kind: 'Service', find: findService }),
     provide(certificateHosts, (read, secret) => read.get(secretUseCell, secret).names),
     provide(

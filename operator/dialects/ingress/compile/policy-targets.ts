@@ -30,6 +30,14 @@ export function findIngress(read: Reader, { name }: PolicyTarget, namespace: str
   return read.get(servedCell, `Ingress/${namespace}/${name}`).served ? { controllerName } : null;
 }
 
+export function ingressHostnames(read: Reader, { namespace, name }: Origin, service: string | undefined): string[] {
+  const rules = find(read, 'Ingress', namespace, name)?.object?.spec.rules ?? [];
+  const leading = rules.filter(({ paths }) =>
+    paths.some(({ backend }) => 'port' in backend && backend.name === service),
+  );
+  return (leading.length > 0 ? leading : rules).map(({ host }) => host);
+}
+
 export function findService(read: Reader, { name, sectionName }: PolicyTarget, namespace: string): TargetState {
   const { controller: controllerName } = read.get(ingressOptions, '');
   const spec = find(read, 'Service', namespace, name)?.object?.spec;
@@ -69,8 +77,10 @@ export function ingressScope(read: Reader, use: IngressBackendUse): BackendScope
     ...[origin, canary].map(({ name }) => targetKey({ kind: 'Ingress', name }, namespace)),
   ]);
   const defaults: SettingName[] = ['failureCodes'];
-  if (spec.settings.timeout === '' && annotated['timeout'] === undefined) defaults.push('timeout');
+  // No annotation can set 0s. That is the default of `backend-protocol: GRPC`.
+  const hasOwnTimeout = spec.settings.timeout !== '' || (annotated['timeout'] ?? '0s') !== '0s';
+  if (!hasOwnTimeout) defaults.push('timeout');
   // The class `nginx` buffers requests by default, which a policy may override unless an annotation has decided it.
   if (!decided.includes('bufferRequests')) defaults.push('bufferRequests');
-  return { targets, defaults, ignored: decided };
+  return { targets, defaults, ignored: decided, hasOwnTimeout };
 }

@@ -4,11 +4,12 @@
 //   colour (MeshAdaptor) ─▶ mock ─▶ proxy ─┬─▶ pool of the request's canary
 //                                          └─▶ main pool
 
+import { asRouteBackend } from '#operator/compile/upstreams/upstreams.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import type { MeshCanary, MeshService } from '../resources/service-mesh.ts';
-import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
+import { type BackendScope, identityOf } from '#operator/compile/backend-policies/apply.ts';
 import { serviceTargets, targetsWithPolicies } from '#operator/compile/backend-policies/merge.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { RuleSettings, RuleVariant } from '#operator/dialects/gateway-api/compile/routes/rule-actions.ts';
@@ -65,7 +66,8 @@ function compileTarget(read: Reader, key: string, rule: RuleSettings | null): Ta
   const canaries = claims.map(({ canary }) => canary);
   const pooled = canaries.filter((canary) => selects(canary, name));
   const filters = [...colouring(claim, canaries), ...mocking(service), proxying(claim, pooled, rule)];
-  const variant = rule === null ? '' : `/route-${digest([rule.source.origin, rule.limits, rule.scope]).slice(0, 12)}`;
+  const variant =
+    rule === null ? '' : `/route-${digest([rule.source.origin, rule.limits, identityOf(rule.scope)]).slice(0, 12)}`;
   const made = compileFilters(read, filters, {
     key: key.split('/').toSpliced(2, 0, 'outgoing').join('/') + variant,
     title: `${namespace}/${subset ?? name}`,
@@ -89,8 +91,9 @@ function compileTarget(read: Reader, key: string, rule: RuleSettings | null): Ta
       endpoints: membersName(key, canary),
       ...(port === undefined ? connectionTo(claim) : { ...transparent, idleTimeout }),
     };
+    const ofRoute = rule === null ? content : asRouteBackend(content, rule.source.origin, content.endpoints ?? '');
     // Keep `inputs` and `settings` of the compiled unit, because they record the BackendPolicies.
-    return { ...compiled, ...emit('upstream', unit.name, content, [source]), inputs: compiled.inputs };
+    return { ...compiled, ...emit('upstream', unit.name, ofRoute, [source]), inputs: compiled.inputs };
   });
   return { units, diagnostics: [], pipeline: made.name, findings: made.diagnostics };
 }

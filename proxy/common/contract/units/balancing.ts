@@ -49,6 +49,10 @@ const probeContent = z.strictObject({
   kind: z.enum(['http', 'websocket', 'grpc']),
   /** Absent means the port of the server. */
   port: positive.optional(),
+  /** Absent means that of the server. With `port`, a check of an HTTP/2 server then also tries HTTP/1.1. */
+  protocol: z.enum(['http1', 'http2']).optional().meta({ since: 23 }),
+  /** Absent means that of the server. */
+  scheme: z.enum(['http', 'https']).optional().meta({ since: 23 }),
   /** Path and query; empty means the path of the server. For `grpc`, the name of the service. */
   target: z.string(),
   method: z.string(),
@@ -70,5 +74,21 @@ export const healthContent = z.strictObject({
   probes: z.array(probeContent),
 });
 export type HealthContent = z.infer<typeof healthContent>;
+
+/** The fields of an upstream that is the backend of an Ingress or a route. */
+export const backendFields = {
+  /**
+   * Names the route, the Service and the port. Upstreams with the same value share their circuit breaker, their
+   * concurrency limit and their ejections, each where the setting is equal.
+   */
+  routeBackend: z.string().optional().meta({ since: 23 }),
+  /** Limits that do not apply to gRPC calls, because they were set for all backends of a class or Gateway. */
+  notForGrpc: z
+    .array(z.enum(['timeout', 'timeLimit', 'slowMs']))
+    .optional()
+    .meta({ since: 23 }),
+  /** The cookie of `sticky` also keeps a client on this side of a split, so responses from the cache set it too. */
+  isInSplit: z.literal(true).optional().meta({ since: 23 }),
+};
 
 export const shortestCheckIntervalMs = 100;

@@ -4,14 +4,25 @@
 
 import { z } from 'zod';
 
+/** Identifies a backend among those of its rule. */
+const backendId = z.string().regex(/^[0-9a-f]{8}$/);
+
 const tokenPlace = {
   in: z.enum(['cookie', 'header']),
   /** The name of a header is in lower case. */
   name: z.string().regex(/^[\w!#$%&'*+.^`|~-]+$/),
+  /**
+   * If set, sessions use this name. `name` then depends on the position of the rule, and is only read, so that sessions
+   * from before version 1.23 continue.
+   */
+  stableName: z
+    .string()
+    .regex(/^[\w-]+$/)
+    .optional()
+    .meta({ since: 23 }),
+  /** The backends that have no Pods. Their sessions have ended. */
+  ended: z.array(backendId).optional().meta({ since: 23 }),
 };
-
-/** Identifies a backend among those of its rule. */
-const backendId = z.string().regex(/^[0-9a-f]{8}$/);
 
 /** The session settings of an upstream. */
 export const persistenceContent = z.strictObject({
@@ -28,5 +39,11 @@ export type PersistenceContent = z.infer<typeof persistenceContent>;
  * The session settings of one path in a weighted split. The path takes all sessions of the backend `own`, and leaves
  * the sessions of the backends in `later` to the paths that follow.
  */
-export const shareSessions = z.strictObject({ ...tokenPlace, own: backendId.nullable(), later: z.array(backendId) });
+export const shareSessions = z.strictObject({
+  ...tokenPlace,
+  own: backendId.nullable(),
+  later: z.array(backendId),
+  /** The probability that the path takes a session of an `ended` backend. */
+  chanceAgain: z.number().min(0).max(1).optional().meta({ since: 23 }),
+});
 export type ShareSessions = z.infer<typeof shareSessions>;

@@ -28,7 +28,7 @@ import { meshFields } from '../mesh-identity.ts';
 import { listenerStreams, streamContent } from './stream-unit.ts';
 import { upstreamRate } from './upstream-rate.ts';
 import { upstreamTls } from './upstream-tls.ts';
-import { healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
+import { backendFields, healthContent, outliersContent, selectionContent, stickyContent } from './balancing.ts';
 import { endpointsContent, upstreamProtocol } from './endpoints-unit.ts';
 import { pathTracing, tracingContent } from './tracing.ts';
 import { persistenceContent, shareSessions } from './session-persistence.ts';
@@ -410,6 +410,7 @@ export const upstreamContent = z.strictObject({
   /** `timeout` and `timeLimit` last until the end of the response body. Tunnels are exempt. */
   timesBody: z.literal(true).optional().meta({ since: 15 }),
   tls: upstreamTls,
+  ...backendFields,
 });
 
 // ── certificates ────────────────────────────────────────────────────────────────────────────────────────────────

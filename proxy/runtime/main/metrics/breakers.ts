@@ -18,9 +18,9 @@ export class Breakers {
     for (const name of removes) this.byUnit.delete(name);
     for (const { kind, name, content } of accepted) {
       // The data threads have validated accepted units.
-      const policy = kind === 'upstream' ? (content as UpstreamContent | null)?.breaker : undefined;
-      if (policy === undefined) this.byUnit.delete(name);
-      else this.byUnit.set(name, sharedBreaker(name, policy, this.arena));
+      const upstream = kind === 'upstream' ? (content as UpstreamContent | null) : null;
+      if (upstream?.breaker === undefined) this.byUnit.delete(name);
+      else this.byUnit.set(name, sharedBreaker(upstream.routeBackend ?? name, upstream.breaker, this.arena));
     }
   }
 

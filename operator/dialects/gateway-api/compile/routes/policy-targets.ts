@@ -25,6 +25,10 @@ export function findRoute(read: Reader, target: PolicyTarget, namespace: string)
   return { controllerName, missing: missingSection(`${kind} ${namespace}/${name} has no rule`, sectionName, names) };
 }
 
+export function routeHostnames(read: Reader, { kind, namespace, name }: Origin): string[] {
+  return read.get(attachmentCell, `${kind}/${namespace}/${name}`).listeners.flatMap(({ hostnames }) => hostnames);
+}
+
 /**
  * Returns the keys of a backend's targets that have policies, from the least to the most specific. The caller puts the
  * keys of the Gateway and the listener in front.

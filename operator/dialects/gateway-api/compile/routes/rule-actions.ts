@@ -18,7 +18,7 @@ import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { withoutResponse } from '#operator/compile/routes/backend-warnings.ts';
-import { hasReadyEndpoint } from '#operator/compile/upstreams/endpoints.ts';
+import { hasReadyEndpoint, lacksPods } from '#operator/compile/upstreams/endpoints.ts';
 import type { Source } from '#operator/compile/engine/emit.ts';
 import type { ExternalAuthFilter } from '../../resources/route-filters.ts';
 import type { RouteReference } from '../facts.ts';
@@ -31,7 +31,7 @@ import { externalAuthFault, externalAuthStep } from './external-auth.ts';
 import { limitWarnings } from './limit-warnings.ts';
 import { ruleTargets } from './policy-targets.ts';
 import { limitsOf, type RuleLimits, configuredLimits } from './rule-limits.ts';
-import { backendIdOf, type RuleSessions, sessionsOf, withDraining, withSessions } from './sessions.ts';
+import { backendIdOf, endedBackends, type RuleSessions, sessionsOf, withDraining, withSessions } from './sessions.ts';
 import { type PipelinePlan, RulePipelines } from './rule-pipelines.ts';
 
 export type RuleTarget = Pick<PathContent, 'pipeline' | 'through' | 'share'>;
@@ -105,6 +105,7 @@ export class RuleActions {
   private readonly pipelines: RulePipelines;
   private readonly parent: OtherParent | undefined;
   private readonly findings: Diagnostic[] = [];
+  private endedBackends: string[] | undefined;
   private readonly known = new Map<string, readonly RuleTarget[]>();
 
   constructor(read: Reader, route: Parsed<'HTTPRoute'> | Parsed<'GRPCRoute'>, parent?: OtherParent) {
@@ -159,14 +160,18 @@ export class RuleActions {
     const shares = sharesOf(refs);
     const draining = refs.flatMap((ref, at) => (this.isDraining(ref, plans[at]) ? [at] : []));
     const paths = withDraining(shares.length === 0 ? [{ index: -1 }] : shares, draining);
+    const split = paths.map(({ index: at }) => {
+      const [ref, plan] = [refs[at], plans[at]];
+      const isLive = sessions !== undefined && ref !== undefined && plan?.isBroken !== true && !this.isOut(ref);
+      return { sessions: plan?.scope?.persistence, liveWeight: isLive ? (ref.weight ?? 1) : 0 };
+    });
     const targets: RuleTarget[] = [];
     for (const { index: at, share } of paths) {
       const plan = plans[at] ?? this.failure();
       const title = rule.filters.some(isRedirect) ? this.title('redirect') : plan.title;
       const target = this.targetOf({ ...plan, title, steps: ordered([...common, ...plan.steps]) });
       if ('reason' in target) return this.invalid(use, target);
-      const following = paths.slice(targets.length).map((each) => plans[each.index]?.scope?.persistence);
-      targets.push(share === undefined ? target : { ...target, share: withSessions(share, following) });
+      targets.push(share === undefined ? target : { ...target, share: withSessions(share, split, targets.length) });
     }
     const isBroken = shares.length > 0 && shares.every(({ index: at }) => plans[at]?.isBroken === true);
     if (!isBroken || rule.filters.some(isRedirect)) this.working.add(index);
@@ -182,9 +187,18 @@ export class RuleActions {
     return this.read.get(hasReadyEndpoint, `${namespace ?? this.source.origin.namespace}/${name}/${port}`);
   }
 
+  /** Whether the backend is a Service that has no Pods, or no longer exists. */
+  private isOut({ kind, namespace, name, port }: RouteBackendRef): boolean {
+    return kind === 'Service' && lacksPods(this.read, `${namespace ?? this.source.origin.namespace}/${name}/${port}`);
+  }
+
   private sessionsOf({ rule, index, path }: RuleUse): RuleSessions | undefined {
     const sessions = sessionsOf(this.source.origin, rule, index);
-    if (typeof sessions !== 'string') return sessions ?? undefined;
+    if (sessions === null) return undefined;
+    if (typeof sessions !== 'string') {
+      const ended = (this.endedBackends ??= endedBackends(this.rules, (ref) => this.isOut(ref)));
+      return ended.length === 0 ? sessions : { ...sessions, ended };
+    }
     this.report('SuspiciousValue', `${path}.sessionPersistence`, `sessions are not kept, because ${sessions}`);
     return undefined;
   }

@@ -6,7 +6,7 @@ import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
 import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
-import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
+import { type BackendScope, identityOf } from '#operator/compile/backend-policies/apply.ts';
 import { digest, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { isFault } from '#operator/compile/faults.ts';
@@ -47,7 +47,7 @@ export class RulePipelines {
       content,
       policies,
       title,
-      ...(scope?.targets.length || scope?.persistence ? [scope] : []),
+      ...(scope?.targets.length || scope?.persistence ? [identityOf(scope)] : []),
     ]).slice(0, 12);
     const name = this.names.get(id);
     if (name !== undefined) return { name };

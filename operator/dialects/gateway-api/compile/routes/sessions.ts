@@ -24,17 +24,20 @@ export function sessionsOf(route: Origin, rule: Rule, index: number): RuleSessio
   const cookie = { ...cookieConfig, ...rule.sessionPersistence.cookie };
   if (type !== 'Cookie' && type !== 'Header') return `the type ${quoted(type)} is unknown; use Cookie or Header`;
   // Each rule has sessions of its own, so the default names differ.
-  const ownName = `eg-session-${digest([route, rule.name ?? index]).slice(0, 10)}`;
-  const name = (type === 'Cookie' ? cookie.name : header?.name) ?? sessionName ?? ownName;
+  const nameFor = (identity: unknown): string => `eg-session-${digest([route, identity]).slice(0, 10)}`;
+  const stated = (type === 'Cookie' ? cookie.name : header?.name) ?? sessionName;
+  const name = stated ?? nameFor(rule.name ?? index);
+  // The first match identifies a rule without a name, because its position changes when a rule is inserted.
+  const stable = (stated ?? rule.name) === undefined && { stableName: nameFor([rule.matches[0] ?? null]) };
   if (!token.test(name) || (type === 'Header' && reservedHeaders.test(name)))
     return `${quoted(name)} cannot be the name of the session; use a name such as \`shop-session\``;
   const timeout = durationMs(absoluteTimeout);
-  if (type === 'Header') return { in: 'header', name: name.toLowerCase(), timeout, attributes: '' };
+  if (type === 'Header') return { in: 'header', name: name.toLowerCase(), ...stable, timeout, attributes: '' };
   const { path = '/', lifetimeType } = cookie;
   if (!/^\/[ -:<-~]*$/.test(path))
     return `${quoted(path)} cannot be the path of a cookie; use an ASCII path without \`;\``;
   const maxAge = lifetimeType === 'Permanent' && timeout > 0 ? `; Max-Age=${Math.ceil(timeout / 1000)}` : '';
-  return { in: 'cookie', name, timeout, attributes: `${maxAge}; Path=${path}; HttpOnly` };
+  return { in: 'cookie', name, ...stable, timeout, attributes: `${maxAge}; Path=${path}; HttpOnly` };
 }
 
 /**
@@ -45,6 +48,18 @@ export function backendIdOf({ backendRefs }: Rule, position: number): string {
   const titles = backendRefs.map(({ namespace, name, port }) => `${namespace ?? ''}/${name}:${port}`);
   const earlier = titles.slice(0, position).filter((title) => title === titles[position]);
   return digest([titles[position], earlier.length]).slice(0, 8);
+}
+
+/**
+ * The backends in the route's splits that cannot serve their sessions, because they have no Pods. The list covers all
+ * rules, because rules may share a cookie and a pipeline.
+ */
+export function endedBackends(rules: readonly Rule[], isOut: (ref: Rule['backendRefs'][number]) => boolean): string[] {
+  const splits = rules.filter((rule) => rule.sessionPersistence !== undefined && rule.backendRefs.length > 1);
+  const ids = splits.flatMap((rule) =>
+    rule.backendRefs.flatMap((ref, at) => (isOut(ref) ? backendIdOf(rule, at) : [])),
+  );
+  return [...new Set(ids)];
 }
 
 type Share = NonNullable<PathContent['share']>;
@@ -66,14 +81,26 @@ export function withDraining(weighted: readonly BackendPath[], draining: readonl
   );
 }
 
+/** One backend of a split. */
+interface SplitBackend {
+  readonly sessions: PersistenceContent | undefined;
+  /** 0 if the backend cannot take a session, because it is invalid or has no Pods. */
+  readonly liveWeight: number;
+}
+
 /**
- * Lets sessions take precedence over weights. `backends` has the session settings of this share's backend, followed by
- * those of all later backends.
+ * Lets sessions take precedence over weights. `all` has the backends of the rule's paths, and `at` is the position of
+ * this share's path.
  */
-export function withSessions(share: Share, backends: readonly (PersistenceContent | undefined)[]): Share {
-  const [own, ...later] = backends;
-  const first = backends.find((sessions) => sessions !== undefined);
-  if (first === undefined) return share;
-  const ids = later.flatMap((sessions) => sessions?.backend ?? []);
-  return { ...share, sessions: { in: first.in, name: first.name, own: own?.backend ?? null, later: ids } };
+export function withSessions(share: Share, all: readonly SplitBackend[], at: number): Share {
+  const first = all.find(({ sessions }) => sessions !== undefined)?.sessions;
+  const [own, ...rest] = all.slice(at);
+  if (first === undefined || own === undefined) return share;
+  const { name, stableName, ended } = first;
+  const later = rest.flatMap(({ sessions }) => sessions?.backend ?? []);
+  const sessions = { in: first.in, name, ...(stableName && { stableName }), own: own.sessions?.backend ?? null, later };
+  // If no backend could take a session, its requests fail wherever they go.
+  if (ended === undefined || all.every(({ liveWeight }) => liveWeight === 0)) return { ...share, sessions };
+  const remaining = rest.reduce((sum, { liveWeight }) => sum + liveWeight, own.liveWeight);
+  return { ...share, sessions: { ...sessions, ended, chanceAgain: own.liveWeight / Math.max(1, remaining) } };
 }

@@ -178,7 +178,7 @@ export class NginxPipelines {
 
   private scopeOf({ route, canary }: Wanted, filter: string, target: Target): BackendScope {
     const ofSnippet = route.snippets?.backends.find(({ name }) => name === filter)?.pool;
-    return ingressScope(this.read, {
+    const scope = ingressScope(this.read, {
       origin: this.source.origin,
       spec: this.spec,
       target,
@@ -186,6 +186,7 @@ export class NginxPipelines {
       decided: ofSnippet?.['bufferRequests'] === undefined ? route.decided : [...route.decided, 'bufferRequests'],
       canary: filter === 'canary' ? canary?.source.origin : undefined,
     });
+    return { ...scope, isInSplit: route.affinity !== null && canary?.route.canary?.sticky === true };
   }
 
   private portHasTls({ backend, at }: Wanted): boolean {
