@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { type Answer, get } from '#test/support/clients/answers.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { answer, type RawConnection, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
@@ -222,6 +223,7 @@ it.each([
 });
 
 it('limits concurrent requests across all threads, and keeps the limit and health states correct when threads crash', async () => {
+  allowLoggedError('data thread ended');
   const [a, b] = [await backend('a'), await backend('b')];
   const { act } = a;
   b.act = broken;
