@@ -41,6 +41,7 @@ import { openWriting } from '#operator/control/status/writing/open-writing.ts';
 import { registerWriterMetrics } from '#operator/control/status/writing/writer-metrics.ts';
 import { openHostRecord } from '#operator/control/tenancy/open-host-record.ts';
 import { openTelemetry } from '#operator/telemetry/open-telemetry.ts';
+import { staleLine, stalledKinds } from '#operator/control/sources/staleness.ts';
 
 export interface Operator extends AsyncDisposable {
   readonly control: Control;
@@ -81,7 +82,8 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   let notReady = (): string | null => cluster?.blocked ?? 'the initial sync has not finished';
   const { admin: address, debugPort } = settings;
   const admin = run.use(await startAdmin({ address, debugPort, metrics, log, notReady: () => notReady() }));
-  const replica = joinReplicas(settings, client, { log, run });
+  const trouble = (): string => staleLine(cluster, Date.now());
+  const replica = joinReplicas(settings, client, { log, run, trouble });
   const abortable = options.signal === undefined ? {} : { signal: options.signal };
   const deps: OperatorDeps = {
     client,
@@ -134,7 +136,8 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   run.use(await api.open({ control, files: settings.files, compiling, metrics: () => metrics.render() }, extended));
 
   const { yields } = fleet;
-  notReady = () => (yields() ? `the watches on the API server have stalled: ${cluster?.stalled().join(', ')}` : null);
+  notReady = () =>
+    yields() ? `the watches on the API server have stalled: ${stalledKinds(cluster, client).join(', ')}` : null;
   run.defer(() => void (notReady = () => 'shutting down'));
   log.info({ ca: identity.authority.path, admin: admin.port, build }, 'operator has started');
   const opened = run.move();
@@ -172,6 +175,7 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: OpenedF
   if (defaultCertificate !== '') run.use(watchDefaultCertificate(defaultCertificate, certificateDeps));
   registerPages(admin, control, fleet.sharing);
   registerUnitsPage(admin, control);
+  admin.debug('trouble', () => ({ trouble: staleLine(cluster, Date.now()) }));
 }
 
 /** Returns the link to the console, or null if it is off. */

@@ -196,8 +196,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "A proxy serves the configuration from its disk because no operator has responded."
-          description: "Check that an operator runs, and that {{ or $labels.pod $labels.instance }} can reach it."
+          summary: "A proxy serves the configuration from its disk because no operator has responded, or that of a stale operator."
+          description: "Check that an operator runs and can watch the API server, and that {{ or $labels.pod $labels.instance }} can reach it."
       - alert: EasegressProxyOutdated
         expr: max by (namespace, pod, instance) (easegress_proxy_snapshot_age_seconds) > 600
         for: 5m
@@ -226,6 +226,41 @@ groups:
         annotations:
           summary: "The totals of Consumers are nearly full. Further Consumers will not be counted, or get 503 if they have a quota."
           description: "Export the totals with `easegress usage -o csv`, then delete the Consumers that are no longer needed."
+      - alert: EasegressTotalsStale
+        expr: max by (namespace, pod, instance) (easegress_usage_stale) > 0 or max by (namespace, pod, instance) (easegress_ai_budget_stale) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A proxy gets no totals of quotas or budgets, so it only admits its share, or responds with 503."
+          description: "Check that an operator leads and can read its ConfigMaps, and that {{ or $labels.pod $labels.instance }} can reach an operator."
+      - alert: EasegressTotalsNotSaved
+        expr: max by (namespace, pod, instance) (increase(easegress_usage_storage_errors_total[5m])) > 0 or max by (namespace, pod, instance) (increase(easegress_ai_budget_storage_errors_total[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader cannot read or save the totals of quotas or budgets, so usage may be lost."
+          description: "The log of {{ or $labels.pod $labels.instance }} names the ConfigMap and the error."
+      - alert: EasegressTokenRefused
+        expr: max by (namespace, pod, instance) (easegress_proxy_token_refused) > 0
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "The operators refuse the token of a proxy, so its configuration is no longer updated."
+          description: "If the ServiceAccount of {{ or $labels.pod $labels.instance }} was created again, replace the Pod."
+      - alert: EasegressInputUnread
+        expr: max by (namespace, pod, instance, kind) (easegress_operator_unread_inputs) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "An operator cannot read a Secret, a ConfigMap or a kind of policy, so routes may be closed or unprotected."
+          description: "{{ or $labels.pod $labels.instance }} cannot read {{ $labels.kind }}. Its log has the names and the error."
+      - alert: EasegressWatchFailing
+        expr: max by (namespace, pod, instance, kind, reason) (easegress_operator_watch_failing_seconds) > 30
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "An operator misses changes, so proxies may send requests to Pods that are gone."
+          description: "{{ or $labels.pod $labels.instance }} has not watched {{ $labels.kind }} for {{ $value | humanizeDuration }} ({{ $labels.reason }}). If its token is unauthorized because the ServiceAccount was created again, replace the Pods. easegress status has the remedy."
       - alert: EasegressNoLeader
         expr: sum by (namespace) (easegress_operator_leader) == 0
         for: 5m

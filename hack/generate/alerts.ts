@@ -3,6 +3,7 @@
 
 import { grpcFailures } from '#proxy/protocols/exchange/grpc.ts';
 import { ledgers } from '#proxy/common/contract/reports/budgets.ts';
+import { staleAfterMs } from '#proxy/common/contract/messages.ts';
 
 interface Alert {
   readonly alert: string;
@@ -286,8 +287,9 @@ const alerts: readonly Alert[] = [
     expr: `max by (${pod}) (easegress_proxy_stale{}) > 0`,
     for: '10m',
     severity: 'warning',
-    summary: 'A proxy serves the configuration from its disk because no operator has responded.',
-    description: `Check that an operator runs, and that ${aboutPod} can reach it.`,
+    summary:
+      'A proxy serves the configuration from its disk because no operator has responded, or that of a stale operator.',
+    description: `Check that an operator runs and can watch the API server, and that ${aboutPod} can reach it.`,
   },
   {
     alert: 'EasegressProxyOutdated',
@@ -322,6 +324,49 @@ const alerts: readonly Alert[] = [
       'The totals of Consumers are nearly full. Further Consumers will not be counted, or get 503 if they have a quota.',
     description:
       'Export the totals with `easegress usage -o csv`, then delete the Consumers that are no longer needed.',
+  },
+  {
+    alert: 'EasegressTotalsStale',
+    expr: `max by (${pod}) (easegress_usage_stale{}) > 0 or max by (${pod}) (easegress_ai_budget_stale{}) > 0`,
+    for: '5m',
+    severity: 'warning',
+    summary: 'A proxy gets no totals of quotas or budgets, so it only admits its share, or responds with 503.',
+    description: `Check that an operator leads and can read its ConfigMaps, and that ${aboutPod} can reach an operator.`,
+  },
+  {
+    alert: 'EasegressTotalsNotSaved',
+    expr: ['usage', 'ai_budget']
+      .map((ledger) => `max by (${pod}) (increase(easegress_${ledger}_storage_errors_total{}[5m])) > 0`)
+      .join(' or '),
+    for: '10m',
+    severity: 'warning',
+    summary: 'The leader cannot read or save the totals of quotas or budgets, so usage may be lost.',
+    description: `The log of ${aboutPod} names the ConfigMap and the error.`,
+  },
+  {
+    alert: 'EasegressTokenRefused',
+    expr: `max by (${pod}) (easegress_proxy_token_refused{}) > 0`,
+    for: '0m',
+    severity: 'critical',
+    summary: 'The operators refuse the token of a proxy, so its configuration is no longer updated.',
+    description: `If the ServiceAccount of ${aboutPod} was created again, replace the Pod.`,
+  },
+  {
+    alert: 'EasegressInputUnread',
+    expr: `max by (${pod}, kind) (easegress_operator_unread_inputs{}) > 0`,
+    for: '1m',
+    severity: 'warning',
+    summary:
+      'An operator cannot read a Secret, a ConfigMap or a kind of policy, so routes may be closed or unprotected.',
+    description: `${aboutPod} cannot read {{ $labels.kind }}. Its log has the names and the error.`,
+  },
+  {
+    alert: 'EasegressWatchFailing',
+    expr: `max by (${pod}, kind, reason) (easegress_operator_watch_failing_seconds{}) > ${staleAfterMs / 1000}`,
+    for: '0m',
+    severity: 'critical',
+    summary: 'An operator misses changes, so proxies may send requests to Pods that are gone.',
+    description: `${aboutPod} has not watched {{ $labels.kind }} for {{ $value | humanizeDuration }} ({{ $labels.reason }}). If its token is unauthorized because the ServiceAccount was created again, replace the Pods. easegress status has the remedy.`,
   },
   {
     alert: 'EasegressNoLeader',

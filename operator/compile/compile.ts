@@ -32,6 +32,7 @@ import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 import { FileReaders } from './engine/file-readers.ts';
 import { changedKey, type CompileChange, faultHandlers, HeldChanges } from './faults.ts';
+import { unreadChanges } from './unread.ts';
 
 export type { CompileChange };
 
@@ -299,6 +300,7 @@ function createOutputs() {
         ...(idle.size > 0 && { idle }),
         ...(facts.size > 0 && { facts }),
         ...(hostClaims.size > 0 && { hostClaims }),
+        ...unreadChanges(changes),
       };
     },
   };

@@ -146,6 +146,7 @@ function contentText(unit: AnyUnit): Record<string, unknown> {
     case 'function':
     case 'broker':
     case 'challenge':
+    case 'stamps':
     case 'mesh':
     case 'consumers':
     case 'endpoints':

@@ -35,7 +35,7 @@ export function readObject(object: RawObject, before: KnownObject | null, option
 const noAnnotations: RawObject['annotations'] = {};
 
 /** The fields that can change the result of compile. */
-function contentOf({ spec, labels, annotations, createdAt, imported, files, refusedEdit }: RawObject) {
+function contentOf({ spec, labels, annotations, createdAt, imported, files, refusedEdit, version, unread }: RawObject) {
   return {
     spec,
     labels,
@@ -44,12 +44,14 @@ function contentOf({ spec, labels, annotations, createdAt, imported, files, refu
     imported,
     ...(files && { files }),
     ...(refusedEdit && { refusedEdit }),
+    ...(version !== undefined && { version }),
+    ...(unread && { unread }),
   };
 }
 
 function parse(raw: RawObject, options: CompilerOptions): KnownObject {
   const { kind, namespace, name, imported } = raw;
-  let result = isOurs(raw, options) ? parseObject(raw, options) : ofOtherClass;
+  let result = isOurs(raw, options) && raw.unread !== true ? parseObject(raw, options) : notParsed;
   for (const { restrict } of options.hooks) result = restrict?.(result, options) ?? result;
   const { value, diagnostics } = result;
   const source = { origin: { kind, namespace, name }, inputs: inputsOf(raw) };
@@ -57,8 +59,8 @@ function parse(raw: RawObject, options: CompilerOptions): KnownObject {
   return { object: value, diagnostics: raw.refusedEdit ?? fitted(diagnostics), source, configured, imported, raw };
 }
 
-/** The errors of an object of another class are not ours to report. */
-const ofOtherClass: ParseResult = { value: null, diagnostics: [] };
+/** The errors of an object of another class are not ours to report, and an unread object has nothing to parse. */
+const notParsed: ParseResult = { value: null, diagnostics: [] };
 
 /** Only HTTPServers need `configured`, and a Set for each of ten thousand Services would waste memory. */
 const nothingConfigured: ReadonlySet<string> = new Set();

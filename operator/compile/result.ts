@@ -5,6 +5,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { maxLargeUnitBytes, maxUnitBytes } from '#proxy/common/contract/messages.ts';
 import { unitKinds, type AnyUnit, type Origin } from '#proxy/common/contract/units/units.ts';
+import type { UnreadPolicies } from '#proxy/common/contract/units/unread.ts';
 
 /** A unit and the hash of its source objects' specs, independent of the build. */
 export interface CompiledUnit {
@@ -41,6 +42,23 @@ export interface CompileDelta {
   readonly facts?: ReadonlyMap<string, object | null>;
   /** With `tenancy: strict`, the claims that changed, by area; null = it has no valid one. Absent if none changed. */
   readonly hostClaims?: ReadonlyMap<string, HostClaim | null>;
+  /** The references that changed, by the keys of referrer and target; null = it is gone. Absent if none changed. */
+  readonly references?: ReadonlyMap<string, Reference | null>;
+  /** Null = all kinds of policies are listed. Absent if unchanged. */
+  readonly unreadPolicies?: UnreadPolicies | null;
+}
+
+/** A reference to a Secret or ConfigMap of a cluster, whose content goes into units (unread.ts). */
+export interface Reference {
+  /** The object key. */
+  readonly referrer: string;
+  /** Hash of the referrer's spec. */
+  readonly inputs: string;
+  /** The object key, the title and the resourceVersion of the Secret or ConfigMap. */
+  readonly target: string;
+  readonly title: string;
+  readonly version: string;
+  readonly isUnread: boolean;
 }
 
 /** The claim that holds a host, or will once it is recorded. */

@@ -165,5 +165,17 @@ class ObjectStore implements Store {
 /** Everything that later stages read from an object, except `location`, which only appears in messages. */
 function meaning(object: RawObject): readonly unknown[] {
   const { createdAt, generation, labels, annotations, spec, imported, refusedEdit = null, owned = false } = object;
-  return [createdAt, generation, imported, labels, annotations, spec, refusedEdit, owned, object.faulty === true];
+  return [
+    createdAt,
+    generation,
+    imported,
+    labels,
+    annotations,
+    spec,
+    refusedEdit,
+    owned,
+    object.faulty === true,
+    object.version ?? '',
+    object.unread ?? false,
+  ];
 }

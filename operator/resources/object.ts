@@ -40,6 +40,10 @@ export interface RawObject extends ObjectKey {
   readonly owned?: true;
   /** A bug threw while the source read the object. Compile treats the object as if that had happened in compile. */
   readonly faulty?: true;
+  /** The resourceVersion of a Secret or ConfigMap. Only set by the operator's own source. */
+  readonly version?: string;
+  /** The object exists in this `version`, but the API server does not return it. `spec` is then empty. */
+  readonly unread?: true;
   /** Errors of the newest version, if this previous one is served instead. */
   readonly refusedEdit?: readonly Diagnostic[];
 }

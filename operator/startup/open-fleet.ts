@@ -6,7 +6,8 @@ import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { FleetContext } from '#operator/extension.ts';
 import { datedReader } from '#operator/control/loop/dated.ts';
 import { registerFleetMetrics } from '#operator/fleet/replicas/fleet-metrics.ts';
-import { handOverWhenCutOff } from '#operator/fleet/replicas/cut-off.ts';
+import { staleMsOf, stalledKinds } from '#operator/control/sources/staleness.ts';
+import { handOverInTrouble } from '#operator/fleet/replicas/hand-over.ts';
 import { FleetSharing } from '#operator/fleet/replicas/fleet-sharing.ts';
 import type { Peers } from '#operator/fleet/replicas/peers.ts';
 import type { StreamHandler } from '#operator/fleet/publish/stream-handler.ts';
@@ -36,7 +37,7 @@ export interface OpenedFleet {
 }
 
 export function joinFleet(settings: OperatorSettings, deps: OpenFleetDeps): OpenedFleet {
-  const { cluster, replica, control, leadership, metrics, run } = deps;
+  const { client, cluster, replica, control, leadership, metrics, run } = deps;
   const { sessions, questions, loop } = control;
   if (cluster !== null && replica.elected !== null) {
     const { election } = replica.elected;
@@ -57,11 +58,12 @@ export function joinFleet(settings: OperatorSettings, deps: OpenFleetDeps): Open
   if (peers !== null) run.defer(peers.onComplete(() => control.writer?.refresh()));
   // Read the status that the previous leader wrote before writing our own.
   run.defer(leadership.onChange(() => loop.acked(sessions.acks(), 'all')));
-  if (deps.client !== null && replica.elected !== null) {
-    const endSessions = (): void => sessions.end('this replica cannot reach the API server; try another replica');
-    run.use(handOverWhenCutOff({ reach: deps.client.reach, endSessions, clock: systemClock }));
+  sessions.staleMs = () => staleMsOf(cluster);
+  if (client !== null) {
+    const hasOthers = replica.elected !== null;
+    run.use(handOverInTrouble({ reach: client.reach, sessions, hasOthers, clock: systemClock }));
   }
-  const stalled = (): boolean => (cluster?.stalled() ?? []).length > 0;
+  const stalled = (): boolean => stalledKinds(cluster, client).length > 0;
   return { peers, handlers, sharing, yields: openYielding(replica, stalled, { sessions, run }) };
 }
 

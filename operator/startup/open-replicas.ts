@@ -39,7 +39,12 @@ interface Deps {
   readonly run: AsyncDisposableStack;
 }
 
-export function joinReplicas(settings: OperatorSettings, client: ApiClient | null, { log, run }: Deps): Replica {
+/** `trouble` returns what the leader notes on the Lease. */
+export function joinReplicas(
+  settings: OperatorSettings,
+  client: ApiClient | null,
+  { log, run, trouble }: Deps & { readonly trouble: () => string },
+): Replica {
   const { podNamespace: namespace, podName, podUid, podAddress, release, listen } = settings;
   if (client === null || namespace === '') return { leadership: soleLeadership, elected: null };
   const host = bracketed(podAddress);
@@ -50,6 +55,7 @@ export function joinReplicas(settings: OperatorSettings, client: ApiClient | nul
       client,
       place: { namespace, name: `${release}-leader` },
       identity,
+      trouble,
       // The uid identifies the Pod only if both its name and its uid are known.
       pod: podUid === '' ? '' : podName,
       hasEnded: (name, holder, signal) =>

@@ -47,6 +47,8 @@ import { proxyTracingOf } from '#proxy/telemetry/tracing/settings.ts';
 import { registerSpanMetrics } from '#proxy/telemetry/tracing/span-metrics.ts';
 import type { MainPart, ProxyFeature } from './feature.ts';
 import { warmUpBeforeReady } from './warm-up/gate.ts';
+import { waitBeforeReady } from './main/bounded-wait.ts';
+import { registerStaleMetrics } from './main/metrics/stale-metrics.ts';
 
 export interface ProxyOptions {
   /** Default: the operator that the settings name. */
@@ -81,6 +83,8 @@ export interface Proxy extends AsyncDisposable {
 
 /** The last reports to the operator end this long after the deadline. The chart's Pods are killed 5 s after it. */
 const maxOverrunMs = 3500;
+/** Short enough for a rollout of two proxies to finish within the five minutes that Helm waits. */
+const maxUnreadWaitMs = 120_000;
 
 /** Resolves once the admin pages and the units from disk are served, without waiting for the operator. */
 export async function startProxyWith(settings: ProxySettings, options: ProxyOptions): Promise<Proxy> {
@@ -132,6 +136,11 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   for (const { start } of options.features)
     if (start !== undefined) added.push(await start({ settings, serving, metrics, log, run }));
   if (options.warmsUp === true) warmUpBeforeReady(runtime, log);
+  waitBeforeReady(runtime, log, {
+    reason: 'waiting for units whose inputs the operator cannot read',
+    maxMs: maxUnreadWaitMs,
+    isLacking: () => runtime.unread.counts.closed > 0,
+  });
   const addedNotReady = (): string | null => added.flatMap((part) => part.notReady?.() ?? [])[0] ?? null;
   taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? addedNotReady();
   registerMetrics(metrics, serving);
@@ -141,7 +150,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   registerTlsMetrics(metrics, serving.series);
   registerSpanMetrics(metrics, serving.series);
   registerLimitMetrics(metrics, runtime.memory.fleetCounters);
-  const handOverUsage = shareBudgets(runtime.fleet, runtime.memory.budgets, metrics);
+  const handOverUsage = shareBudgets(runtime, { metrics, log });
   registerDemandMetrics(metrics, serving.parts);
   answerAboutRequests(runtime, metrics);
   run.use(manageCache(serving, { log, metrics }));
@@ -158,6 +167,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   await options.pages?.(admin, metrics);
   const source = run.use(options.source?.(settings, log) ?? sourceOf(settings, log, added));
   if (source instanceof StreamSource) run.use(await followOperator(source, settings, { log, metrics, admin }));
+  registerStaleMetrics(metrics, runtime, source instanceof StreamSource ? source : null);
   if (settings.units !== '') for (const table of runtime.memory.budgets.values()) table.countAlone();
   await source.start(options.sink?.(runtime) ?? runtime);
   log.info({ proxy: settings.name, admin: admin.port, threads: settings.threads, build }, 'proxy has started');

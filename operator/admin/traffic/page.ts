@@ -118,6 +118,8 @@ const meshCall = rate.extend({
 export type MeshCall = z.infer<typeof meshCall>;
 
 export const topPage = z.object({
+  /** Why the proxies' configuration may be outdated. The command adds this field. */
+  controlPlane: z.array(z.string()).optional(),
   proxies: z.number(),
   /** Whether there is a port for proxies to serve. */
   hasListeners: z.boolean().default(true),

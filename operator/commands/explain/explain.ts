@@ -42,6 +42,7 @@ import type { Terminal } from '../terminal.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { assumedNotes, withAssumedObjects } from '../input/repository/assumed.ts';
 import { assumedPods } from '#operator/features/mesh/explain-interception.ts';
+import { controlPlaneTrouble, troubleLines } from '../input/control-plane.ts';
 
 export const explainFields = {
   ...commandFields,
@@ -125,7 +126,10 @@ export async function explainCommand(argv: readonly string[], terminal: Terminal
       ? said
       : `${said}\n${lines(['objects that name the host', ...namingObjects.map((line) => `  ${line}`)])}`;
   };
-  terminal.out(printed(output, { method, answers: shown, stated: namingObjects }, text));
+  const cluster = asked.cluster ? asked.settings : null;
+  const controlPlane = await controlPlaneTrouble({ debug: asked.settings.debug, cluster }, terminal);
+  const data = { ...(controlPlane.length > 0 && { controlPlane }), method, answers: shown, stated: namingObjects };
+  terminal.out(printed(output, data, () => lines(troubleLines(controlPlane)) + text()));
   return (
     from === ''
       ? isSuccess(shown)

@@ -148,7 +148,8 @@ cannot be read or bundled.`,
   status: {
     usage: ['status [PATH …] [flags]'],
     about: `Shows which objects are accepted, resolved and served. With --local or --debug it adds which proxies are behind and
-why, and the state of breakers, servers, caches and limits. Exit code 1 if an object is not served as it specifies.
+why, and the state of breakers, servers, caches and limits. Exit code 1 if an object is not served as it specifies, or if the
+operator misses changes.
 ${reads}`,
     examples: ['status --local', 'status -n shop'],
     flags: [places, kustomized, local, ...of(statusFields)],

@@ -20,6 +20,8 @@ export interface OperatorFlags {
     readonly name: string;
     readonly release: string;
     readonly args: readonly string[];
+    /** Kubernetes reports that none of its Pods is ready. */
+    readonly isDown: boolean;
   };
   /** Why the Deployments could not be listed. */
   readonly unreadable?: string;
@@ -98,6 +100,7 @@ const deployments = z.object({
           }),
         }),
       }),
+      status: z.object({ observedGeneration: z.number().optional(), readyReplicas: z.number().default(0) }).optional(),
     }),
   ),
 });
@@ -135,9 +138,10 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
     .filter((arg) => takenFlags.includes(arg.split('=')[0] ?? ''))
     .map((arg) => arg.replaceAll('$$(', '$('));
   const prefix = args.find((arg) => arg.startsWith('--release='))?.slice('--release='.length) ?? 'easegress';
-  const { metadata } = one;
+  const { metadata, status } = one;
+  const isDown = status?.observedGeneration !== undefined && status.readyReplicas === 0;
   const instance = metadata.labels['app.kubernetes.io/instance'] ?? prefix;
-  const deployment = { namespace: metadata.namespace, name: metadata.name, release: instance, args };
+  const deployment = { namespace: metadata.namespace, name: metadata.name, release: instance, args, isDown };
   return { flags, note: '', place: { release: prefix, podNamespace: metadata.namespace }, deployment };
 }
 

@@ -14,6 +14,8 @@ import { statusCommand } from '../status/status.ts';
 import type { Terminal } from '../terminal.ts';
 import { openConsoleReader } from './console-reader.ts';
 import { readGatewayFlags } from './gateway-flags.ts';
+import { controlPlaneTrouble, troubleLines } from '../input/control-plane.ts';
+import { lines } from '../print.ts';
 
 export const reportSettings = z.strictObject({
   file: z.string().default('easegress-report.json').describe('file to write; - for standard output'),
@@ -22,6 +24,10 @@ export const reportSettings = z.strictObject({
 
 export async function reportCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
   const { file, ...settings } = readSettings(reportSettings, argv, terminal.env);
+  const sourcesOfTrouble =
+    settings.debug === '' ? { debug: [], cluster: settings } : { debug: [settings.debug], cluster: null };
+  const controlPlane = await controlPlaneTrouble(sourcesOfTrouble, terminal);
+  terminal.err(lines(troubleLines(controlPlane)));
   await using connections = new AsyncDisposableStack();
   const reader = openConsoleReader(settings, terminal, connections);
   const fromConsole = (path: string) => async () => (await reader)(path);
@@ -44,7 +50,13 @@ export async function reportCommand(argv: readonly string[], terminal: Terminal)
     }
   }
   const command = { version: build, node: process.versions.node, system: `${platform()} ${release()} ${arch()}` };
-  const report = { time: new Date(terminal.now()).toISOString(), command, skipped, ...parts };
+  const report = {
+    ...(controlPlane.length > 0 && { controlPlane }),
+    time: new Date(terminal.now()).toISOString(),
+    command,
+    skipped,
+    ...parts,
+  };
   const text = `${JSON.stringify(report, withoutClients, 2)}\n`;
   for (const [reason, names] of Map.groupBy(Object.keys(skipped), (name) => skipped[name]))
     terminal.err(`not in the report: ${names.join(', ')}: ${reason}\n`);

@@ -1,5 +1,5 @@
 // `easegress status`: accepted objects, unresolved references, what runs where, and which proxies lag and why. Exits
-// with 1 if any object is not served as specified.
+// with 1 if any object is not served as specified, or if the control plane is stale.
 
 import { intendedReasons } from '#operator/control/status/conditions.ts';
 import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
@@ -13,6 +13,7 @@ import { readInput } from '../input/read-input.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
 import type { Terminal } from '../terminal.ts';
 import { meshRows, meshTable } from './mesh-rows.ts';
+import { controlPlaneTrouble, troubleLines } from '../input/control-plane.ts';
 
 export const statusFields = {
   ...commandFields,
@@ -61,6 +62,8 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
     checked = checkInput(input, terminal.now);
     objects = asked.files.length > 0 ? rowsOfFiles(input, checked) : rowsOfCluster(input, checked);
   }
+  const cluster = asked.cluster && !alone ? asked.settings : null;
+  const controlPlane = await controlPlaneTrouble({ debug, cluster }, terminal);
   const proxies = proxyRows(operators, checked);
   const unknown = unknownNote(operators);
   if (unknown !== '') terminal.err(lines([unknown]));
@@ -69,17 +72,23 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   const states = live === null ? [] : stateLines(live, terminal.now());
   const mesh = checked === null || asked.files.length > 0 ? [] : meshRows(checked.units);
   const text = (): string =>
+    lines(troubleLines(controlPlane)) +
     formatStatus(objects, operators.length > 0 ? proxies : null) +
     meshTable(mesh) +
     (states.length === 0 ? '' : `\n${lines(states)}`);
   terminal.out(
     printed(
       output,
-      { objects, ...(mesh.length > 0 ? { mesh } : {}), ...(operators.length > 0 ? { proxies, live } : {}) },
+      {
+        ...(controlPlane.length > 0 && { controlPlane }),
+        objects,
+        ...(mesh.length > 0 ? { mesh } : {}),
+        ...(operators.length > 0 ? { proxies, live } : {}),
+      },
       text,
     ),
   );
-  return unread > 0 || objects.some(isWrong) || proxies.some(isBehind) ? 1 : 0;
+  return unread + controlPlane.length > 0 || objects.some(isWrong) || proxies.some(isBehind) ? 1 : 0;
 }
 
 /** Notes about what `status` has not checked, and what its exit code therefore ignores. `proxies` is null without --debug. */

@@ -41,7 +41,12 @@ export function summaryLines(page: TopPage, now: number): Line[] {
       ? ['some requests are not in the statistics: a data thread is busy, or has no memory left for them']
       : []),
   ];
-  return [{ text: parts.join('   '), style: 'bold' }, ...gaps.map((text) => labelled('MISSING', text, 'red'))];
+  const trouble = (page.controlPlane ?? []).map((text) => labelled('OUTDATED', text, 'red'));
+  return [
+    ...trouble,
+    { text: parts.join('   '), style: 'bold' },
+    ...gaps.map((text) => labelled('MISSING', text, 'red')),
+  ];
 }
 
 /** A mesh can run without a proxy. */

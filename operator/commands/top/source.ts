@@ -10,6 +10,8 @@ import { forwardPort, type PortForward, type ForwardTarget } from '../port-forwa
 import { openClient } from '../input/read-cluster.ts';
 import { readPage } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
+import { controlPlaneTrouble } from '../input/control-plane.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
 
 export interface SourceSettings {
   readonly debug: string;
@@ -21,6 +23,8 @@ export interface SourceSettings {
 const failure = z.object({ error: z.string() });
 /** The operator runs several queries in a row, and each may wait for an unresponsive proxy. */
 const timeoutMs = 30_000;
+/** The cluster is asked for trouble of the control plane at most this often. */
+const troubleMs = 10_000;
 
 export class TopSource implements Disposable {
   private readonly settings: SourceSettings;
@@ -28,6 +32,7 @@ export class TopSource implements Disposable {
   private readonly ended = new AbortController();
   private target: ForwardTarget | null = null;
   private forward: PortForward | null = null;
+  private trouble: { readonly at: number; readonly lines: readonly string[] } | null = null;
 
   constructor(settings: SourceSettings, terminal: Terminal) {
     this.settings = settings;
@@ -35,8 +40,15 @@ export class TopSource implements Disposable {
   }
 
   /** One call at a time. */
-  read(query: TopQuery): Promise<TopPage> {
-    return this.readPage(`top?${new URLSearchParams({ ...query, limit: String(query.limit) }).toString()}`, topPage);
+  async read(query: TopQuery): Promise<TopPage> {
+    const name = `top?${new URLSearchParams({ ...query, limit: String(query.limit) }).toString()}`;
+    const page = await this.readPage(name, topPage).catch(async (error: unknown) => {
+      // Without an operator there are no statistics, and the reason for its absence matters more than this error.
+      const trouble = this.ended.signal.aborted ? [] : await this.readTrouble();
+      throw trouble.length === 0 ? error : new Error([...trouble, messageOf(error)].join('; '), { cause: error });
+    });
+    const controlPlane = [...(await this.readTrouble())];
+    return controlPlane.length === 0 ? page : { controlPlane, ...page };
   }
 
   async readPage<Page extends object>(name: string, shape: z.ZodType<Page>): Promise<Page> {
@@ -59,6 +71,15 @@ export class TopSource implements Disposable {
   [Symbol.dispose](): void {
     this.ended.abort();
     this.disconnect();
+  }
+
+  private async readTrouble(): Promise<readonly string[]> {
+    const { settings, terminal } = this;
+    if (this.trouble !== null && terminal.now() - this.trouble.at < troubleMs) return this.trouble.lines;
+    const [debug = ''] = settings.debug.split(',');
+    const sources = debug === '' ? { debug: [], cluster: settings } : { debug: [debug], cluster: null };
+    this.trouble = { at: terminal.now(), lines: await controlPlaneTrouble(sources, terminal) };
+    return this.trouble.lines;
   }
 
   private disconnect(): void {

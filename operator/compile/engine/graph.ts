@@ -24,7 +24,7 @@ export const levels = {
   sidecars: 11,
 } as const;
 
-/** A kind of step. Steps may only read kinds of a lower `level`. */
+/** A kind of step. Steps may only read kinds of a lower `level`, and hold those of their own level too. */
 export interface CellKind<T> {
   readonly name: string;
   readonly level: (typeof levels)[keyof typeof levels];
@@ -211,7 +211,7 @@ export class Graph {
     const former = cell.reads ?? nothing;
     const reads = new Reads();
     const link = <T>(target: CellKind<T> | InputKind<T>, key: string, rerun: boolean): unknown => {
-      if (target.level >= kind.level) throw new Error(`${kind.name} may not read ${target.name}`);
+      if (target.level >= kind.level + (rerun ? 0 : 1)) throw new Error(`${kind.name} may not read ${target.name}`);
       const read = this.settled(target, key);
       if (target.level === 0 && target.constant) return read.value;
       if (target.level === 0 && read.value === target.absent) this.options.onMiss?.(target.name, key);

@@ -9,6 +9,7 @@ import type { TypedKind, TypedObject } from '#operator/resources/typed-object.ts
 import type { Source } from './emit.ts';
 import type { InputKind, Reader, Hook } from './graph.ts';
 import type { Group } from './group.ts';
+import type { RawObject } from '#operator/resources/object.ts';
 
 /** A parsed object. `object` is null if nothing in it is usable. */
 export interface Parsed<K extends TypedKind = TypedKind> {
@@ -19,6 +20,8 @@ export interface Parsed<K extends TypedKind = TypedKind> {
   readonly configured: ReadonlySet<string>;
   /** Written in Easegress's own format, in which some defaults differ. */
   readonly imported: boolean;
+  /** The object that was parsed. */
+  readonly raw?: RawObject;
 }
 
 export interface PortSettings {

@@ -10,7 +10,7 @@ import { digest, emitOver, type Source } from '../engine/emit.ts';
 import { refusal } from '../tenancy/grants.ts';
 import type { Reader } from '../engine/graph.ts';
 import type { CompiledUnit } from '../result.ts';
-import { secretFault, secretPair } from './secret-pairs.ts';
+import { emptyCertificate, noCertificate, secretFault, secretPair } from './secret-pairs.ts';
 
 type CertificateFields = Pick<HttpServerSpec, 'certificates' | 'unusableCertificates' | 'certificateRefs'>;
 
@@ -31,11 +31,13 @@ export function referredCertificates(
       diagnostics.push(refused);
       continue;
     }
-    const reading = secretPair(read, `${target.namespace}/${target.name}`);
+    const secret = `${target.namespace}/${target.name}`;
+    const reading = secretPair(read, secret);
     diagnostics.push(...secretFault(reading, place));
     const name = certificateName(labelOf(reference, source), source);
     if (units.has(name)) continue;
-    const content = 'code' in reading ? noCertificate : { ...reading.pair, names: [...reading.pair.names] };
+    const content =
+      'code' in reading ? emptyCertificate(read, secret) : { ...reading.pair, names: [...reading.pair.names] };
     const sources: [Source, ...Source[]] = 'code' in reading ? [source] : [source, reading.secret.source];
     units.set(name, emitOver(former.get(name), 'certificate', name, content, sources));
   }
@@ -67,9 +69,6 @@ export function certificateUnits(
     ...unusableCertificates.map((label) => unit(label, noCertificate)),
   ];
 }
-
-/** Makes a proxy keep the previous certificate. */
-export const noCertificate: CertificateContent = { certificate: '', key: '', names: [], notBefore: 0, notAfter: 0 };
 
 /** The certificate for clients without SNI, on a port whose settings come from this server. */
 export function defaultCertificateOf(

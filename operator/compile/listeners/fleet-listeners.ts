@@ -1,11 +1,11 @@
 // The listener units for the ports of a fleet (fleet.ts), and their default certificate.
 
-import { noCertificate } from './certificates.ts';
 import { emit, type Output, sameOutput } from '../engine/emit.ts';
 import { type FleetSettings, fleetInput, fleetPort, selfMadeSecret } from './fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { listenerContent, listenerOf, portSettingsOf } from './port-settings.ts';
-import { secretPair, certificateCell } from './secret-pairs.ts';
+import { certificateCell, noCertificate, secretPair } from './secret-pairs.ts';
+import { certificatePlaceholder } from '../unread.ts';
 
 /** Source of units that do not come from an object. */
 export const fleetSource = { origin: { kind: 'Fleet', namespace: '', name: 'default' }, inputs: '' };
@@ -45,7 +45,9 @@ const absentCell: CellKind<Output> = {
   level: levels.servers,
   same: sameOutput,
   compute(secret, read) {
-    if (!('code' in secretPair(read, secret))) return { units: [], diagnostics: [] };
+    // `certificateCell` has the unit of an unread Secret.
+    if (!('code' in secretPair(read, secret)) || certificatePlaceholder(read, secret) !== null)
+      return { units: [], diagnostics: [] };
     return { units: [emit('certificate', `certificate/${secret}/tls`, noCertificate, [fleetSource])], diagnostics: [] };
   },
 };

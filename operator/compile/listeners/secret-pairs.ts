@@ -8,7 +8,8 @@ import type { SecretSpec } from '#operator/resources/builtin/secret.ts';
 import { sameOutput, emit, type Output } from '../engine/emit.ts';
 import { type Reader, levels, type CellKind } from '../engine/graph.ts';
 import { certificateHosts } from '../hooks.ts';
-import { find, type Parsed, type Place } from '../engine/inputs.ts';
+import { find, objects, type Parsed, type Place } from '../engine/inputs.ts';
+import { certificatePlaceholder, unreadFault } from '../unread.ts';
 
 export interface SecretPair extends Pick<CertificateContent, 'certificate' | 'key' | 'notBefore' | 'notAfter'> {
   readonly names: readonly string[];
@@ -26,6 +27,7 @@ export function secretPair(read: Reader, key: string): SecretReading {
     const message = `Secret ${key} does not exist, so clients get the previous or the default certificate; create it or correct the name`;
     return { code: 'SecretNotFound', message };
   }
+  if (secret.raw?.unread === true) return { code: 'SecretInvalid', message: `Secret ${key} ${unreadFault}` };
   const pair = secret.object === null ? { fault: 'cannot be read' } : pairOf(secret.object.spec);
   if (!('fault' in pair)) return { secret, pair };
   const message = `Secret ${key} ${pair.fault}; until this is corrected, clients get the previous or the default certificate`;
@@ -56,6 +58,15 @@ export function pairOf({ type, data, stringData }: SecretSpec): SecretPair | { r
   return { ...read, key };
 }
 
+/** Makes a proxy keep the previous certificate. */
+export const noCertificate: CertificateContent = { certificate: '', key: '', names: [], notBefore: 0, notAfter: 0 };
+
+/** The content for a Secret without a usable pair. If the Secret is only unread, a new proxy also waits for it. */
+export function emptyCertificate(read: Reader, secret: string): CertificateContent {
+  const placeholder = certificatePlaceholder(read, secret);
+  return placeholder === null ? noCertificate : { ...noCertificate, names: [placeholder] };
+}
+
 /** The certificate unit of a Secret. Key: `namespace/name`. */
 export const certificateCell: CellKind<Output> = {
   name: 'secret-certificate',
@@ -63,7 +74,14 @@ export const certificateCell: CellKind<Output> = {
   same: sameOutput,
   compute(key, read) {
     const reading = secretPair(read, key);
-    if ('code' in reading) return { units: [], diagnostics: [] };
+    if ('code' in reading) {
+      const { raw, source } = read.get(objects, `Secret/${key}`) ?? {};
+      if (raw?.unread !== true || source === undefined) return { units: [], diagnostics: [] };
+      return {
+        units: [emit('certificate', `certificate/${key}/tls`, emptyCertificate(read, key), [source])],
+        diagnostics: [],
+      };
+    }
     const { secret, pair } = reading;
     const names = read.provided(certificateHosts).flatMap((hostsOf) => hostsOf(read, key));
     const { certificate, key: privateKey, notBefore, notAfter } = pair;

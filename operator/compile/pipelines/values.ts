@@ -28,6 +28,7 @@ import { valueCell, valueIn } from './value-units.ts';
 import { type TextCompiler, textCompilers } from '../hooks.ts';
 import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { placeholderFor, unreadFault } from '../unread.ts';
 
 interface FoundValue {
   readonly base64: string;
@@ -37,6 +38,8 @@ interface FoundValue {
   readonly file?: string;
   /** Why code could not be bundled. */
   readonly error?: string;
+  /** Set if the Secret or ConfigMap is unread. `base64` then has this placeholder. */
+  readonly placeholder?: string;
 }
 
 /** By `sourceId`. */
@@ -112,10 +115,12 @@ function withCompiledText({ spec, place }: ValueFilter, compiler: TextCompiler, 
 function contentOf(text: unknown, file: string, taken: TakenValues) {
   const valueFrom: ValueSource = isElsewhere(text) ? text.valueFrom : { file };
   const id = sourceId(valueFrom);
+  const found = taken.values?.[id];
+  const stored = found?.placeholder === undefined ? found?.base64 : undefined;
   return {
     valueFrom,
     id,
-    base64: typeof text === 'string' ? Buffer.from(text).toString('base64') : taken.values?.[id]?.base64,
+    base64: typeof text === 'string' ? Buffer.from(text).toString('base64') : stored,
   };
 }
 
@@ -160,6 +165,7 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
       continue;
     }
     values[sourceId(source)] = found;
+    if (found.placeholder !== undefined) continue;
     if (found.error !== undefined) findings.push(diagnostic('ValueInvalid', object, field, found.error));
     // The values of filters without a role are users' code.
     const isCredential = (holder === 'Secret' || source.secretKeyRef !== undefined) && filter.schema.role !== undefined;
@@ -208,7 +214,7 @@ export function valuesIn(
     if (runsModule === true && value.file !== undefined)
       values[pathId(source)] = Buffer.from(value.file).toString('base64');
     const [long] = value.base64.length > maxLength && value.cell !== '' ? read.get(valueCell, value.cell).units : [];
-    if (long === undefined) values[id] = value.base64;
+    if (long === undefined) values[id] = value.placeholder ?? value.base64;
     else sharedValues[id] = long.unit.name;
   }
   return {
@@ -217,17 +223,22 @@ export function valuesIn(
   };
 }
 
-/** For a field outside of pipelines, without which requests are still served. `missing` says why, with a remedy. */
+/**
+ * For a field outside of pipelines, without which requests are still served. `missing` says why, with a remedy.
+ * `placeholder` is set if the value is only unread. A caller that puts it into a unit lets proxies keep their build.
+ */
 export function optionalText(
   read: Reader,
   field: SourcedText,
   origin: Origin,
   decode: (bytes: Buffer) => string = String,
-): string | { readonly missing: string } {
+): string | { readonly missing: string; readonly placeholder?: string } {
   if (typeof field === 'string') return field;
   const found = valueOf(read, field.valueFrom, { origin, withoutFiles }, { object: origin, path: '' });
-  if ('cell' in found) return decode(Buffer.from(found.base64, 'base64'));
-  return { missing: found.message.replace(closes, '') };
+  if (!('cell' in found)) return { missing: found.message.replace(closes, '') };
+  const { base64, placeholder } = found;
+  if (placeholder === undefined) return decode(Buffer.from(base64, 'base64'));
+  return { missing: `${titleOf(field.valueFrom, origin)} ${unreadFault}`, placeholder };
 }
 
 interface ValueUser {
@@ -260,6 +271,8 @@ function entryNamed(
     diagnostic('ValueNotFound', place.object, `${at}.${field}`, `${title} ${message}`);
   const refused = refusal(read, origin, target, { object: place.object, path: `${at}.namespace` });
   if (refused !== null) return refused;
+  const placeholder = placeholderFor(read, origin, target);
+  if (placeholder !== null) return { base64: btoa(placeholder), cell: '', placeholder };
   const found = find(read, kind, target.namespace, name);
   if (found === null) return missing('name', `does not exist${closes}; ${missingRemedies[kind]}`);
   if (found.object === null) return missing('name', `cannot be read${closes}; correct it`);

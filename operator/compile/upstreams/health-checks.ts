@@ -61,7 +61,10 @@ function probeOf(kind: ProbeContent['kind'], request: Request, values: FilterVal
       : fileText(Buffer.from(values[sourceId(field.valueFrom)]?.base64 ?? '', 'base64')).trim();
   const { port, protocol, scheme, uri = '', path = '', method = '', username = '', password = '', match } = request;
   const { statusCodes = [], headers = [], body } = match ?? {};
-  const login = username === '' ? {} : { Authorization: `Basic ${btoa(utf8(`${username}:${resolved(password)}`))}` };
+  // Base64 would hide the placeholder of an unread password.
+  const placeholder = typeof password === 'string' ? undefined : values[sourceId(password.valueFrom)]?.placeholder;
+  const credentials = placeholder ?? btoa(utf8(`${username}:${resolved(password)}`));
+  const login = username === '' ? {} : { Authorization: `Basic ${credentials}` };
   const sent = Object.entries(request.headers ?? {}).map(
     ([name, value]) => [name, utf8(resolved(value).trim())] as const,
   );

@@ -44,10 +44,16 @@ describe('the initial objects', () => {
     expect(await firstSeen(servers, grants)).toEqual(['HTTPServer/a', 'ReferenceGrant/a']);
   });
 
-  it('do not wait for a policy of another controller whose list never comes', async () => {
+  it('do not wait for a policy of another controller whose list never comes, and report it as unread', async () => {
     expect(await firstSeen([httpServerKind, listed], [{ ...referenceGrantKind, foreign: true }])).toEqual([
       'HTTPServer/a',
+      'UnreadPolicies/all',
     ]);
+  });
+
+  it('wait for an optional kind of ours whose list fails, because its objects may protect routes', async () => {
+    const grants = [referenceGrantKind, refuses(429), refuses(500), listed] as const;
+    expect(await firstSeen([httpServerKind, listed], grants)).toEqual(['HTTPServer/a', 'ReferenceGrant/a']);
   });
 
   it.each([

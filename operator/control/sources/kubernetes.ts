@@ -3,7 +3,8 @@
 // object requested; an earlier compile would see half a cluster.
 //
 // A forbidden or missing kind blocks the initial sync unless first-lists.ts can do without it. One log line names it and
-// the remedy. Afterwards, a read failure never causes an object to be reported as deleted.
+// the remedy. Afterwards, a read failure never causes an object to be reported as deleted: a referenced object or a
+// kind of policy that cannot be read is reported as unread.
 
 import { contain } from '#proxy/common/process/contain.ts';
 import type { ApiDeps } from '#operator/kubernetes/client/deps.ts';
@@ -22,10 +23,12 @@ import { readApiObject, type ApiObject } from '#operator/kubernetes/watch/watch-
 import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
-import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, noMetadata, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
 import { referencesOf } from '#operator/resources/references.ts';
 import { FirstLists } from './first-lists.ts';
 import type { ObjectEvent, ObjectSource } from './object-event.ts';
+import { UnreadPolicyLists } from './unread-policies.ts';
+import { lineOf, type RequiredFailure, requiredFailures } from './watch-trouble.ts';
 
 export interface KubernetesOptions extends ApiDeps {
   /** Decides which kinds, namespaces and referenced objects are read. */
@@ -41,8 +44,10 @@ export interface KubernetesSource extends ObjectSource {
   readonly blocked: string | null;
   /** Watched namespaces that are not served, because they have been gone or forbidden since the start. */
   readonly leftOut: ReadonlySet<string>;
-  /** Kinds whose watches have been silent for 90 s although the API server responds. */
-  stalled(): readonly string[];
+  /** The required watches that are failing, the longest first. */
+  failures(): readonly RequiredFailure[];
+  /** The kind of each unread input: of referenced objects, and of policies that are not listed. */
+  unread(): readonly string[];
   /** Uid, version and status of an object that we write status to. */
   observed(key: string): Observed | undefined;
   /** Calls `listener` with the key of each object that has a new version. Returns an unsubscribe function. */
@@ -70,7 +75,7 @@ interface Watched {
   readonly namespace: string;
   readonly listWatch: Pick<
     ListWatch<unknown>,
-    'run' | 'retry' | 'trouble' | 'stalled' | 'version' | 'emittedVersion' | 'counts'
+    'run' | 'retry' | 'trouble' | 'failure' | 'size' | 'versionOf' | 'version' | 'emittedVersion' | 'counts'
   > &
     Disposable;
 }
@@ -97,7 +102,7 @@ class ClusterSource implements KubernetesSource {
   private outbox: ObjectEvent[] = [];
   private listener: ((events: readonly ObjectEvent[]) => void) | null = null;
   private synced = false;
-  private cancelGrace: (() => void) | undefined;
+  private readonly unreadPolicies: UnreadPolicyLists<Watched>;
   /** Kinds whose objects are read only if referenced, by kind name. */
   private readonly referable = new Map<string, ResourceKind>();
 
@@ -114,8 +119,19 @@ class ClusterSource implements KubernetesSource {
           'a watched namespace is gone or forbidden, and is not served; restore it and its Role with `helm upgrade`, or remove it from `watchNamespaces`',
         ),
     });
-    this.referenced = new ReferencedObjects({
+    this.unreadPolicies = new UnreadPolicyLists({
+      clock,
+      awaited: () => this.lists.awaited,
+      changed: (event, skipped) => {
+        this.outbox.push(event);
+        for (const one of skipped) this.lists.listed(one);
+        this.check();
+      },
+    });
+    this.referenced = new ReferencedObjects<RawObject>({
       fetch: (key, signal) => this.fetch(key, signal),
+      listedVersion: (key) => this.listedVersion(keyIn(key)),
+      unread: (key, version) => ({ ...keyIn(key), ...noMetadata, spec: {}, version, unread: true }),
       onChange: (key, value) =>
         this.outbox.push(value === null ? { type: 'delete', key: keyIn(key) } : { type: 'upsert', object: value }),
       settled: (key) => this.released(key),
@@ -145,7 +161,7 @@ class ClusterSource implements KubernetesSource {
   async [Symbol.asyncDispose](): Promise<void> {
     this.listener = null;
     this.ended.abort();
-    this.cancelGrace?.();
+    this.unreadPolicies[Symbol.dispose]();
     this.referenced[Symbol.dispose]();
     for (const { listWatch } of this.watched) listWatch[Symbol.dispose]();
     this.first.reject(new Error('the source has ended'));
@@ -164,10 +180,12 @@ class ClusterSource implements KubernetesSource {
     return lineOf(one, one.listWatch.trouble);
   }
 
-  stalled(): readonly string[] {
-    return this.watched
-      .filter(({ kind, listWatch }) => listWatch.stalled && !kind.foreign)
-      .map(({ kind }) => kind.kind);
+  failures(): readonly RequiredFailure[] {
+    return requiredFailures(this.watched, (namespace) => this.lists.mayLeaveOut(namespace));
+  }
+
+  unread(): readonly string[] {
+    return [...Array.from(this.referenced.unread.keys(), (key) => keyIn(key).kind), ...this.unreadPolicies.kinds];
   }
 
   observed(key: string): Observed | undefined {
@@ -329,7 +347,15 @@ class ClusterSource implements KubernetesSource {
     if (kind === undefined || !this.mayRead(namespace)) throw new ApiError(404, {});
     const answer = await client.request({ path: objectPath(kind, namespace, name), signal, silenceMs: fetchMs });
     const object = readApiObject(answer);
-    return { version: object.metadata.resourceVersion, value: readKept(kind, object).raw };
+    const { resourceVersion: version } = object.metadata;
+    return { version, value: { ...readKept(kind, object).raw, version } };
+  }
+
+  /** An object of a kind or namespace that the operator may not list counts as absent. */
+  private listedVersion({ kind, namespace, name }: ObjectKey): string | null | undefined {
+    const one = this.watched.find((each) => each.kind.kind === kind && ['', namespace].includes(each.namespace));
+    if (one !== undefined && this.lists.unlisted.has(one) && !this.leftOut.has(namespace)) return undefined;
+    return one?.listWatch.versionOf(`${namespace}/${name}`) ?? null;
   }
 
   private mayRead(namespace: string): boolean {
@@ -360,11 +386,13 @@ class ClusterSource implements KubernetesSource {
 
   private listed(one: Watched): void {
     this.lists.listed(one);
+    this.unreadPolicies.answered(one);
     this.check();
   }
 
   private refused(one: Watched, trouble: Trouble): void {
     this.lists.refused(one, trouble);
+    this.unreadPolicies.answered(one);
     this.check();
   }
 
@@ -372,8 +400,7 @@ class ClusterSource implements KubernetesSource {
     this.flush();
     if (this.synced) return;
     const { awaited } = this.lists;
-    if (awaited.length > 0 && awaited.every(({ kind }) => kind.foreign))
-      this.cancelGrace ??= this.options.clock.timer(foreignGraceMs, () => awaited.forEach((one) => this.listed(one)));
+    if (awaited.length > 0 && awaited.every(({ kind }) => kind.foreign)) this.unreadPolicies.startGrace();
     if (awaited.length > 0 || !this.referenced.allSettled) return;
     this.synced = true;
     this.outbox.push({ type: 'synced' });
@@ -407,8 +434,6 @@ class ClusterSource implements KubernetesSource {
   }
 }
 
-/** How long the initial sync waits for foreign kinds alone. Without it, a restart would briefly open the routes that they close. */
-const foreignGraceMs = 1000;
 const fetchMs = 5_000;
 
 function placeOf({ kind, namespace }: Watched): string {
@@ -418,23 +443,6 @@ function placeOf({ kind, namespace }: Watched): string {
 function added(a: ListWatchCounts, b: ListWatchCounts): ListWatchCounts {
   const names = Object.keys(a) as (keyof ListWatchCounts)[];
   return Object.fromEntries(names.map((name) => [name, a[name] + b[name]])) as unknown as ListWatchCounts;
-}
-
-function lineOf({ kind, namespace }: Watched, trouble: Trouble | null): string {
-  const where = namespace === '' ? '' : ` in namespace ${namespace}`;
-  const group = kind.group === '' ? '' : `.${kind.group}`;
-  const without = kind.optional === undefined ? '' : `; until then ${kind.optional}`;
-  const verbs = kind.fetch === 'referenced' ? 'get, list and watch' : 'list and watch';
-  const what = `${kind.plural}${group}${where}`;
-  const remedies: Readonly<Record<Trouble['kind'], string>> = {
-    forbidden: `grant \`${verbs}\` on ${what} to the operator's ServiceAccount${without}`,
-    absent: `install the CRD ${kind.plural}${group}`,
-    unauthorized: 'check the token or the kubeconfig',
-    failed: 'retrying',
-    unreachable: 'retrying',
-  };
-  if (trouble === null) return `${what} are being listed`;
-  return `${what} cannot be read: ${trouble.message}; ${remedies[trouble.kind]}`;
 }
 
 function of(kind: string, paths: readonly string[]): readonly string[] {

@@ -1,6 +1,7 @@
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { KubernetesSource } from './kubernetes.ts';
+import { stalledKinds } from './staleness.ts';
 
 export function registerWatchMetrics(
   metrics: Metrics,
@@ -24,7 +25,26 @@ export function registerWatchMetrics(
       name: 'easegress_operator_watches_stalled',
       help: 'Kinds whose watch is stalled although the API server responds.',
     },
-    () => source.stalled().length,
+    () => stalledKinds(source, { reach }).length,
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_operator_watch_failing_seconds',
+      help: 'How long the longest-failing required watch has been failing, with its kind and reason; 0 if all work.',
+    },
+    () => {
+      const [longest] = source.failures();
+      return longest === undefined
+        ? 0
+        : [[{ kind: longest.kind, reason: longest.reason }, Math.floor(longest.ms / 1000)]];
+    },
+  );
+  metrics.gauge(
+    {
+      name: 'easegress_operator_unread_inputs',
+      help: 'Referenced objects, and kinds of policies of other controllers, that cannot be read, by kind.',
+    },
+    () => Array.from(Map.groupBy(source.unread(), String), ([kind, all]): Sample => [{ kind }, all.length]),
   );
   metrics.gauge(
     {

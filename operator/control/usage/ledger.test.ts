@@ -13,6 +13,7 @@ import { BudgetExchange } from '#proxy/limits/usage/budget-exchange.ts';
 import { budgetKey, BudgetTable, type Settle } from '#proxy/limits/usage/budget-table.ts';
 import { fc } from '#test/support/property.ts';
 import { Ledger } from './ledger.ts';
+import { storedExchange } from '#proxy/limits/usage/stored-format.ts';
 
 const shop = budgetIdOf('default/models', 'shop');
 const daily = { day: 100 };
@@ -39,7 +40,7 @@ class Fleet {
   readonly stored: string[] = [];
   readonly topic: LedgerTopic;
   ledger: Ledger;
-  readonly a: ReturnType<typeof startProxy>;
+  a: ReturnType<typeof startProxy>;
   readonly b: ReturnType<typeof startProxy>;
 
   constructor(topic: LedgerTopic = 'tokens') {
@@ -59,6 +60,17 @@ class Fleet {
 
   crash(): this {
     this.ledger = new Ledger(this.topic, this.stored, this);
+    return this;
+  }
+
+  /** What proxy `a` writes to its disk. */
+  store(): string {
+    return JSON.stringify(this.a.exchange.stored());
+  }
+
+  restart(stored: string): this {
+    this.a = startProxy(this.topic, this.now);
+    this.a.exchange.restore(storedExchange.parse(JSON.parse(stored)));
     return this;
   }
 
@@ -243,4 +255,46 @@ it('exceeds a quota by less than a second of traffic over three proxies, while t
   }
   expect(admitted).toBeGreaterThanOrEqual(100);
   expect(admitted).toBeLessThanOrEqual(130);
+});
+
+it('gets the counts that a proxy has stored while no leader answered, and those that the last leader had not saved', () => {
+  const fleet = new Fleet().rounds();
+  fleet.a.spend(1);
+  fleet.rounds().save().rounds().a.spend(10);
+  fleet.rounds().crash().a.spend(100);
+  fleet.a.exchange.report();
+  fleet.a.spend(1000);
+  expect(fleet.restart(fleet.store()).a.spend(10_000, { day: 1e6 })).toBe('ok');
+  expect(fleet.rounds(5).ledger.budgets.get(shop)?.use[1]).toBe(11_111);
+});
+
+it('counts nothing twice, whenever a proxy restarts from what it has stored', () => {
+  const step = fc.constantFrom('spend', 'spend', 'round', 'round', 'lose', 'save', 'crash', 'store', 'restart');
+  const property = fc.property(fc.array(step, { minLength: 30, maxLength: 45 }), (steps) => {
+    const fleet = new Fleet().rounds(2);
+    let stored = fleet.store();
+    // Each request uses its own power of three, so a digit of the total says how often it was counted.
+    let requests = 0;
+    for (const what of steps) {
+      if (what === 'spend' && requests < 18) fleet.a.spend(3 ** requests++);
+      if (what === 'round') fleet.rounds(1);
+      if (what === 'lose') fleet.a.exchange.report();
+      if (what === 'save') fleet.save();
+      if (what === 'crash') fleet.crash();
+      if (what === 'store') stored = fleet.store();
+      if (what === 'restart') fleet.restart(stored);
+    }
+    const total = fleet.rounds(5).ledger.budgets.get(shop)?.use[1] ?? 0;
+    expect([total.toString(3).includes('2'), total < 3 ** requests]).toEqual([false, true]);
+  });
+  fc.assert(property, { numRuns: 150 });
+});
+
+it('resets the totals that a proxy has stored if the ledger was deleted', () => {
+  const fleet = new Fleet().rounds();
+  fleet.a.spend(100);
+  const stored = fleet.rounds().save().rounds().store();
+  fleet.stored.length = 0;
+  expect(fleet.crash().restart(stored).a.spend(1, daily)).toMatch(/^day/);
+  expect(fleet.rounds().a.spend(1, daily)).toBe('ok');
 });

@@ -7,7 +7,7 @@ function replicas(...names: readonly [string, ...string[]]) {
   const clock = new FakeClock();
   const stalled = new Set<string>();
   const ended: string[] = [];
-  const lease = { holder: names[0], resigned: 0 };
+  const lease = { holder: names[0], resigned: 0, isHeld: true };
   const all = names.map((identity, index) => {
     const election = {
       get leading() {
@@ -15,6 +15,9 @@ function replicas(...names: readonly [string, ...string[]]) {
       },
       get holder() {
         return lease.holder;
+      },
+      get isHeld() {
+        return lease.isHeld && lease.holder !== '';
       },
       resign() {
         lease.resigned++;
@@ -39,6 +42,13 @@ describe('a replica whose watch of a kind is stalled', () => {
     stalled.add('a');
     clock.advance(4_000);
     expect([serving(), ended, lease.resigned]).toEqual([['b'], ['b', 'a'], 1]);
+  });
+
+  it('keeps serving if no replica is known to lead', () => {
+    const { stalled, lease, serving } = replicas('a', 'b');
+    stalled.add('a').add('b');
+    lease.isHeld = false;
+    expect(serving()).toEqual(['a', 'b']);
   });
 
   it('keeps serving if all replicas are stalled or it is the only one, and the lead does not flap', () => {

@@ -6,10 +6,10 @@ import type { Election } from '#operator/kubernetes/election/election.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 
 export interface YieldOptions {
-  readonly election: Pick<Election, 'leading' | 'holder' | 'resign'>;
+  readonly election: Pick<Election, 'leading' | 'holder' | 'isHeld' | 'resign'>;
   /** This replica's identity in the Lease. */
   readonly identity: string;
-  /** Whether the watch of a kind is silent although the API server responds. */
+  /** Whether the replica is stale although the API server responds. */
   readonly stalled: () => boolean;
   /** Disconnects all connected proxies. */
   readonly endSessions: () => void;
@@ -30,7 +30,8 @@ export function yieldWhenStalled({ election, identity, stalled, endSessions, clo
   let yielded = false;
   let resignAt = clock.now();
   let tenure = resignMs;
-  const yields = (): boolean => stalled() && election.holder !== '' && election.holder !== identity;
+  // A replica that cannot read the Lease either does not know whether any other replica serves.
+  const yields = (): boolean => stalled() && election.isHeld && election.holder !== identity;
   const look = (): void => {
     const now = clock.now();
     if (!stalled()) {

@@ -26,6 +26,8 @@ export interface ElectionOptions {
   readonly pod?: string;
   /** Whether a holder's Pod has terminated, so that the Lease is no longer being renewed. */
   readonly hasEnded?: (pod: string, holder: string, signal: AbortSignal) => Promise<boolean>;
+  /** The trouble that this replica notes on the Lease while it leads; `` = none. */
+  readonly trouble?: () => string;
   readonly clock: Clock;
   /** Milliseconds since 1970, for human readers only. */
   readonly wallClock: () => number;
@@ -55,6 +57,8 @@ export interface Election extends Leadership, AsyncDisposable {
   readonly term: AbortSignal;
   /** Identity of the last observed holder; `` = none. */
   readonly holder: string;
+  /** Whether this replica has seen a renewal of the Lease that has not expired yet. */
+  readonly isHeld: boolean;
   /** Identity of the previous holder. */
   readonly former: string;
   /** The Lease's uid; `` = not seen yet. It is the same for all replicas and unique to the cluster. */
@@ -122,6 +126,10 @@ class LeaseElection implements Election {
 
   get term(): AbortSignal {
     return this.termOver;
+  }
+
+  get isHeld(): boolean {
+    return this.holder !== '' && this.options.clock.now() < this.runsOutAt;
   }
 
   mayWrite(): boolean {
@@ -225,7 +233,7 @@ class LeaseElection implements Election {
   /** A leader can renew without reading first. Returns false if another writer has changed the Lease. */
   private async renewKnown(known: StoredLease, begun: number, signal: AbortSignal): Promise<boolean> {
     try {
-      this.held(await this.lease.update(known, { ...known.record, renewed: this.now() }, signal), begun);
+      this.held(await this.lease.update(known, { ...known.record, ...this.ours, renewed: this.now() }, signal), begun);
       return true;
     } catch (error) {
       if (error instanceof ApiError && error.status === 409) return false;
@@ -239,9 +247,9 @@ class LeaseElection implements Election {
     return this.observedAt + Math.min(seconds * 1000, maxLeaseFactor * this.times.lease);
   }
 
-  private get ours(): Pick<LeaseRecord, 'holder' | 'pod' | 'durationSeconds'> {
-    const { identity, pod = '' } = this.options;
-    return { holder: identity, pod, durationSeconds: this.times.lease / 1000 };
+  private get ours(): Pick<LeaseRecord, 'holder' | 'pod' | 'trouble' | 'durationSeconds'> {
+    const { identity, pod = '', trouble } = this.options;
+    return { holder: identity, pod, trouble: trouble?.() ?? '', durationSeconds: this.times.lease / 1000 };
   }
 
   private held(stored: StoredLease, begun: number): void {

@@ -12,6 +12,8 @@ export interface LeaseRecord {
   readonly holder: string;
   /** Name of the holder's Pod; `` = not known. */
   readonly pod: string;
+  /** Why the holder is stale, for commands; `` = it is current. */
+  readonly trouble: string;
   readonly durationSeconds: number;
   readonly acquired: string;
   readonly renewed: string;
@@ -32,6 +34,8 @@ export interface LeasePlace {
 
 /** `IDENTITY POD`. The identity is repeated, because an older holder leaves its predecessor's value in place. */
 const podAnnotation = 'easegress.megaease.com/holder';
+/** `IDENTITY TEXT`. */
+const troubleAnnotation = 'easegress.megaease.com/trouble';
 
 export class Lease {
   private readonly client: Pick<ApiClient, 'request'>;
@@ -74,8 +78,10 @@ export class Lease {
 }
 
 function leaseObject(metadata: Json<V1ObjectMeta>, record: LeaseRecord): Json<V1Lease> {
-  const { [podAnnotation]: _, ...others } = metadata.annotations ?? {};
-  const own = record.holder === '' || record.pod === '' ? {} : { [podAnnotation]: `${record.holder} ${record.pod}` };
+  const { [podAnnotation]: _pod, [troubleAnnotation]: _trouble, ...others } = metadata.annotations ?? {};
+  const noted = (name: string, text: string): Record<string, string> =>
+    record.holder === '' || text === '' ? {} : { [name]: `${record.holder} ${text}` };
+  const own = { ...noted(podAnnotation, record.pod), ...noted(troubleAnnotation, record.trouble) };
   return {
     apiVersion: 'coordination.k8s.io/v1',
     kind: 'Lease',
@@ -94,11 +100,15 @@ function leaseObject(metadata: Json<V1ObjectMeta>, record: LeaseRecord): Json<V1
 function readLease(answer: unknown): StoredLease {
   const { metadata = {}, spec = {} } = readApiObject(answer) as Json<V1Lease>;
   const holder = spec.holderIdentity ?? '';
-  const [annotated, pod = ''] = (metadata.annotations?.[podAnnotation] ?? '').split(' ');
+  const noted = (name: string): string => {
+    const text = metadata.annotations?.[name] ?? '';
+    return text.startsWith(`${holder} `) ? text.slice(holder.length + 1) : '';
+  };
   return {
     record: {
       holder,
-      pod: annotated === holder ? pod : '',
+      pod: noted(podAnnotation),
+      trouble: noted(troubleAnnotation),
       durationSeconds: spec.leaseDurationSeconds ?? 0,
       acquired: spec.acquireTime ?? '',
       renewed: spec.renewTime ?? '',

@@ -255,58 +255,49 @@ describe('a list-watch', () => {
     run.silent();
     expect((await run.api.request(3)).searchParams.get('limit')).toBe('1');
     expect([await run.from(4), run.lists]).toEqual(['7', 1]);
-    expect([run.watch.stalled, run.watch.counts.stalled, run.reported]).toEqual([false, 1, [['+a@1']]]);
+    expect([run.watch.failure?.ms ?? 0, run.watch.counts.stalled, run.reported]).toEqual([0, 1, [['+a@1']]]);
     expect(run.troubles).toEqual([]);
   });
 
-  it('is stalled after a silent watch while the API server responds but fails to list the kind', async () => {
-    const failing = [listOf('7', []), watchOf([]), refuses(500)];
-    await using behind = await ListWatchRun.start(failing);
-    await behind.api.request(2);
-    behind.silent();
-    await expect.poll(() => behind.watch.stalled).toBe(true);
-    await using run = await ListWatchRun.start([...failing, listOf('8', []), watchOf([])]);
-    await run.api.request(2);
-    run.silent();
-    expect(await run.from(5)).toBe('7');
-    await expect.poll(() => run.watch.stalled).toBe(false);
-  });
-
-  it('is also stalled if its watch ended and the kind has been failing for as long', async () => {
+  it.each([
+    [401, 'unauthorized'],
+    [403, 'forbidden'],
+    [429, 'failed'],
+    [500, 'unreachable'],
+  ])('measures how long it has been failing with %i, until a watch opens', async (status, kind) => {
     let [pass, mend] = [(): void => undefined, (): void => undefined];
     const later: ScriptStep = (...asked) => {
       pass();
-      refuses(500)(...asked);
+      refuses(status)(...asked);
     };
-    const held: ScriptStep = (...asked) => (mend = () => listOf('9', [])(...asked));
-    const ended = watchOf([bookmark('8')], 'end');
-    await using run = await ListWatchRun.start([listOf('7', []), ended, refuses(500), refuses(500), later, held]);
-    pass = () => {
-      expect(run.watch.stalled).toBe(false);
-      run.time += stallMs;
-    };
-    await run.api.request(6);
-    expect(run.watch.stalled).toBe(true);
+    const held: ScriptStep = (...asked) => (mend = () => watchOf([])(...asked));
+    await using run = await ListWatchRun.start([listOf('7', []), refuses(status), later, held]);
+    pass = () => void (run.time += 40_000);
+    await run.api.request(4);
+    expect(run.watch.failure).toMatchObject({ ms: 40_000, trouble: { kind } });
     mend();
-    await expect.poll(() => run.watch.stalled).toBe(false);
+    await expect.poll(() => run.watch.failure).toBeNull();
   });
 
-  it('is not stalled during an outage, or until it fails again, because no other replica knows more', async () => {
-    await using run = await ListWatchRun.start([listOf('7', []), watchOf([]), refuses(500)]);
-    await run.api.request(2);
-    run.silent();
-    await expect.poll(() => run.watch.stalled).toBe(true);
-    const seen: boolean[] = [];
-    run.outage(() => void seen.push(run.watch.stalled));
-    expect([...seen, run.watch.stalled]).toEqual([false, false]);
+  it('tells the time in which a kind was absent from that in which nothing is known about it', async () => {
+    let pass = (): void => undefined;
+    const later: ScriptStep = (...asked) => {
+      pass();
+      refuses(404)(...asked);
+    };
+    await using run = await ListWatchRun.start([refuses(404), later, refuses(500), () => {}]);
+    pass = () => void (run.time += 40_000);
+    await run.api.request(4);
+    run.time += 1_000;
+    expect(run.watch.failure).toMatchObject({ ms: 41_000, unansweredMs: 1_000 });
   });
 
-  it('is not stalled if a permission was revoked', async () => {
-    await using run = await ListWatchRun.start([listOf('7', []), watchOf([]), refuses(403)]);
-    await run.api.request(2);
-    run.silent();
-    await expect.poll(() => run.troubles).toEqual(['forbidden']);
-    expect(run.watch.stalled).toBe(false);
+  it('keeps failing while only its lists succeed', async () => {
+    const forbidden = [refuses(403), refuses(403), refuses(403)];
+    await using run = await ListWatchRun.start([listOf('7', []), ...forbidden, listOf('8', []), () => {}]);
+    await run.api.request(6);
+    run.time += 40_000;
+    expect(run.watch.failure?.ms).toBe(40_000);
   });
 
   it('backs off further with each failure, and waits as long as the server requests', async () => {

@@ -14,8 +14,9 @@ import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain, containBug, containEach } from '#proxy/common/process/contain.ts';
 import { backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
+import { FailingTime, steadyMs, type WatchFailure } from './failing-time.ts';
 import { firstServed } from './first-served.ts';
-import { WatchIdleTimeout, stallMs } from './silence.ts';
+import { QuietError, WatchIdleTimeout } from './silence.ts';
 import { isExpired, troubleOf, type Trouble } from './trouble.ts';
 import {
   type ApiObject,
@@ -82,8 +83,6 @@ const pageSize = 500;
 const metadataPageSize = 50;
 /** The API server ends a watch after this time plus jitter, so that watches do not all end together. */
 const shortestWatchSeconds = 300;
-/** A watch that lasted this long counts as successful. */
-const steadyMs = 5_000;
 const tombstones = 1_000;
 /** Consecutive watches that the API server rejects before a relist. The server may be unable to serve that version. */
 const watchesUntilList = 3;
@@ -118,14 +117,6 @@ export class ListWatch<T> implements Disposable {
     stalled: 0,
     failures: 0,
   };
-  /**
-   * True if a watch was silent or failing for 90 s and the API server responds with 5xx. This replica may then be stale
-   * for this kind. Network failures and missing permissions do not count; in an outage every replica is stale.
-   */
-  get stalled(): boolean {
-    return this.silence === 'refused' && this.options.client.reach.state !== 'away';
-  }
-
   /** Latest resourceVersion seen; `` = a list is needed. */
   version = '';
   /** Version of the last reported change. Deletions before the first list are unknown. */
@@ -142,9 +133,7 @@ export class ListWatch<T> implements Disposable {
   private path: string;
   private failures = 0;
   private paged = true;
-  private silence: 'none' | 'cut' | 'refused' = 'none';
-  /** When the current run of failures began; null = the last request succeeded. */
-  private failingSince: number | null = null;
+  private readonly failing: FailingTime;
   private reportedTrouble: Trouble | null = null;
   private running: WatchIdleTimeout | null = null;
   /** Whether to check that `version` is not ahead of the API server. */
@@ -159,6 +148,20 @@ export class ListWatch<T> implements Disposable {
   constructor(options: ListWatchOptions<T>) {
     this.options = options;
     this.path = options.path;
+    this.failing = new FailingTime(options.clock);
+  }
+
+  get failure(): WatchFailure | null {
+    return this.failing.failure;
+  }
+
+  get size(): number {
+    return this.known.size;
+  }
+
+  /** `key`: `namespace/name`. */
+  versionOf(key: string): string | undefined {
+    return this.known.get(key);
   }
 
   /** Resolves after disposal. */
@@ -169,12 +172,11 @@ export class ListWatch<T> implements Disposable {
     const stop = client.reach.onBack(() => {
       // Reset the backoff from failures during the outage.
       this.failures = this.alike = 0;
-      if (this.silence === 'refused') this.silence = 'cut';
-      this.failingSince = null;
       this.doubtful = true;
       this.running?.cut();
     });
     while (!signal.aborted) {
+      this.failing.attempt();
       try {
         if (this.doubtful && this.version !== '') await this.compareTime(signal);
         if (this.version === '') await this.list(signal);
@@ -334,29 +336,26 @@ export class ListWatch<T> implements Disposable {
       timer.broken();
       const complete = lines.take(chunk);
       if (complete.length === 0) return;
-      hadEvent = true;
       this.take(complete);
+      hadEvent = true;
       this.markReceived();
     };
     try {
-      const opened = (): void => {
-        this.silence = 'none';
-        this.failingSince = null;
-      };
+      const opened = (): void => this.failing.opened();
       await client.stream({ path: this.path, query, accept, signal: timer.signal, silenceMs: 0 }, take, opened);
     } catch (error) {
       if (timer.tooLong && !signal.aborted) {
         this.counts.stalled++;
-        this.silence = 'cut';
         // An API server sends no bookmarks for a kind that has had no event since the server started, so silence proves
         // nothing. The next watch delivers any events that a dead connection lost.
         this.doubtful = true;
-        throw new AnswerError(`no data for ${stallMs / 1000} s`, { cause: error });
+        throw new QuietError(error);
       }
       if (isRefusal(error) && ++this.refusedWatches >= watchesUntilList) this.version = '';
       throw error;
     } finally {
       this.running = null;
+      this.failing.closed(hadEvent);
       if (clock.now() - begun >= steadyMs) this.failures = 0;
     }
     // After a normal end the next watch starts immediately. A watch that ends right away counts as a failure.
@@ -431,8 +430,6 @@ export class ListWatch<T> implements Disposable {
 
   private markReceived(): void {
     this.refusedWatches = 0;
-    this.silence = 'none';
-    this.failingSince = null;
     this.reportTrouble(null);
   }
 
@@ -451,14 +448,12 @@ export class ListWatch<T> implements Disposable {
       if (error instanceof DisorderError) this.counts.disordered++;
       else this.counts.malformed++;
     }
-    this.failingSince ??= this.options.clock.now();
-    const silent = this.silence === 'cut' || this.options.clock.now() - this.failingSince >= stallMs;
-    if (silent && error instanceof ApiError && error.status >= 500) this.silence = 'refused';
     // Consecutive connection failures mean that the API server stopped, even if too briefly to report an outage.
     if (this.failures > 1 && !(error instanceof ApiError) && !(error instanceof MalformedError)) this.doubtful = true;
     const trouble = troubleOf(error);
     this.alike = trouble.kind === this.trouble?.kind ? this.alike + 1 : 1;
     this.trouble = trouble;
+    this.failing.ended(error instanceof QuietError ? null : trouble);
     if (this.alike >= failuresBeforeReport[trouble.kind]) this.reportTrouble(trouble);
     if (trouble.kind === 'absent' || trouble.kind === 'forbidden') this.options.refused?.(trouble);
     const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, maxRetryAfterMs) : 0;

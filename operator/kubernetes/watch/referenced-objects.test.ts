@@ -7,7 +7,7 @@ import { ReferencedObjects } from './referenced-objects.ts';
 type Fetch = ReturnType<typeof Promise.withResolvers<{ version: string; value: string }>>;
 
 /** Fetches complete when the test resolves them. */
-function world() {
+function world(listed: { version?: string | null } = { version: null }) {
   const fetches: { key: string; result: Fetch }[] = [];
   const reported: string[] = [];
   const failures: string[] = [];
@@ -19,6 +19,8 @@ function world() {
       fetches.push({ key, result });
       return result.promise;
     },
+    listedVersion: () => listed.version,
+    unread: (_, version) => `unread ${version}`,
     onChange: (key, value) => void reported.push(`${key}=${value}`),
     settled: (key) => void reported.push(`${key} settled`),
     failed: (key) => void failures.push(key),
@@ -34,7 +36,11 @@ function world() {
     fetches[index]?.result.reject(error);
     await new Promise(setImmediate);
   };
-  return { fetches, reported, failures, clock, reach, objects, answer, refuse };
+  const refuseFor = async (ms: number): Promise<void> => {
+    for (const end = clock.now() + ms; clock.now() < end; clock.advance(100))
+      await refuse(fetches.length - 1, new ApiError(429, {}));
+  };
+  return { refuseFor, fetches, reported, failures, clock, reach, objects, answer, refuse };
 }
 
 describe('referenced objects', () => {
@@ -103,6 +109,32 @@ describe('referenced objects', () => {
       await refuse(n, new ApiError(429, {}));
     }
     expect([clock.now() - begun, reported]).toEqual([3_100, ['a/x settled']]);
+  });
+
+  it('are unread, not absent, if the list of the watch has them', async () => {
+    const listed: { version?: string } = {};
+    const { objects, fetches, reported, refuseFor, clock, answer } = world(listed);
+    objects.refer('owner', ['a/x']);
+    await refuseFor(5_000);
+    expect([objects.allSettled, reported]).toEqual([false, []]);
+    listed.version = '1';
+    await refuseFor(20_000);
+    expect([reported.splice(0), [...objects.unread.keys()]]).toEqual([['a/x=unread 1', 'a/x settled'], ['a/x']]);
+    clock.advance(30_000);
+    await answer(fetches.length - 1, '1');
+    expect([reported, objects.unread.size]).toEqual([['a/x=1', 'a/x settled'], 0]);
+  });
+
+  it('lose their value once it is known to be outdated, and not for a single failed fetch', async () => {
+    const { objects, reported, refuseFor, clock, answer } = world({ version: '2' });
+    objects.refer('owner', ['a/x']);
+    await answer(0, '1');
+    clock.advance(60_000);
+    objects.changed('a/x', '2');
+    await refuseFor(2_000);
+    expect(reported).toEqual(['a/x=1', 'a/x settled']);
+    await refuseFor(2_000);
+    expect(reported.slice(2)).toEqual(['a/x=unread 2', 'a/x settled']);
   });
 
   it('are dropped with their last reference, and a fetch in flight is discarded', async () => {

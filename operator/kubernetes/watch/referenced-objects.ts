@@ -1,6 +1,9 @@
 // Reads only the Secrets and ConfigMaps that other objects refer to. A metadata watch signals changes. Contents are
 // fetched (16 at a time) while an object is referenced and dropped with the last reference. Whether a reference is
 // allowed is checked elsewhere.
+//
+// Only a 404, a deletion or the watch's list shows that an object is absent. One that exists but cannot be fetched is
+// reported as unread.
 
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { backOffMs, onceBack } from '../back-off.ts';
@@ -10,8 +13,12 @@ import type { Reach } from '../client/reach.ts';
 export interface ReferencedOptions<T> {
   /** Key is `kind/namespace/name`. Rejects with ApiError 404 when there is none. */
   readonly fetch: (key: string, signal: AbortSignal) => Promise<{ version: string; value: T }>;
+  /** The version according to the watch. Null = its list lacks the object; undefined = it has no list yet. */
+  readonly listedVersion: (key: string) => string | null | undefined;
+  /** The value to report for an object that exists in this version, but cannot be fetched. */
+  readonly unread: (key: string, version: string) => T;
   readonly onChange: (key: string, value: T | null) => void;
-  /** Called when a key settles: its object was reported, or is currently unavailable. */
+  /** Called when a key settles: its object was reported, as read, absent or unread. */
   readonly settled: (key: string) => void;
   /** Called on the first failure for a key. The fetch is retried until it succeeds. */
   readonly failed: (key: string, error: unknown) => void;
@@ -30,16 +37,16 @@ interface Entry<T> {
   /** What the watch reported during the fetch: a version, `` = deleted, null = nothing. */
   said: string | null;
   failures: number;
-  /** When the object was first requested, and whether the wait for it has timed out. */
-  readonly since: number;
+  /** When the first of `failures` happened, and whether the wait for the object has ever timed out. */
+  failingSince: number;
   givenUp: boolean;
   cancelRetry: (() => void) | null;
 }
 
 const atOnce = 16;
 /**
- * Milliseconds that a referring object waits for an object that cannot be read. A busy API server refuses one request
- * in a thousand, and a host without its certificate would be served with a different certificate.
+ * Milliseconds from the first failed fetch until an object counts as unread. A busy API server refuses one request in
+ * a thousand, and a retry then succeeds.
  */
 const timeoutMs = 3_000;
 
@@ -50,6 +57,8 @@ export class ReferencedObjects<T> implements Disposable {
   private readonly queue = new Set<string>();
   private readonly ended = new AbortController();
   private readonly stop: () => void;
+  /** The objects that are reported as unread, with their versions. */
+  readonly unread = new Map<string, string>();
   private running = 0;
   fetches = 0;
 
@@ -115,7 +124,7 @@ export class ReferencedObjects<T> implements Disposable {
         state: 'waiting',
         said: null,
         failures: 0,
-        since: this.options.clock.now(),
+        failingSince: 0,
         givenUp: false,
         cancelRetry: null,
       };
@@ -133,6 +142,7 @@ export class ReferencedObjects<T> implements Disposable {
     entry.cancelRetry?.();
     this.queue.delete(key);
     this.entries.delete(key);
+    this.unread.delete(key);
     if (entry.value !== null) this.options.onChange(key, null);
   }
 
@@ -154,7 +164,6 @@ export class ReferencedObjects<T> implements Disposable {
 
   private async fetch(key: string, entry: Entry<T>): Promise<void> {
     const { signal } = this.ended;
-    const wasSettled = isSettled(entry);
     this.running++;
     this.fetches++;
     entry.state = 'fetching';
@@ -165,7 +174,7 @@ export class ReferencedObjects<T> implements Disposable {
     } catch (error) {
       if (!this.isCurrent(key, entry)) return;
       if (error instanceof ApiError && error.status === 404) this.settle(key, entry, null);
-      else this.retry(key, entry, { error, wasSettled });
+      else this.retry(key, entry, error);
     } finally {
       this.running--;
       this.next();
@@ -177,6 +186,7 @@ export class ReferencedObjects<T> implements Disposable {
     entry.cancelRetry = null;
     entry.state = 'settled';
     entry.failures = 0;
+    this.unread.delete(key);
     entry.version = found?.version ?? '';
     const wasReported = entry.value !== null;
     entry.value = found?.value ?? null;
@@ -187,15 +197,33 @@ export class ReferencedObjects<T> implements Disposable {
     entry.said = null;
   }
 
-  /** The previous value stays in effect, and referring objects wait briefly. */
-  private retry(key: string, entry: Entry<T>, { error, wasSettled }: { error: unknown; wasSettled: boolean }): void {
+  /** For a short time the previous value stays in effect, and referring objects wait. */
+  private retry(key: string, entry: Entry<T>, error: unknown): void {
     const { clock, random, failed } = this.options;
     entry.state = 'waiting';
     entry.failures++;
-    entry.givenUp = clock.now() - entry.since >= timeoutMs;
-    if (entry.failures === 1) failed(key, error);
+    if (entry.failures === 1) {
+      entry.failingSince = clock.now();
+      failed(key, error);
+    }
     entry.cancelRetry = clock.timer(backOffMs(entry.failures, random), () => this.want(key, entry));
-    if (!wasSettled && entry.givenUp) this.options.settled(key);
+    if (clock.now() - entry.failingSince >= timeoutMs) this.giveUp(key, entry);
+  }
+
+  /** Retries go on. A value that is known to be outdated does not stay in effect, because it may be a revoked credential. */
+  private giveUp(key: string, entry: Entry<T>): void {
+    const listed = this.options.listedVersion(key);
+    if (listed === undefined) return;
+    const wasSettled = isSettled(entry);
+    const isNews = listed !== null && listed !== entry.version && listed !== this.unread.get(key);
+    entry.givenUp = true;
+    if (isNews) {
+      this.unread.set(key, listed);
+      entry.version = '';
+      entry.value = this.options.unread(key, listed);
+      this.options.onChange(key, entry.value);
+    }
+    if (isNews || !wasSettled) this.options.settled(key);
   }
 
   /** Retries the fetches that failed during an outage, without waiting for their backoff. */

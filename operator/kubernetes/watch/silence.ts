@@ -2,6 +2,7 @@
 // meanwhile is read from the socket only after the timers have run.
 
 import type { Clock } from '#proxy/common/process/clock.ts';
+import { AnswerError } from '../client/client.ts';
 
 /** Bookmarks come about once a minute. */
 export const stallMs = 90_000;
@@ -9,6 +10,12 @@ export const stallMs = 90_000;
 const stoodStillMs = 2_000;
 /** Time to read the data waiting in the socket. */
 const graceMs = 5_000;
+
+export class QuietError extends AnswerError {
+  constructor(cause: unknown) {
+    super(`no data for ${stallMs / 1000} s`, { cause });
+  }
+}
 
 export class WatchIdleTimeout implements Disposable {
   readonly signal: AbortSignal;

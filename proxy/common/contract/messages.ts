@@ -15,6 +15,7 @@
 //   answer{id, value}         ─────▶      within the time that the question states
 //   token{token}              ─────▶      before the old one expires
 //                             ◀─────      tickets{epoch, secret}: of TLS sessions, the same for the whole fleet
+//                             ◀─────      health{…}: the replica has become stale, or is current again
 //                             ◀─────      goodbye{reason}: connect again (session lifetime)
 
 import { z } from 'zod';
@@ -46,6 +47,22 @@ export const maxReportBytes = 64 * 1024;
 export const maxAnswerBytes = 512 * 1024;
 /** The maximum number of questions that a proxy handles concurrently. */
 export const maxQuestions = 16;
+
+/** An operator is stale once a watch that it needs has been failing for this long. */
+export const staleAfterMs = 30_000;
+
+/** What makes a replica a worse choice than another one. Since version 1.23. */
+const operatorHealth = z.object({
+  /** How long a required watch has been failing; 0 unless the replica is stale. */
+  staleMs: z.number().nonnegative(),
+  /** Some of its units are marked, because it cannot read their inputs. */
+  hasMarks: z.boolean(),
+});
+export type OperatorHealth = z.infer<typeof operatorHealth>;
+
+export function isTroubled({ staleMs, hasMarks }: OperatorHealth): boolean {
+  return staleMs > 0 || hasMarks;
+}
 
 /** The content of a unit that is too large for one message, as canonical JSON. */
 const largeContent = z.object({
@@ -124,7 +141,11 @@ export const toProxy = z.discriminatedUnion('type', [
     session: z.string(),
     /** The resource versions that the operator has seen; absent if it cannot lag behind another replica. */
     asOf: asOf.optional(),
+    /** Absent if the replica has no trouble. */
+    health: operatorHealth.optional(),
   }),
+  /** Sent when the replica becomes stale, and when it is current again. */
+  z.object({ type: z.literal('health'), health: operatorHealth }),
   z.object({ type: z.literal('needTable') }),
   /**
    * Opens a change from `base` (`` = from nothing, or from the table sent) to `version`. A long list of removals is

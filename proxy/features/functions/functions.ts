@@ -14,6 +14,7 @@ import type { ApplyResult, FleetMember, UnitSink, UnitTable } from '#proxy/runti
 import { refuse, revisionField } from './call.ts';
 import { Revision, runsSameCode } from './revision.ts';
 import type { Workers } from './workers.ts';
+import { UnreadUnits } from '#proxy/runtime/sources/unread/unread-units.ts';
 
 const lookMs = 100;
 const lingerMs = 30_000;
@@ -29,7 +30,7 @@ const smallBodyBytes = 64 * 1024;
 
 interface Entry {
   readonly unit: WireUnit;
-  /** Null if this runner cannot read the unit. */
+  /** Null if the unit is not a function that this runner can read. */
   readonly revision: Revision | null;
   rejection: Rejection | null;
   retry: { readonly at: number; readonly afterMs: number } | null;
@@ -49,6 +50,7 @@ export class Functions implements UnitSink, Disposable {
   };
   private readonly workers: Workers;
   private readonly entries = new Map<string, Entry>();
+  private readonly unread = new UnreadUnits((name) => this.entries.get(name)?.unit);
   /** Every revision that can have workers. */
   private readonly open = new Set<Revision>();
   /** Removed revisions, and when they stop serving. */
@@ -63,7 +65,8 @@ export class Functions implements UnitSink, Disposable {
     this.workers = workers;
   }
 
-  async apply({ version, upserts, removes }: UnitChange): Promise<ApplyResult> {
+  async apply(change: UnitChange): Promise<ApplyResult> {
+    const { version, upserts, removes } = this.unread.resolve(change);
     for (const name of removes) this.remove(name);
     const loads = upserts.map((unit) => this.put(unit)).values();
     const loadInTurn = async (): Promise<void> => {
@@ -80,7 +83,7 @@ export class Functions implements UnitSink, Disposable {
 
   table(): UnitTable {
     const entries = Object.fromEntries([...this.entries].map(([name, { unit }]) => [name, unit.hash]));
-    return { version: this.version, entries };
+    return this.unread.asSent({ version: this.version, entries });
   }
 
   readonly handle = (exchange: Exchange): void => {
@@ -117,7 +120,8 @@ export class Functions implements UnitSink, Disposable {
   private put(unit: WireUnit): () => Promise<void> {
     const content = unit.kind === 'function' ? functionContent.safeParse(unit.content).data : undefined;
     if (content === undefined || unit.name !== functionUnitName(content.namespace, content.revision)) {
-      const rejection = rejectionOf(unit, 'UnsupportedByProxy', 'this runner cannot read the function; upgrade it');
+      const message = 'this runner cannot read the function; upgrade it';
+      const rejection = unit.kind === 'stamps' ? null : rejectionOf(unit, 'UnsupportedByProxy', message);
       this.remove(unit.name);
       this.entries.set(unit.name, { unit, revision: null, rejection, retry: null });
       return () => Promise.resolve();
@@ -218,7 +222,8 @@ export class Functions implements UnitSink, Disposable {
   }
 
   private verdict(): ApplyResult {
-    return { version: this.version, rejected: [...this.entries.values()].flatMap(({ rejection }) => rejection ?? []) };
+    const rejected = [...this.entries.values()].flatMap(({ rejection }) => rejection ?? []);
+    return { version: this.version, rejected: [...rejected, ...this.unread.rejections] };
   }
 }
 

@@ -4,6 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import type { LedgerReport, LedgerResult } from '#proxy/common/contract/reports/budgets.ts';
 import type { BudgetTable } from './budget-table.ts';
+import type { StoredExchange, StoredTable } from './stored-format.ts';
 
 /** The number of budgets that fit into a report. */
 const maxEntries = 500;
@@ -12,10 +13,17 @@ const maxBatches = 300;
 
 export class BudgetExchange {
   private readonly table: BudgetTable;
-  private readonly sender = randomBytes(9).toString('base64url');
+  private sender = randomBytes(9).toString('base64url');
   /** Batches that the leader has not stored yet, and the last one that it has. */
   private batches: LedgerReport['batches'] = [];
   private lastResult = { term: '', round: 0, counted: 0 };
+  private saved = 0;
+  /**
+   * The use that was in no batch when the proxy last stored its state. The proxy may have sent it before it ended, which the
+   * leader's first result shows. Null once that result has arrived, and without a restart.
+   */
+  private maybeSent: StoredTable['rows'] | null = null;
+  private hasRestoredTotals = false;
   /** The page of totals that the table needs next. Undefined if it has all. */
   private page: number | undefined = 0;
 
@@ -23,12 +31,27 @@ export class BudgetExchange {
     this.table = table;
   }
 
+  stored(): StoredExchange {
+    // A leader that has forgotten this sender would count a saved batch again, so only its number is stored.
+    const batches = this.batches.map((batch) => (batch.number > this.saved ? batch : { ...batch, entries: {} }));
+    return { version: 1, sender: this.sender, batches, table: this.table.stored() };
+  }
+
+  /** The proxy goes on under its old name and numbers, so that the leader recognises the batches that it has counted. */
+  restore({ sender, batches, table }: StoredExchange): void {
+    this.sender = sender;
+    this.batches = batches;
+    this.maybeSent = table.rows.filter(([, , unsent]) => unsent[1] > 0);
+    this.hasRestoredTotals = true;
+    this.table.restore(table);
+  }
+
   /** The report has no batches if the leader has counted everything. */
   report(): LedgerReport {
     const { term, round, counted } = this.lastResult;
     const last = this.batches.at(-1) ?? { number: 0, entries: {} };
     // While the leader is away, use adds up in the table.
-    if (last.number === counted) {
+    if (last.number === counted && this.maybeSent === null) {
       const entries = this.table.takeUnsent(maxEntries);
       const hadReserved = Object.values(last.entries).some(([, reserved]) => reserved > 0);
       if (hadReserved || Object.keys(entries).length > 0) this.batches.push({ number: counted + 1, entries });
@@ -50,11 +73,20 @@ export class BudgetExchange {
     if (known === 0 || since > known) this.page = 0;
     const { counted, saved } = own;
     this.lastResult = { term, round, counted };
+    this.saved = saved;
+    if (this.maybeSent !== null && counted > (this.batches.at(-1)?.number ?? 0)) {
+      this.table.dropUnsent(this.maybeSent);
+      this.batches.push({ number: counted, entries: {} });
+    }
+    this.maybeSent = null;
     this.batches = this.batches.filter(({ number }) => number >= saved).slice(-maxBatches);
     const uncounted = this.batches.filter(({ number }) => number > counted).map(({ entries }) => entries);
     this.table.setTotals(result, this.batches.find(({ number }) => number === counted)?.entries ?? {}, uncounted);
     if (pages === undefined) this.page = undefined;
     else if (page !== undefined && page === this.page) this.page = page + 1 < pages ? page + 1 : undefined;
-    if (this.page === undefined) this.table.setComplete(result);
+    if (this.page !== undefined) return;
+    this.table.setComplete(result);
+    if (this.hasRestoredTotals) this.table.dropRestored();
+    this.hasRestoredTotals = false;
   }
 }

@@ -18,6 +18,7 @@ import {
   useAt,
 } from '#proxy/common/contract/reports/budgets.ts';
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
+import type { StoredTable } from './stored-format.ts';
 
 const head = {
   isWanted: 0,
@@ -32,9 +33,10 @@ const head = {
 /**
  * Offsets in a row, which starts with two cells for the budget's ID. `used` and `unsent` each have four cells: a time, and
  * the amounts of its minute, day and month. `unsent` is the part of `used` that was not reported to the leader yet.
- * `listedIn` equals the head's `term` if the leader has this budget.
+ * `listedIn` equals the head's `term` if the leader has this budget, or `listedOnDisk` if it had it before a restart.
  */
 const cell = { listedIn: 2, reserved: 3, reservedElsewhere: 4, used: 5, unsent: 9, size: 13 } as const;
+const listedOnDisk = -1;
 /** Whether a row has something to report. Those close to a limit go first, since a report may not have room for all. */
 const mark = { none: 0, changed: 1, urgent: 2 } as const;
 /** A row is urgent if this many times its unsent use would exhaust a limit. */
@@ -94,6 +96,11 @@ export class BudgetTable {
     return this.at(head.proxies) === 0 ? Infinity : now - this.at(head.receivedAt);
   }
 
+  /** Whether all totals have arrived once, or were restored from disk. */
+  get hasTotals(): boolean {
+    return this.at(head.proxies) > 0;
+  }
+
   /** Unix milliseconds, by the leader's clock. */
   time(now = this.now()): number {
     return Math.round(now + this.at(head.clockOffset));
@@ -106,7 +113,7 @@ export class BudgetTable {
 
   /** Admits a request while anything is left, because coding agents allow more output than a minute's budget has. */
   reserve(key: BudgetKey, limits: BudgetLimits, amount: number, now = this.now()): Settle | BudgetRefusal {
-    if (this.at(head.proxies) === 0 && (limits.day ?? limits.month) !== undefined) return 'unknown';
+    if (!this.hasTotals && (limits.day ?? limits.month) !== undefined) return 'unknown';
     lock(this.words, lockWord);
     const row = this.find(key);
     const refusal = row === -1 ? 'full' : this.refusalOf(row, limits, now);
@@ -175,7 +182,8 @@ export class BudgetTable {
         const known = useAt(this.time(), this.useIn(row + cell.used));
         const used = useAt(known[0], total, this.useIn(row + cell.unsent), ...sent);
         // A new leader may not have the reports of all proxies yet.
-        for (const { index } of periods) used[index] = Math.max(used[index], known[index]);
+        if (this.at(row + cell.listedIn) !== listedOnDisk)
+          for (const { index } of periods) used[index] = Math.max(used[index], known[index]);
         this.cells.set(used, row + cell.used);
         this.cells[row + cell.reservedElsewhere] = Math.max(0, reserved - (counted[budget]?.[1] ?? 0));
         this.cells[row + cell.listedIn] = this.at(head.term);
@@ -189,6 +197,63 @@ export class BudgetTable {
   setComplete({ isFull, senders }: LedgerResult): void {
     this.cells[head.isFull] = Number(isFull);
     this.cells[head.proxies] = Object.keys(senders).length;
+  }
+
+  stored(): StoredTable {
+    const rows: StoredTable['rows'] = [];
+    for (const row of this.rowsInUse()) {
+      lock(this.words, lockWord);
+      rows.push([this.budgetIdIn(row), this.useIn(row + cell.used), this.useIn(row + cell.unsent), this.isListed(row)]);
+      unlock(this.words, lockWord);
+    }
+    const clockSkew = Math.round((this.time() - Date.now()) / 1000);
+    return { proxies: this.at(head.proxies), isFull: this.at(head.isFull) === 1, clockSkew, rows };
+  }
+
+  /** Call it before any thread uses the table. The leader counts as silent, so the proxy only uses its share. */
+  restore({ proxies, isFull, clockSkew, rows }: StoredTable): void {
+    this.cells[head.clockOffset] = Date.now() + 1000 * clockSkew - this.now();
+    this.cells[head.receivedAt] = -Infinity;
+    this.cells[head.term] = 1;
+    this.cells[head.proxies] = proxies;
+    this.cells[head.isFull] = Number(isFull);
+    for (const [id, used, unsent, isListed] of rows) {
+      const row = this.find(budgetKey(id));
+      if (row === -1) continue;
+      this.cells.set(used, row + cell.used);
+      this.cells.set(unsent, row + cell.unsent);
+      if (isListed) this.cells[row + cell.listedIn] = listedOnDisk;
+      if (unsent[1] > 0) this.marks[indexOf(row)] = mark.changed;
+    }
+  }
+
+  /** Takes back use that was restored as unsent, but that the leader has counted. */
+  dropUnsent(rows: StoredTable['rows']): void {
+    for (const [id, , restored] of rows) {
+      lock(this.words, lockWord);
+      const row = this.find(budgetKey(id));
+      const unsent = row === -1 ? noUse : this.useIn(row + cell.unsent);
+      const counted = useAt(unsent[0], restored);
+      for (const { index } of row === -1 ? [] : periods)
+        this.cells[row + cell.unsent + index] = Math.max(0, unsent[index] - counted[index]);
+      unlock(this.words, lockWord);
+    }
+  }
+
+  /** Call it once the leader's totals are complete. It no longer has the remaining totals from disk, so they are void. */
+  dropRestored(): void {
+    for (const row of this.rowsInUse()) {
+      lock(this.words, lockWord);
+      if (this.at(row + cell.listedIn) === listedOnDisk) {
+        this.cells.set(this.useIn(row + cell.unsent), row + cell.used);
+        this.cells[row + cell.listedIn] = 0;
+      }
+      unlock(this.words, lockWord);
+    }
+  }
+
+  private *rowsInUse(): Generator<number> {
+    for (let index = 0; index < this.marks.length; index++) if (this.at(rowAt(index)) !== 0) yield rowAt(index);
   }
 
   private refusalOf(row: number, limits: BudgetLimits, now: number): BudgetRefusal | null {
@@ -270,7 +335,8 @@ export class BudgetTable {
   }
 
   private isListed(row: number): boolean {
-    return this.at(row + cell.listedIn) === this.at(head.term);
+    const listedIn = this.at(row + cell.listedIn);
+    return listedIn === this.at(head.term) || listedIn === listedOnDisk;
   }
 
   private budgetIdIn(row: number): string {

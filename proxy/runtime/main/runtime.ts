@@ -41,6 +41,8 @@ import type { PrepareStep } from '#proxy/runtime/threads/thread-messages.ts';
 import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
 import { isRejection, readUnit, reject } from '#proxy/runtime/worker/read-unit.ts';
 import { acceptedOf, UnitTable } from './unit-table.ts';
+import { UnreadUnits } from '#proxy/runtime/sources/unread/unread-units.ts';
+import { StoredTotals } from '#proxy/limits/usage/stored-totals.ts';
 
 export interface RuntimeSettings {
   /** `` = nothing is kept on disk. */
@@ -80,6 +82,8 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   /** True while serving the units from disk because no operator has responded. */
   readonly stale: boolean;
   readonly units: UnitTable;
+  readonly unread: UnreadUnits;
+  readonly totals: readonly StoredTotals[];
   readonly fleet: Fleet;
   readonly states: LiveStates;
   readonly threads: ThreadGroup;
@@ -123,6 +127,7 @@ export async function createRuntime(settings: RuntimeSettings, deps: RuntimeDeps
 class MainRuntime implements Runtime {
   onVerdict: ((result: ApplyResult) => void) | null = null;
   readonly units = new UnitTable();
+  readonly unread = new UnreadUnits((name) => this.units.accepted.get(name));
   readonly states = new LiveStates({
     ofThreads: () => this.threads.states(),
     unit: (name) => this.units.accepted.get(name),
@@ -132,6 +137,7 @@ class MainRuntime implements Runtime {
   readonly memory: SharedMemory;
   readonly breakers: Breakers;
   readonly pools: PoolMonitor;
+  readonly totals: readonly StoredTotals[];
   private readonly settings: RuntimeSettings;
   private readonly deps: RuntimeDeps;
   private readonly addresses: Addresses;
@@ -162,6 +168,7 @@ class MainRuntime implements Runtime {
     this.fleet = new Fleet(deps);
     this.addresses = new Addresses(settings.portOffset);
     this.memory = new SharedMemory(deps.series, deps.series.threadCount);
+    this.totals = Array.from(this.memory.budgets, ([topic, table]) => new StoredTotals(topic, table, deps));
     this.pools = new PoolMonitor({
       log: deps.log,
       upstream: {
@@ -195,6 +202,7 @@ class MainRuntime implements Runtime {
     if (stateDir !== '') {
       this.stateLock = await takeLock(`state/${sha256(path.resolve(stateDir)).toString('hex', 0, 16)}`);
       if (this.stateLock === null) throw new Error(`another proxy already uses ${stateDir}`);
+      for (const totals of this.totals) await totals.open(stateDir);
       this.crashes = await CrashCount.open(stateDir);
       if (this.crashes.isLooping)
         log.warn({}, 'the proxy keeps crashing on the units from disk; asking an operator first');
@@ -246,7 +254,7 @@ class MainRuntime implements Runtime {
   }
 
   live(offered: LiveChange): void {
-    const change = this.units.lasting(offered, Date.now());
+    const change = this.units.lasting(this.unread.resolveLive(offered), Date.now());
     this.threads.post({ type: 'live', change });
     this.units.applyLive(change);
     containEach(change.upserts, unitOwner, (upserts) => this.pools.apply({ ...change, upserts }));
@@ -259,7 +267,7 @@ class MainRuntime implements Runtime {
 
   table(): SentTable {
     if ([...this.unreported].some((name) => this.units.accepted.has(name))) this.unreported = new Set();
-    return this.units.sent();
+    return this.unread.asSent(this.units.sent());
   }
 
   largeContent(digest: string): unknown {
@@ -312,19 +320,25 @@ class MainRuntime implements Runtime {
     await this.opening;
     await this.journal?.[Symbol.asyncDispose]();
     if (this.fromDisk) this.crashes?.reset();
+    for (const totals of this.totals) await totals[Symbol.asyncDispose]();
     await this.addresses[Symbol.asyncDispose]();
     await this.stateLock?.release();
   }
 
+  private verdict(): ApplyResult {
+    const { version, rejected } = this.units.verdict();
+    return { version, rejected: [...rejected, ...this.unread.rejections] };
+  }
+
   private async applyOne(change: QueuedChange): Promise<ApplyResult> {
     // Too late: data threads are closing their listeners. The operator sees that this version is not the one it sent.
-    if (this.ending) return this.units.verdict();
-    const offered = this.units.lasting(change, Date.now());
-    const news = this.units.news({ ...offered, version: change.version ?? this.units.version });
+    if (this.ending) return this.verdict();
+    const resolved = this.unread.resolve({ ...change, version: change.version ?? this.units.version });
+    const news = this.units.news(this.units.lasting(resolved, Date.now()));
     if (news.upserts.length === 0 && news.removes.length === 0) {
       this.units.apply(news, []);
       this.journal?.append({ version: this.units.lastGoodVersion, upserts: [], removes: [] });
-      return this.units.verdict();
+      return this.verdict();
     }
     for (const name of news.removes) this.cancelTimer(releaseOf(name));
     for (const unit of news.upserts) this.cancelTimer(releaseOf(unit.name));
@@ -332,7 +346,7 @@ class MainRuntime implements Runtime {
     const rejected = await this.applyPlan(plan);
     this.settle(news, rejected);
     this.deps.applied?.(news.upserts.length);
-    return this.units.verdict();
+    return this.verdict();
   }
 
   /**
@@ -438,7 +452,7 @@ class MainRuntime implements Runtime {
 
   /** Offers the data threads the rejected units that may succeed on a retry. */
   private async retry(): Promise<void> {
-    const before = this.units.rejected.size;
+    const before = this.verdict().rejected.length;
     const result = await this.queue.again(this.units.retryable());
     if (result.rejected.length !== before) this.onVerdict?.(result);
   }

@@ -23,6 +23,9 @@ export class OperatorAddresses {
   private readonly known = new Map<string, string[]>();
   private round: string[] = [];
   private last = '';
+  private count = 0;
+  /** Replicas in trouble that were skipped since the last session. */
+  private readonly avoided = new Set<string>();
 
   constructor(options: AddressesOptions) {
     this.options = options;
@@ -32,6 +35,8 @@ export class OperatorAddresses {
     if (this.round.length === 0) {
       const found = await Promise.all(this.options.addresses.map((address) => this.locate(address)));
       this.round = shuffled([...new Set(found.flat())], this.options.random);
+      this.count = this.round.length;
+      for (const address of this.avoided) if (!this.round.includes(address)) this.avoided.delete(address);
       // Do not start with the address that just failed.
       if (this.round.length > 1 && this.round[0] === this.last) this.round.push(this.round.shift() ?? '');
     }
@@ -42,6 +47,14 @@ export class OperatorAddresses {
   /** Ends the round, because its remaining addresses may be hours old. */
   forgetRound(): void {
     this.round = [];
+    this.avoided.clear();
+  }
+
+  /** Whether to skip a replica that is in trouble. It is skipped once, so it is accepted if no other one is better. */
+  avoids(address: string): boolean {
+    if (this.count < 2 || this.avoided.has(address)) return false;
+    this.avoided.add(address);
+    return true;
   }
 
   private async locate(address: string): Promise<string[]> {

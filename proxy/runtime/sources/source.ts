@@ -67,6 +67,10 @@ export interface StreamStatus {
   readonly attempts: number;
   /** Operators that lagged behind this proxy: refused, or accepted after a minute without an alternative. */
   readonly older: { readonly refused: number; readonly accepted: number };
+  /** How long a required watch of the last operator has been failing; 0 unless that operator is stale. */
+  readonly staleSeconds: number;
+  /** Operators have refused the token for so long that retries will not help. */
+  readonly isTokenRefused: boolean;
   readonly lastError: string;
   readonly large: LargeStats;
 }

@@ -11,6 +11,7 @@ import {
   maxMessageBytes,
   maxQuestions,
   maxReportBytes,
+  type OperatorHealth,
   protocolVersion,
   type Rejection,
   type ToOperator,
@@ -37,6 +38,8 @@ export interface Connection {
   fail(reason: string): void;
   /** The operator sent its welcome and has accepted this proxy. */
   welcomed(): void;
+  /** Called with the health in the welcome. Returns true if the proxy tries other replicas first. */
+  avoids?(health: OperatorHealth): boolean;
   /** A change was applied and acknowledged. */
   acknowledged(): void;
   /** The operator asked the proxy to reconnect. */
@@ -72,6 +75,8 @@ export class StreamConversation {
   /** The latest such report on this connection. */
   private lastAsOf: AsOf | null = null;
   private olderSince: number | null = null;
+  /** When the watch of the last operator began to fail, if that operator is stale. */
+  private staleSince: number | null = null;
   /** Counts operators that lagged behind this proxy. */
   readonly older = { refused: 0, accepted: 0 };
   readonly large = new LargeContents();
@@ -87,6 +92,11 @@ export class StreamConversation {
     sink.onVerdict = (result) => this.resendVerdict(result);
     if (sink.fleet !== undefined) sink.fleet.report = (topic, payload) => this.report(topic, payload);
     this.answers = new Answers(sink.fleet);
+  }
+
+  /** How long the last operator has been missing changes; 0 unless it is stale. */
+  get staleMs(): number {
+    return this.staleSince === null ? 0 : this.now() - this.staleSince;
   }
 
   /** Sends the hello, after any running apply has finished. */
@@ -132,8 +142,13 @@ export class StreamConversation {
       case 'welcome':
         if (this.isTooOld(message.asOf))
           return connection.fail('its data is older than that of this proxy; trying other operators');
+        if (message.health !== undefined && connection.avoids?.(message.health) === true)
+          return connection.fail('it is stale or cannot read some objects; trying other operators');
+        this.takeHealth(message.health);
         connection.welcomed();
         return this.sink.fleet?.connected(connection.localAddress?.());
+      case 'health':
+        return this.takeHealth(message.health);
       case 'needTable':
         this.collected = null;
         return this.enqueue(connection, () => this.sendTable(connection));
@@ -196,6 +211,11 @@ export class StreamConversation {
   private collect(connection: Connection, units: readonly WireUnit[]): void {
     if (this.collected === null) return connection.fail('units outside a change');
     for (const unit of units) this.collected.upserts.push(unit);
+  }
+
+  private takeHealth(health: OperatorHealth | undefined): void {
+    const staleMs = health?.staleMs ?? 0;
+    this.staleSince = staleMs === 0 ? null : this.now() - staleMs;
   }
 
   /** Prefer another replica, but accept a lagging one after a minute without an alternative. */

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
 import { sourceFor, startPushOperator, tokens } from '#test/support/gateway/push-operator.ts';
 import { reconnectDelay, streamTimes } from './stream.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 async function turn(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
@@ -63,6 +64,38 @@ describe('a proxy without its operator', () => {
       3,
       expect.stringMatching(/^operator answered 401: it does not know the token/),
     ]);
+  });
+
+  it('prefers a replica without trouble, and accepts one with trouble if there is no other', async () => {
+    await using stale = await startPushOperator();
+    await using current = await startPushOperator();
+    stale.sessions.staleMs = () => 40_000;
+    const addresses = [stale, current].map(({ port }) => `127.0.0.1:${port}`);
+    await using source = sourceFor({ ...stale, ca: stale.ca + current.ca }, { addresses, random: () => 0 });
+    await source.start(new FakeSink());
+    await expect.poll(() => source.status()).toMatchObject({ inStep: true, operator: addresses[1], staleSeconds: 0 });
+    current.sessions.staleMs = () => 40_000;
+    current.sessions.end('stale');
+    await expect.poll(() => source.status().staleSeconds).toBeGreaterThanOrEqual(40);
+    for (const { sessions } of [stale, current]) {
+      sessions.staleMs = () => 0;
+      for (const session of sessions.opened()) session.sendHealth();
+    }
+    await expect.poll(() => source.status()).toMatchObject({ inStep: true, staleSeconds: 0 });
+  });
+
+  it('reports a token that stays refused, until one is accepted', async () => {
+    allowLoggedError('keep refusing the token');
+    await using operator = await startPushOperator();
+    let token = 'not-the-right-token';
+    const times = { firstWait: 1, maxWait: 5, refusal: 20 };
+    await using source = sourceFor(operator, { readToken: () => Promise.resolve(token), times });
+    await source.start(new FakeSink());
+    await expect.poll(() => source.status().isTokenRefused).toBe(true);
+    token = tokens.default;
+    await expect
+      .poll(() => source.status(), { timeout: 15_000 })
+      .toMatchObject({ inStep: true, isTokenRefused: false });
   });
 
   it('does not wait for an operator that accepts the connection and stays silent', async () => {

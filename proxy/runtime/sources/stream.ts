@@ -35,7 +35,7 @@ export interface StreamSourceOptions {
   readonly random?: () => number;
   /** Addresses of a name. */
   readonly resolve?: (host: string) => Promise<readonly string[]>;
-  readonly times?: StreamTimes;
+  readonly times?: Partial<StreamTimes>;
 }
 
 /** Defaults in milliseconds; tests override them. */
@@ -47,11 +47,14 @@ export const streamTimes = {
   connect: 5_000,
   ping: 10_000,
   token: 60_000,
+  /** How long operators must refuse the token until the refusal counts as permanent. */
+  refusal: 30_000,
 };
 export type StreamTimes = typeof streamTimes;
 
 export class StreamSource implements UnitSource {
-  private readonly options: Required<StreamSourceOptions>;
+  private readonly options: Required<StreamSourceOptions> & { readonly times: StreamTimes };
+  private readonly candidates: OperatorAddresses;
   private readonly stopped = new AbortController();
   private conversation: StreamConversation | null = null;
   private running: Promise<void> = Promise.resolve();
@@ -64,6 +67,9 @@ export class StreamSource implements UnitSource {
   private lastError = '';
   /** The last logged failure, so that a repeated one is logged once. */
   private loggedError = '';
+  /** When an operator first refused the token; null = none has since the last welcome. */
+  private refusedSince: number | null = null;
+  private isTokenRefused = false;
 
   constructor(options: StreamSourceOptions) {
     this.options = {
@@ -71,9 +77,10 @@ export class StreamSource implements UnitSource {
       reconnected: () => {},
       random: Math.random,
       resolve: lookupAddresses,
-      times: streamTimes,
       ...options,
+      times: { ...streamTimes, ...options.times },
     };
+    this.candidates = new OperatorAddresses(this.options);
   }
 
   start(sink: UnitSink): Promise<void> {
@@ -83,11 +90,22 @@ export class StreamSource implements UnitSource {
   }
 
   status(): StreamStatus {
-    const { connected, inStep, operator, attempts, lastError } = this;
+    const { connected, inStep, operator, attempts, lastError, isTokenRefused } = this;
+    const staleSeconds = Math.ceil((this.conversation?.staleMs ?? 0) / 1000);
     const older = this.conversation?.older ?? { refused: 0, accepted: 0 };
     // Return only the stats: pages show this value, and contents may be secret.
     const { received = 0, resumed = 0, waiting = 0 } = this.conversation?.large ?? {};
-    return { connected, inStep, operator, attempts, lastError, older, large: { received, resumed, waiting } };
+    return {
+      connected,
+      inStep,
+      operator,
+      attempts,
+      lastError,
+      staleSeconds,
+      isTokenRefused,
+      older,
+      large: { received, resumed, waiting },
+    };
   }
 
   report(topic: string, payload: unknown): boolean {
@@ -102,7 +120,7 @@ export class StreamSource implements UnitSource {
   private async run(conversation: StreamConversation): Promise<void> {
     const { times, random, log } = this.options;
     const { signal } = this.stopped;
-    const candidates = new OperatorAddresses(this.options);
+    const { candidates } = this;
     /** Consecutive failures. A session that acknowledged something resets the count. */
     let failures = 0;
     while (!signal.aborted) {
@@ -111,7 +129,7 @@ export class StreamSource implements UnitSource {
       this.attempts++;
       const ended = await this.session(conversation, address);
       if (signal.aborted) return;
-      failures = ended.useful ? 0 : failures + 1;
+      failures = ended.useful || ended.isAvoided === true ? 0 : failures + 1;
       if (ended.useful) candidates.forgetRound();
       if (ended.reason !== this.loggedError || ended.useful) {
         const message =
@@ -125,6 +143,17 @@ export class StreamSource implements UnitSource {
       const maxWait = this.operator === '' ? Math.min(times.maxFirstWait, times.maxWait) : times.maxWait;
       await pause(systemClock, reconnectDelay(failures, { ...times, maxWait }, random), signal);
     }
+  }
+
+  /** A Pod's token dies with its ServiceAccount, and the kubelet does not replace it until it would have expired. */
+  private tokenRefused(): void {
+    const { times, log } = this.options;
+    this.refusedSince ??= performance.now();
+    if (this.isTokenRefused || performance.now() - this.refusedSince < times.refusal) return;
+    this.isTokenRefused = true;
+    const remedy =
+      'if the ServiceAccount was created again, replace this Pod with `kubectl rollout restart`; outside a cluster, correct --token-file';
+    log.error({ remedy }, 'the operators keep refusing the token, so the configuration is no longer updated');
   }
 
   private step(inStep: boolean): void {
@@ -151,12 +180,16 @@ export class StreamSource implements UnitSource {
     const { serverName, headers, times, log } = this.options;
     const { promise, resolve } = Promise.withResolvers<Ended>();
     let useful = false;
+    let isAvoided = false;
     let tokenTimer: NodeJS.Timeout | undefined;
     const connection: Connection = {
       send: (message) => void stream.send(message),
       fail: (reason) => stream.end(reason),
       localAddress: () => stream.localAddress,
+      avoids: () => (isAvoided = this.candidates.avoids(target.address)),
       welcomed: () => {
+        this.refusedSince = null;
+        this.isTokenRefused = false;
         this.connected = true;
         this.step(false);
         if (this.operator !== '') this.options.reconnected();
@@ -181,7 +214,10 @@ export class StreamSource implements UnitSource {
       windowBytes,
       decoder: new MessageDecoder(toProxy, maxMessageBytes, windowBytes),
       peer: 'operator',
-      explain: (fault) => explained(fault, headers),
+      explain: (fault) => {
+        if (fault === 401) this.tokenRefused();
+        return explained(fault, headers);
+      },
       times,
       signal: this.stopped.signal,
       opened: () => {
@@ -195,7 +231,7 @@ export class StreamSource implements UnitSource {
         conversation.disconnected();
         this.connected = false;
         this.step(false);
-        resolve({ reason, useful });
+        resolve({ reason, useful, isAvoided });
       },
     });
     return promise;
@@ -226,6 +262,8 @@ interface Ended {
   readonly reason: string;
   /** A change was applied and acknowledged, or the operator said goodbye after its welcome. */
   readonly useful: boolean;
+  /** The proxy has skipped a replica that is in trouble, and tries the next one without delay. */
+  readonly isAvoided?: boolean;
 }
 
 interface Target {

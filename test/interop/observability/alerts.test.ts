@@ -110,6 +110,13 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   EasegressProxyQuarantined: { easegress_operator_sessions_quarantined: flag },
   EasegressProxyStateBehind: { easegress_proxy_state_behind: flag },
   EasegressUsageNearlyFull: { easegress_usage_accounts: ['72001+0', '72000+0'] },
+  EasegressTotalsStale: { easegress_usage_stale: flag, easegress_ai_budget_stale: '0+0' },
+  EasegressTotalsNotSaved: { easegress_ai_budget_storage_errors_total: ['0+6', '9+0'] },
+  EasegressTokenRefused: { easegress_proxy_token_refused: flag },
+  EasegressInputUnread: { 'easegress_operator_unread_inputs{kind="Secret"}': ['1+0', '1 stale'] },
+  EasegressWatchFailing: {
+    'easegress_operator_watch_failing_seconds{kind="EndpointSlice",reason="unauthorized"}': ['31+0', '29+0'],
+  },
   EasegressNoLeader: {
     'easegress_operator_leader{pod="a"}': '0+0',
     'easegress_operator_leader{pod="b"}': ['0+0', '1+0'],

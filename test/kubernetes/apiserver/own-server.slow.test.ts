@@ -10,6 +10,7 @@ import { clientFor, installCrds, startApiServer } from '#test/support/kubernetes
 import { openSource } from '#test/support/kubernetes/cluster-source.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
+import { staleMsOf } from '#operator/control/sources/staleness.ts';
 
 const root = join(import.meta.dirname, '../../..');
 
@@ -54,7 +55,7 @@ describe('an API server that stops and comes back', () => {
     await client.request({ method: 'POST', path, body: service('after') });
     await client.request({ method: 'DELETE', path: `${path}/before` });
     await witness.until(() => reported().join() === 'Service/after');
-    expect([witness.synced, opened.source.stalled()]).toEqual([1, []]);
+    expect([witness.synced, staleMsOf(opened.source)]).toEqual([1, 0]);
   });
 });
 

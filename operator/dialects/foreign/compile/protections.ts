@@ -24,6 +24,8 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { ForeignPolicySpec, PolicyTarget } from '../resources/policies.ts';
 import { claimGroupProtections, groupProtections, hasGroupProtections } from './group-protections.ts';
+import { unreadPolicies, unreadPoliciesCell, unreadPoliciesKey } from '#operator/compile/unread.ts';
+import type { UnreadPolicies } from '#proxy/common/contract/units/unread.ts';
 
 interface Protection extends Pick<ForeignPolicySpec, 'id' | 'purposes'> {
   readonly isAnnotation?: true;
@@ -54,7 +56,14 @@ const anyCell: CellKind<boolean> = {
 };
 
 export const foreignCompile: CompileHooks = {
-  start: (graph, options) => graph.set(onlyWarns, '', options.foreignProtections === 'warn'),
+  start(graph, options) {
+    graph.set(onlyWarns, '', options.foreignProtections === 'warn');
+    graph.want(unreadPoliciesCell, '', options.foreignProtections !== 'warn');
+  },
+  // Type-safe because only the Kubernetes source makes this kind.
+  inputs: {
+    [unreadPoliciesKey.kind]: (graph, _key, spec) => graph.set(unreadPolicies, '', spec as UnreadPolicies | null),
+  },
   claims(object, { add }) {
     if (object.kind === 'Ingress') claimGroupProtections(object, add);
     for (const [index, value] of protectionsOf(object).entries()) {

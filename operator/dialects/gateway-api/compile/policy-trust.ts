@@ -11,6 +11,7 @@ import type { Fault, PolicyFacts } from './facts.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
+import { placeholderFor } from '#operator/compile/unread.ts';
 
 type Validation = BackendTlsPolicySpec['validation'];
 
@@ -82,7 +83,7 @@ function trustOf(read: Reader, policy: Origin, validation: Validation): Trust {
   const diagnostics: Diagnostic[] = [];
   let unresolved: PolicyFacts['unresolved'];
   for (const [index, ref] of caCertificateRefs.entries()) {
-    const found = bundleOf(read, policy.namespace, ref);
+    const found = bundleOf(read, policy, ref);
     if (typeof found === 'string') {
       bundles.push(found);
       continue;
@@ -107,13 +108,16 @@ function trustOf(read: Reader, policy: Origin, validation: Validation): Trust {
 
 function bundleOf(
   read: Reader,
-  namespace: string,
+  policy: Origin,
   { group, kind, name }: Validation['caCertificateRefs'][number],
 ): string | Fault<'InvalidKind' | 'InvalidCACertificateRef'> {
   if (group !== '' || (kind !== 'ConfigMap' && kind !== 'Secret')) {
     const message = `kind ${JSON.stringify(kind)} of group ${JSON.stringify(group)} cannot hold CA certificates; use a ConfigMap or a Secret`;
     return { reason: 'InvalidKind', message };
   }
+  const { namespace } = policy;
+  const placeholder = placeholderFor(read, policy, { kind, namespace, name });
+  if (placeholder !== null) return placeholder;
   const fault = (text: string) =>
     ({ reason: 'InvalidCACertificateRef', message: `${kind} ${namespace}/${name} ${text}` }) as const;
   const found = find(read, kind, namespace, name);

@@ -20,12 +20,14 @@ import { memberOrigin } from './member-id.ts';
 import { type NginxShare, nginxShares } from '../nginx/compile/host.ts';
 import { withPlainOwner } from '../nginx/compile/substitutes.ts';
 import { oldestOf, servedMembers } from './order.ts';
-import { hasCertificate, secretUseCell } from './tls.ts';
+import { hasCertificate, unreadCertificate, secretUseCell } from './tls.ts';
 
 export interface HostMember {
   /** See member-id.ts. */
   readonly id: string;
   readonly redirect: boolean;
+  /** Set if the redirect depends on an unread certificate. Proxies then keep redirecting, or keep serving. */
+  readonly redirectPlaceholder?: string;
   readonly secrets: readonly string[];
   /** Paths lost to other members, each with the id of the winning member. */
   readonly lost: Readonly<Record<string, string>>;
@@ -61,7 +63,6 @@ export const hostTableCell: CellKind<HostTable> = {
     const holder = namespaceOf(allowed[0]);
     const served = bounded(allowed, maxMembers, (claim) => namespaceOf(claim) === holder);
     const secured = read.get(ingressPortCell, 'https') === null ? noNamespaces : namespacesWithTls(read, key, served);
-    const redirected = secured.has(namespaceOf(served[0]));
     const taken = new Map<string, string>();
     let fallback: string | null = null;
     const shares = nginxShares(read, key, served);
@@ -77,12 +78,18 @@ export const hostTableCell: CellKind<HostTable> = {
       const fallbackLost = claim.fallback ? fallback : null;
       if (claim.fallback) fallback ??= claim.id;
       const { id, secrets } = claim;
-      const redirect =
-        claim.redirect && (redirected || claim.forcesRedirect === true || secured.has(namespaceOf(claim)));
+      const reasons = [
+        claim.forcesRedirect === true ? '' : undefined,
+        secured.get(namespaceOf(served[0])),
+        secured.get(namespaceOf(claim)),
+      ];
+      const [placeholder] = reasons.filter((one) => one !== undefined).toSorted();
+      const redirect = claim.redirect && placeholder !== undefined;
       const closed = claim.closed ? closedShare(claim, lost, claim.fallback && fallbackLost === null) : null;
       const member = {
         id,
         redirect,
+        ...(redirect && placeholder !== '' && { redirectPlaceholder: placeholder }),
         secrets,
         lost: Object.keys(lost).length === 0 ? nothingLost : lost,
         fallbackLost,
@@ -107,16 +114,25 @@ function bounded<T>(all: readonly T[], max: number, isOwn: (one: T) => boolean):
 
 /**
  * Namespaces whose paths are redirected to TLS. The oldest Ingress decides for all namespaces. Other Ingresses decide
- * only for their own, so that they cannot redirect another namespace's clients to their certificate.
+ * only for their own, so that they cannot redirect another namespace's clients to their certificate. The value is ``, or the
+ * placeholder of an unread certificate that decides it.
  */
-function namespacesWithTls(read: Reader, host: string, claims: readonly IngressHostClaim[]): ReadonlySet<string> {
-  const secured = claims.filter(
-    ({ id, tls, unlisted }) => tls || (unlisted === true && hasCertificate(read, id, host)),
-  );
-  return new Set(secured.map(namespaceOf));
+function namespacesWithTls(
+  read: Reader,
+  host: string,
+  claims: readonly IngressHostClaim[],
+): ReadonlyMap<string, string> {
+  const secured = new Map<string, string>();
+  for (const claim of claims) {
+    const { id, tls, unlisted = false } = claim;
+    if (tls || (unlisted && hasCertificate(read, id, host))) secured.set(namespaceOf(claim), '');
+    const placeholder = unlisted && !secured.has(namespaceOf(claim)) ? unreadCertificate(read, id, host) : '';
+    if (placeholder !== '') secured.set(namespaceOf(claim), placeholder);
+  }
+  return secured;
 }
 
-const noNamespaces: ReadonlySet<string> = new Set();
+const noNamespaces: ReadonlyMap<string, string> = new Map();
 
 function namespaceOf(claim: IngressHostClaim | undefined): string {
   return claim?.id.slice(0, claim.id.indexOf('/')) ?? '';
@@ -175,7 +191,9 @@ export const ingressOwnerCell: CellKind<Output> = {
     const rules = members.map(({ id }) => (challenged === null ? ruleName(id, key) : challengeName(id, host)));
     const redirects = challenged === null && members.some(({ redirect }) => redirect);
     const redirecting = redirects
-      ? members.map(({ id, redirect }, at) => (redirect ? redirectName(id, host) : (rules[at] ?? '')))
+      ? members.map(({ id, redirect, redirectPlaceholder = '' }, at) =>
+          redirect ? redirectName(id, host) + redirectPlaceholder : (rules[at] ?? ''),
+        )
       : rules;
     const { tls, diagnostics } = tlsOf(read, host, members);
     const precedence = { rank: 1, createdAt: '', key: host };

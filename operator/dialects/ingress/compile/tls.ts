@@ -16,6 +16,7 @@ import { isServed } from './class.ts';
 import { memberOrigin, memberTitle } from './member-id.ts';
 import { oldestOf } from './order.ts';
 import { wildcardOf } from './tls-hosts.ts';
+import { certificatePlaceholder } from '#operator/compile/unread.ts';
 
 /** The Secret with the certificate for a host, `` if there is none. Key: a host of a TLS entry. */
 const tlsHostCell: CellKind<string> = {
@@ -52,6 +53,16 @@ export function hasCertificate(read: Reader, id: string, host: string): boolean 
   if (read.get(tlsHostCell, host).startsWith(`${id} `)) return true;
   const defaultCertificate = read.get(defaultSecret, '');
   return defaultCertificate !== null && isValidFor(read, defaultCertificate, host);
+}
+
+/** For a host without a TLS entry: the placeholder of an unread certificate that may be valid for it, or ``. */
+export function unreadCertificate(read: Reader, id: string, host: string): string {
+  const claims = Array.from(read.get(tlsHostClaims, host)?.entries() ?? [], ([, claim]) => claim);
+  const secrets = [
+    ...claims.filter((claim) => claim.id === id).flatMap(({ secret }) => secret),
+    read.get(defaultSecret, '') ?? [],
+  ];
+  return secrets.flat().flatMap((secret) => certificatePlaceholder(read, secret) ?? [])[0] ?? '';
 }
 
 function isValidFor(read: Reader, secret: string, host: string): boolean {

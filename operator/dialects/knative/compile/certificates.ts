@@ -4,12 +4,11 @@ import { wildcardOf } from '#operator/dialects/ingress/compile/tls-hosts.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { hostName, type KnativeRule } from '../routes.ts';
 import type { KnativeIngressSpec } from '../resource.ts';
-import { noCertificate } from '#operator/compile/listeners/certificates.ts';
 import { emit, type Output, type Source } from '#operator/compile/engine/emit.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { secretFindings } from '#operator/dialects/ingress/compile/tls.ts';
-import { secretPair } from '#operator/compile/listeners/secret-pairs.ts';
+import { emptyCertificate, secretPair } from '#operator/compile/listeners/secret-pairs.ts';
 
 /** Matches the number of entries for which the source fetches Secrets. */
 const maxEntries = 1024;
@@ -58,7 +57,7 @@ export function knativeCertificates(
   const units = Array.from(names, ([secret, hosts]) => {
     const name = `certificate/${origin.namespace}/${origin.name}/tls/${secret}`;
     const reading = secretPair(read, secret);
-    if ('code' in reading) return emit('certificate', name, noCertificate, [source]);
+    if ('code' in reading) return emit('certificate', name, emptyCertificate(read, secret), [source]);
     return emit('certificate', name, { ...reading.pair, names: [...hosts] }, [source, reading.secret.source]);
   });
   return { units, diagnostics };

@@ -82,6 +82,7 @@ function findDuplicateKeys(
   const holders = new Map<string, string>();
   return consumers.flatMap(({ name, keys }, index) =>
     keys.flatMap((key, at) => {
+      if (typeof key !== 'string' && values[sourceId(key.valueFrom)]?.placeholder !== undefined) return [];
       const text =
         typeof key === 'string' ? key : fileText(Buffer.from(values[sourceId(key.valueFrom)]?.base64 ?? '', 'base64'));
       const holder = getOrInsert(holders, text.trim(), () => name);
@@ -121,7 +122,10 @@ export const expansion: FilterExpansion = {
     const isOwn = object.namespace === place.object.namespace;
     const consumers = object.spec.consumers?.map((one) => ({
       ...one,
-      keys: one.keys.filter((key) => typeof optionalText(read, key, source.origin) === 'string'),
+      keys: one.keys.filter((key) => {
+        const text = optionalText(read, key, source.origin);
+        return typeof text === 'string' || text.placeholder !== undefined;
+      }),
       identities: isOwn ? one.identities : [],
     }));
     const spec = {

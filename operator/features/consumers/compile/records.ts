@@ -16,6 +16,8 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { type ConsumerSpec, expiryOf, maxKeys } from '../resources/kinds.ts';
+import { placeholderFor } from '#operator/compile/unread.ts';
+import type { Origin } from '#proxy/common/contract/units/units.ts';
 
 /** The name is stored with each usage total, and thousands of totals must fit into one ConfigMap. */
 const maxNameLength = 63;
@@ -43,7 +45,7 @@ export const recordCell: CellKind<ConsumerRecord> = {
     const findings: Diagnostic[] = [];
     const { budget, keys: configured, ...fields } = spec;
     const keys = configured.flatMap((one, index) => {
-      const digests = digestsOf(read, one, namespace);
+      const digests = digestsOf(read, one, origin);
       if (typeof digests !== 'string')
         return digests.map((digest) =>
           one.expires === undefined ? { digest } : { digest, expires: expiryOf(one.expires) },
@@ -73,10 +75,13 @@ export function rankOf({ createdAt, name }: TypedObject): string {
 function digestsOf(
   read: Reader,
   { sha256 = '', valueFrom }: ConsumerSpec['keys'][number],
-  namespace: string,
+  consumer: Origin,
 ): string[] | string {
   if (valueFrom === undefined) return [sha256.toLowerCase()];
   const { name, key } = valueFrom.secretKeyRef;
+  const { namespace } = consumer;
+  const placeholder = placeholderFor(read, consumer, { kind: 'Secret', namespace, name });
+  if (placeholder !== null) return [placeholder];
   const secret = find(read, 'Secret', namespace, name)?.object;
   if (secret === undefined) return 'does not exist; create it or correct the name';
   if (secret === null) return 'cannot be read; correct it';

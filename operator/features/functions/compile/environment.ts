@@ -7,6 +7,8 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import { missingRemedies } from '#operator/compile/pipelines/values.ts';
+import { placeholderFor } from '#operator/compile/unread.ts';
+import type { ObjectKey } from '#operator/resources/object.ts';
 
 export interface MissingValue {
   readonly path: string;
@@ -26,17 +28,24 @@ type ValueKind = 'Secret' | 'ConfigMap';
 
 export function environmentOf(
   read: Reader,
-  namespace: string,
+  owner: ObjectKey,
   template: Pick<FunctionTemplate, 'env' | 'envFrom'>,
 ): Environment {
+  const { namespace } = owner;
   const env = new Map<string, string>();
   const secretEnv = new Set<string>();
   const inputs: string[] = [];
   const missing: MissingValue[] = [];
+  const isUnread = (kind: ValueKind, name: string): boolean => {
+    const placeholder = placeholderFor(read, owner, { kind, namespace, name });
+    if (placeholder !== null) env.set(placeholder, '');
+    return placeholder !== null;
+  };
   for (const [index, { prefix = '', secretRef, configMapRef }] of template.envFrom.entries()) {
     const reference = secretRef ?? configMapRef;
     if (reference === undefined) continue;
     const kind = secretRef === undefined ? 'ConfigMap' : 'Secret';
+    if (isUnread(kind, reference.name)) continue;
     const found = find(read, kind, namespace, reference.name);
     if (found !== null && found.object !== null) {
       inputs.push(found.source.inputs);
@@ -49,6 +58,7 @@ export function environmentOf(
   for (const [index, { name, value = '', valueFrom = {} }] of template.env.entries()) {
     const reference = valueFrom.secretKeyRef ?? valueFrom.configMapKeyRef;
     const kind = valueFrom.secretKeyRef === undefined ? 'ConfigMap' : 'Secret';
+    if (reference !== undefined && isUnread(kind, reference.name)) continue;
     const found =
       reference === undefined ? { text: value, inputs: '' } : entryOf(read, kind, { ...reference, namespace });
     if ('text' in found) {

@@ -30,7 +30,7 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
   const { namespace, spec } = object;
   const diagnostics = [
     ...sourceFindings(read, object),
-    ...environmentOf(read, namespace, spec).missing.map(({ path, message }) =>
+    ...environmentOf(read, object, spec).missing.map(({ path, message }) =>
       diagnostic('ValueNotFound', origin, path, message),
     ),
   ];
@@ -49,7 +49,7 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
       secretEnv,
       inputs: values,
       missing: [lacking],
-    } = environmentOf(read, namespace, template);
+    } = environmentOf(read, object, template);
     if (lacking !== undefined) {
       const isNews = called.has(revision) && !diagnostics.some(({ message }) => message === lacking.message);
       if (isNews)
@@ -81,7 +81,7 @@ export function canRun(read: Reader, object: InlineFunction): boolean {
   const { namespace, spec } = object;
   const served = servedRevisions(read, object);
   const isComplete = (template: FunctionTemplate | undefined): boolean =>
-    template !== undefined && environmentOf(read, namespace, template).missing.length === 0;
+    template !== undefined && environmentOf(read, object, template).missing.length === 0;
   if (served.length > 0) return served.some((name) => isComplete(templateNamed(read, namespace, name)));
   const code = spec.source?.inline;
   return (

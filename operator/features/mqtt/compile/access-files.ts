@@ -23,14 +23,16 @@ export function accessFiles(
   found: Diagnostic[],
 ): AccessFiles | null {
   const files: AccessFiles = {};
+  const placeholders: AccessFiles = {};
   let isComplete = true;
   for (const field of ['passwordFile', 'aclFile'] as const) {
     const value = spec[field];
     if (value === undefined) continue;
     const text = optionalText(read, value, origin, fileText);
     if (typeof text === 'string') files[field] = text;
+    else if (text.placeholder !== undefined) placeholders[field] = text.placeholder;
     else found.push(diagnostic('ValueNotFound', origin, `spec.${field}.valueFrom`, text.missing));
-    isComplete &&= typeof text === 'string';
+    isComplete &&= field in files || field in placeholders;
   }
   const skipped = describe(readPasswordFile(files.passwordFile ?? '').skipped);
   if (skipped !== null) found.push(diagnostic('MQTTUserSkipped', origin, 'spec.passwordFile', skipped));
@@ -42,7 +44,7 @@ export function accessFiles(
       'the ACL grants topics by user name, but any client can claim any name; set `passwordFile`, or `usernameFromCertificate` without `anonymous`';
     found.push(diagnostic('MQTTUsersUnverified', origin, 'spec.aclFile', message));
   }
-  return isComplete ? files : null;
+  return isComplete ? { ...files, ...placeholders } : null;
 }
 
 function describe([first, ...others]: readonly LineFault[]): string | null {

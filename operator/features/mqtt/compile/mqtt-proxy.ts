@@ -150,6 +150,7 @@ function redisOf(
     const text = optionalText(read, value, origin);
     // A value from a file usually ends with a line break.
     if (typeof text === 'string') redis[field] = text.replace(/\r?\n$/, '');
+    else if (text.placeholder !== undefined) redis[field] = text.placeholder;
     else faults.push(diagnostic('ValueNotFound', origin, `spec.store.redis.${field}.valueFrom`, text.missing));
   }
   const place = { object: origin, path: 'spec.store.redis.address' };

@@ -10,6 +10,8 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { FleetState } from '#proxy/common/contract/reports/fleet-topics.ts';
 import {
   fleetSince,
+  isTroubled,
+  type OperatorHealth,
   protocolVersion,
   ticketsSince,
   type Rejection,
@@ -29,6 +31,7 @@ import type { VerifiedIdentity } from '../verifier.ts';
 import type { View } from '../views/view.ts';
 import { podOfMember, serviceOfSidecar } from '#proxy/common/contract/sidecar.ts';
 import { destinationList, destinationsTopic } from '#proxy/common/contract/units/mesh-unit.ts';
+import { unreadSince } from '#proxy/common/contract/units/unread.ts';
 
 export interface Outlet<M = ToProxy> {
   /** Returns false when the session should wait for writable(). */
@@ -62,6 +65,7 @@ export interface SessionDeps {
   readonly reported: (topic: string, payload: unknown) => void;
   /** How recent the view's objects are; null = no replica can be ahead of this one. */
   readonly dated: () => Dated | null;
+  readonly health: () => OperatorHealth;
   /** Called with the units whose state changed; `all` if the session joined, left or counts differently. */
   readonly changed: (units: readonly string[] | 'all') => void;
 }
@@ -208,6 +212,11 @@ export class Session {
     if (message !== null) this.outlet.send(message);
   }
 
+  sendHealth(): void {
+    if (this.phase === 'closed' || this.minor < unreadSince) return;
+    this.outlet.send({ type: 'health', health: this.deps.health() });
+  }
+
   /** Sends the merged reports of the proxy's fleet. Skipped while the outlet is full; newer ones follow. */
   sendFleet(topic: string, { values, proxies }: FleetState): void {
     if (this.phase === 'closed' || this.minor < fleetSince || this.outgoing.full) return;
@@ -257,7 +266,9 @@ export class Session {
     const dated = this.deps.dated();
     const { build } = this.deps;
     const asOf = dated === null ? {} : { asOf: dated.seen };
-    this.outlet.send({ type: 'welcome', protocol: protocolVersion, build, session: this.id, ...asOf });
+    const health = this.deps.health();
+    const trouble = isTroubled(health) && { health };
+    this.outlet.send({ type: 'welcome', protocol: protocolVersion, build, session: this.id, ...asOf, ...trouble });
     this.minor = minor;
     this.view = this.deps.viewFor(minor);
     if (hello.destinations !== undefined) this.request(hello.destinations);

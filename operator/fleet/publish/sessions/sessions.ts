@@ -6,7 +6,7 @@ import type { CompileDelta } from '#operator/compile/result.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { AckState, SessionAcks } from '../acks.ts';
 import { isTopic, type FleetState, type FleetValues } from '#proxy/common/contract/reports/fleet-topics.ts';
-import { protocolVersion, type ToProxy } from '#proxy/common/contract/messages.ts';
+import { protocolVersion, type OperatorHealth, type ToProxy } from '#proxy/common/contract/messages.ts';
 import type { TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
@@ -85,6 +85,8 @@ export class Sessions {
   readonly reported: FleetParts;
   readonly sidecars: SidecarSessions;
   readonly departures = new Departures(() => this.options.clock.now());
+  /** Returns how long a required watch has been failing if this replica is stale, and otherwise 0. */
+  staleMs: () => number = () => 0;
   private readonly tickets = new FleetTickets();
   private readonly options: Required<SessionsOptions>;
   private readonly sessions = new Map<string, Session>();
@@ -106,6 +108,10 @@ export class Sessions {
 
   get count(): number {
     return this.of('proxies').length;
+  }
+
+  get health(): OperatorHealth {
+    return { staleMs: this.staleMs(), hasMarks: this.views.marks.size > 0 };
   }
 
   /** Returns null if the session limit is reached. */
@@ -155,7 +161,7 @@ export class Sessions {
         proxies: 1,
       });
     };
-    const about = { viewFor, tickets, changed, dated, reported, large: this.large };
+    const about = { viewFor, tickets, changed, dated, reported, large: this.large, health: () => this.health };
     const deps = { clock, random, log, times, build, renew, ...about };
     const session = new Session({ id, identity, view, outlet }, deps);
     this.sessions.set(id, session);

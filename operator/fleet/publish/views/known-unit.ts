@@ -6,6 +6,7 @@ import { measureUnit } from '#proxy/common/contract/units/hash.ts';
 import { contentFor, withoutNewer } from '#proxy/common/contract/units/older-units.ts';
 import { unitKinds, type AnyUnit, type UnitKind } from '#proxy/common/contract/units/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { serviceOfSidecar } from '#proxy/common/contract/sidecar.ts';
 
 /** A change to one unit: its previous and its current state. */
 export interface UnitStep {
@@ -18,7 +19,7 @@ export interface UnitStep {
 export interface UnitTables {
   readonly units: ReadonlyMap<string, CompiledUnit>;
   readonly ownersOf: ReadonlyMap<string, ReadonlySet<string>>;
-  /** Listeners, brokers, functions and challenges: the units that an audience selects. */
+  /** Listeners, brokers, functions, challenges and stamps: the units that an audience selects. */
   roots(): Iterable<CompiledUnit>;
 }
 
@@ -28,7 +29,9 @@ export function isRootFor(unit: AnyUnit, audiences: readonly string[]): boolean 
     return audiences.includes(unit.content.audience) && !isRunner(audiences);
   }
   if (unit.kind === 'mesh') return unit.content.type === 'pod' && audiences.includes(unit.content.audience);
-  if (unit.kind !== 'function') return false;
+  if (unit.kind === 'stamps' && !isRunner(audiences))
+    return (serviceOfSidecar(audiences)?.namespace ?? unit.content.namespace) === unit.content.namespace;
+  if (unit.kind !== 'function' && unit.kind !== 'stamps') return false;
   return audiences.includes(runnerAudience(unit.content.namespace)) || audiences.includes(allFunctions);
 }
 

@@ -10,11 +10,13 @@ import { fieldsKnownTo } from '#proxy/common/contract/units/older-units.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import type { UnitStep, UnitTables } from './known-unit.ts';
 import { View } from './view.ts';
+import { type UnitChanges, UnreadMarks } from './unread-marks.ts';
 
 const idleViews = 8;
-const rootKinds: ReadonlySet<string> = new Set(['listener', 'broker', 'function', 'challenge']);
+const rootKinds: ReadonlySet<string> = new Set(['listener', 'broker', 'function', 'challenge', 'stamps']);
 
 export class Views {
+  readonly marks = new UnreadMarks();
   private readonly units = new Map<string, CompiledUnit>();
   /** Listener → the owners attached to it. */
   private readonly ownersOf = new Map<string, Set<string>>();
@@ -44,7 +46,8 @@ export class Views {
   }
 
   /** Returns the views that changed. A view that hits a bug is half-changed, so it is dropped and passed to `onBroken`. */
-  update(delta: CompileDelta, onBroken?: (view: View) => void): View[] {
+  update(result: CompileDelta, onBroken?: (view: View) => void): View[] {
+    const delta = this.marks.apply(result, this.units);
     // There is no view at the initial compile, where a step for every unit would only raise the peak of memory.
     if (this.views.size === 0) {
       for (const name of delta.removes) this.index(this.units.get(name), undefined);
@@ -76,7 +79,7 @@ export class Views {
   }
 
   /** Removals go first, so a name that is both removed and upserted in one delta exists afterwards. */
-  private take(delta: CompileDelta): UnitStep[] {
+  private take(delta: UnitChanges): UnitStep[] {
     const steps = new Map<string, UnitStep>();
     const step = (name: string, after: CompiledUnit | undefined): void => {
       const before = this.units.get(name);

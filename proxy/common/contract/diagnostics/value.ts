@@ -19,4 +19,11 @@ export const valueDiagnostics = {
     cause: 'The object is accepted, but the value is ignored in whole or in part, or cannot have the intended effect.',
     remedy: 'Change the value as the message suggests.',
   },
+  InputUnread: {
+    severity: 'error',
+    title: 'Operator cannot read an input',
+    cause:
+      'The API server refuses or fails reads of a Secret, a ConfigMap or a kind of policy, and a proxy has no unchanged version of the route to keep.',
+    remedy: "Remove the cause that the operator's log names. The route then opens by itself.",
+  },
 } as const;

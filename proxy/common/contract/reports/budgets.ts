@@ -40,7 +40,7 @@ const entries = z.record(budgetIdShape, z.tuple([budgetUse, count]));
 export type BudgetEntries = z.infer<typeof entries>;
 
 export const ledgerReport = z.object({
-  /** Random for each start of a proxy. */
+  /** Random for each proxy. It only survives a restart if the proxy has a state folder. */
   sender: z.string().max(32),
   /** The term and the round of the last result that the proxy has applied. */
   term: z.string(),

@@ -1,5 +1,6 @@
 import type { AnyUnit, PathContent } from './units.ts';
 import { meshReferences } from './mesh-unit.ts';
+import { withoutPlaceholders } from './unread.ts';
 
 /** Names of the units that `unit` refers to. An owner's listener is not among them: that edge points the other way. */
 export function unitReferences(unit: AnyUnit): string[] {
@@ -18,13 +19,15 @@ export function unitReferences(unit: AnyUnit): string[] {
     case 'certificate':
     case 'function':
     case 'challenge':
+    case 'stamps':
       return [];
     case 'owner': {
       const { rules, before, after, certificates = [], tls, stream, errorPages, listenerFilters } = unit.content;
       const endpoints = new Set(stream?.backends.map((backend) => backend.endpoints));
       const pipelines = [...(errorPages?.pipelines ?? []), ...new Set(listenerFilters?.pipelines)];
       const optional = [before, after, tls?.passthrough, ...endpoints, ...pipelines];
-      return [...rules, ...optional.flatMap((name) => name ?? []), ...certificates];
+      const named = 'unread' in unit.content ? rules.map(withoutPlaceholders) : rules;
+      return [...named, ...optional.flatMap((name) => name ?? []), ...certificates];
     }
     case 'rule':
       return [...new Set(unit.content.paths.flatMap(pipelinesOfPath))];

@@ -33,6 +33,7 @@ import { endpointsContent, upstreamProtocol } from './endpoints-unit.ts';
 import { pathTracing, tracingContent } from './tracing.ts';
 import { persistenceContent, shareSessions } from './session-persistence.ts';
 import { meshContent } from './mesh-unit.ts';
+import { stampsContent } from './unread.ts';
 
 const unitName = z.string().min(1).max(1024);
 const ms = z.number().int().min(0);
@@ -445,6 +446,7 @@ export const unitKinds = {
   consumers: { content: consumersContent, live: false },
   challenge: { content: challengeContent, live: false },
   mesh: { content: meshContent, live: false },
+  stamps: { content: stampsContent, live: false },
 } as const;
 
 export type UnitKind = keyof typeof unitKinds;

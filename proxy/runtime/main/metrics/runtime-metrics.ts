@@ -112,13 +112,6 @@ export function registerMetrics(metrics: Metrics, { runtime, series, repaired, b
   );
   metrics.gauge(
     {
-      name: 'easegress_proxy_stale',
-      help: '1 while the proxy serves the configuration on disk because no operator has responded.',
-    },
-    () => (runtime.stale ? 1 : 0),
-  );
-  metrics.gauge(
-    {
       name: 'easegress_certificate_expiry_seconds',
       help: 'Seconds until the certificate expires; negative once it has. With very many certificates, only the next ones to expire are shown.',
     },
@@ -187,9 +180,9 @@ export function registerMetrics(metrics: Metrics, { runtime, series, repaired, b
   metrics.gauge(
     {
       name: 'easegress_proxy_state_behind',
-      help: '1 while the configuration on disk is outdated because it cannot be written.',
+      help: '1 while the configuration or the totals on disk are outdated because they cannot be written.',
     },
-    () => (runtime.disk?.behind === true ? 1 : 0),
+    () => Number(runtime.disk?.behind === true || runtime.totals.some(({ isBehind }) => isBehind)),
   );
   metrics.gauge(
     { name: 'easegress_proxy_state_bytes', help: 'Size of the saved configuration.' },
@@ -253,11 +246,11 @@ export function registerStreamMetrics(
   metrics.gauge(
     {
       name: 'easegress_proxy_snapshot_age_seconds',
-      help: 'Seconds since an operator last confirmed the served configuration, across restarts. Absent if none ever did.',
+      help: 'Seconds since a current operator last confirmed the served configuration, across restarts. Absent if none ever did.',
     },
     () => {
       const { age } = freshness;
-      return age === null ? [] : age;
+      return age === null ? [] : Math.max(age, source.status().staleSeconds);
     },
   );
   metrics.counter(

@@ -6,6 +6,7 @@ import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { pairOf } from '#operator/compile/listeners/secret-pairs.ts';
+import { placeholderFor } from '#operator/compile/unread.ts';
 
 type ClientCertificate =
   | { readonly pair: { readonly certBase64: string; readonly keyBase64: string } }
@@ -35,6 +36,8 @@ export const clientCertificateCell: CellKind<ClientCertificate | null> = {
     const target = { kind: 'Secret', namespace: ref.namespace ?? namespace, name: ref.name };
     const refused = refusal(read, gateway, target, { object: gateway, path: `${path}.namespace` });
     if (refused !== null) return { reason: 'RefNotPermitted', diagnostic: refused };
+    const placeholder = placeholderFor(read, gateway, target);
+    if (placeholder !== null) return { pair: { certBase64: btoa(placeholder), keyBase64: btoa(placeholder) } };
     const title = `Secret ${target.namespace}/${target.name}`;
     const secret = find(read, 'Secret', target.namespace, target.name);
     if (secret === null) return invalid(`${title} does not exist; create it or correct the name`);

@@ -10,6 +10,7 @@ import type { ListenerReference } from '../facts.ts';
 import { grantsAllow, notGranted } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
+import { placeholderFor } from '#operator/compile/unread.ts';
 
 export interface Unresolved {
   readonly reason: ListenerReference;
@@ -59,6 +60,8 @@ function authorityOf(read: Reader, object: Origin, reference: ObjectRef, path: s
   if (namespace !== object.namespace && !grantsAllow(read, object, target)) {
     return { reason: 'RefNotPermitted', finding: notGranted(read, object, target, { object, path }) };
   }
+  const placeholder = placeholderFor(read, object, target);
+  if (placeholder !== null) return placeholder;
   const title = `${kind} ${namespace}/${name}`;
   if (find(read, kind, namespace, name) === null) {
     return fault('InvalidCACertificateRef', `${title} does not exist; create it or correct the name`);

@@ -5,12 +5,11 @@ import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { type AutoCertificates, autoCertificates } from '#operator/compile/hooks.ts';
 import type { GatewayListener } from '#operator/dialects/gateway-api/resources/gateway.ts';
-import { noCertificate } from '#operator/compile/listeners/certificates.ts';
 import { emit, type Source } from '#operator/compile/engine/emit.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import { secretPair } from '#operator/compile/listeners/secret-pairs.ts';
+import { emptyCertificate, secretPair } from '#operator/compile/listeners/secret-pairs.ts';
 import type { ServedListener } from '../routes/attachment.ts';
 import type { Unresolved } from './client-validation.ts';
 import { covers } from '../hostnames.ts';
@@ -96,7 +95,7 @@ export function listenerCertificates(
   const isUncovered = listener.hostname !== '' && !readings.some(({ names }) => names.includes(listener.hostname));
   return readings.map(({ secret, reading, names }, index) => {
     const name = certificateName(listener, secret);
-    if ('code' in reading) return emit('certificate', name, noCertificate, [source]);
+    if ('code' in reading) return emit('certificate', name, emptyCertificate(read, secret), [source]);
     const content = { ...reading.pair, names: isUncovered && index === 0 ? [...names, listener.hostname] : names };
     return emit('certificate', name, content, [source, reading.secret.source]);
   });

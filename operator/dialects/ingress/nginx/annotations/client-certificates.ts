@@ -7,7 +7,7 @@ import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { authorityFault, revocationFault } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { compile, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
-import type { Keys } from './keys.ts';
+import { type Keys, placeholderIn } from './keys.ts';
 import { requestHeader, type Route } from './route.ts';
 import { quoted } from './values.ts';
 import { textWithVariables } from './variables.ts';
@@ -81,6 +81,8 @@ function readPolicy(keys: Keys): ClientPolicy | undefined {
   const depth = Math.max(1, keys.count(depthKey) ?? 1);
   const entries = keys.entries(secretKey, 'Secret');
   if (entries === undefined) return undefined;
+  const placeholder = placeholderIn(entries);
+  if (placeholder !== undefined) return { id: placeholder, ca: placeholder, crl: placeholder, depth };
   const ca = pemBlocks(entries['ca.crt'] ?? '', 'CERTIFICATE').join('');
   const lists = pemBlocks(entries['ca.crl'] ?? '', 'X509 CRL');
   if (ca === '' || authorityFault(ca) !== null) {

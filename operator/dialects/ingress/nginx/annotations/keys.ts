@@ -5,6 +5,7 @@ import type { DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import type { NginxOptions } from './options.ts';
 import { isNetwork, parseCount, parseFlag, parseList, parseSize, parseTime, quoted } from './values.ts';
+import { placeholdersIn } from '#proxy/common/contract/units/unread.ts';
 
 export type Annotations = Readonly<Record<string, string>>;
 
@@ -38,7 +39,10 @@ export interface ObjectName {
   readonly namespace?: string;
 }
 
-/** Finds the entries of a Secret or ConfigMap, as text. `trusted`: the operator's own settings name it. */
+/**
+ * Finds the entries of a Secret or ConfigMap, as text. `trusted`: the operator's own settings name it. An unread object has
+ * one entry, with its placeholder as key and as value.
+ */
 export type Lookup = (
   kind: 'Secret' | 'ConfigMap',
   name: ObjectName,
@@ -192,6 +196,11 @@ export class Keys {
     else if (failed)
       this.verdicts.push({ key, verdict, message: `the default in \`nginxClass.config\` ${message}`, closes });
   }
+}
+
+/** Returns the placeholder if the entries are those of an unread object. */
+export function placeholderIn(entries: Annotations): string | undefined {
+  return placeholdersIn(Object.keys(entries))[0];
 }
 
 export function parseObjectName(text: string): ObjectName | null {

@@ -6,11 +6,14 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import { missingRemedies } from '#operator/compile/pipelines/values.ts';
+import { placeholderFor } from '#operator/compile/unread.ts';
 
 export function lookupFor(read: Reader, ingress: Origin): Lookup {
   return (kind, { name, namespace = ingress.namespace }, trusted) => {
     const refused = trusted ? null : refusal(read, ingress, { kind, namespace, name }, { object: ingress, path: '' });
     if (refused !== null) return { code: refused.code, message: refused.message };
+    const placeholder = placeholderFor(read, ingress, { kind, namespace, name });
+    if (placeholder !== null) return { entries: { [placeholder]: placeholder } };
     const object = find(read, kind, namespace, name)?.object ?? null;
     if (object === null) {
       return {

@@ -13,6 +13,7 @@ import { formatPath } from '#operator/resources/validation/finding.ts';
 import { ingressOptions } from '../../compile/options.ts';
 import { type StreamProtocol, streamPort } from '../../compile/stream-ports.ts';
 import { quoted } from '../annotations/values.ts';
+import { placeholderFor } from '#operator/compile/unread.ts';
 
 export interface StreamService {
   readonly port: number;
@@ -57,6 +58,8 @@ export const streamServicesCell: CellKind<Output> = {
     const parsed = read.get(objects, key);
     if (parsed === null) return { units: [], diagnostics: [] };
     const { source } = parsed;
+    // While the ConfigMap is unread it has no entries, and proxies keep the units that came from it.
+    placeholderFor(read, source.origin, source.origin);
     const { streamServices } = read.get(ingressOptions, '');
     const outputs = (['tcp', 'udp'] as const)
       .filter((protocol) => streamServices[protocol] === key)

@@ -2,6 +2,7 @@
 
 import { differs, type Feature, meaningless, works } from '../feature.ts';
 import type { Fields } from '../route.ts';
+import { placeholderIn } from '../keys.ts';
 
 const protects = { protects: true } as const;
 const secretKey = 'proxy-ssl-secret';
@@ -38,9 +39,10 @@ export const backendTls: Feature = {
     const entries = keys.entries(secretKey, 'Secret');
     if (entries === undefined) return;
     const secret = keys.objectName(secretKey);
-    if (verifies && entries['ca.crt'] === undefined) keys.invalid(secretKey, 'a Secret with the key `ca.crt`');
+    const has = (key: string): boolean => entries[key] !== undefined || placeholderIn(entries) !== undefined;
+    if (verifies && !has('ca.crt')) keys.invalid(secretKey, 'a Secret with the key `ca.crt`');
     mtls['insecureSkipVerify'] = !verifies;
-    const hasPair = entries['tls.crt'] !== undefined && entries['tls.key'] !== undefined;
+    const hasPair = has('tls.crt') && has('tls.key');
     for (const [key, field] of Object.entries(fieldsByEntry)) {
       if (key === 'ca.crt' ? verifies : hasPair) mtls[field] = { valueFrom: { secretKeyRef: { ...secret, key } } };
     }

@@ -1,7 +1,7 @@
 // `auth-type: basic` as a Validator. Findings give line numbers of the Secret, never its content.
 
 import { hashFault, isHash } from '#proxy/filters/schemas.ts';
-import type { Keys } from '../keys.ts';
+import { type Keys, placeholderIn } from '../keys.ts';
 import type { FilterFields } from '../route.ts';
 import { quoted } from '../values.ts';
 
@@ -20,14 +20,15 @@ export function readBasicAuth(keys: Keys): FilterFields | null {
   }
   if (!keys.has('auth-secret'))
     keys.setVerdict('auth-type', 'invalid', 'has no users; name their Secret in `auth-secret`');
-  const users = usableUsers(keys, linesOf(keys));
+  const isMap = keys.choice('auth-secret-type', ['auth-file', 'auth-map']) === 'auth-map';
+  const entries = keys.entries('auth-secret', 'Secret');
+  const placeholder = placeholderIn(entries ?? {});
+  const users = placeholder === undefined ? usableUsers(keys, linesOf(keys, entries, isMap)) : [`# ${placeholder}`];
   // The Validator refuses an empty text, but an empty file is valid and admits nobody.
   return { name: 'basic-auth', kind: 'Validator', basicAuth: { users: users.join('\n') || '#', ...realmOf(keys) } };
 }
 
-function linesOf(keys: Keys): string[] {
-  const isMap = keys.choice('auth-secret-type', ['auth-file', 'auth-map']) === 'auth-map';
-  const entries = keys.entries('auth-secret', 'Secret');
+function linesOf(keys: Keys, entries: ReturnType<Keys['entries']>, isMap: boolean): string[] {
   if (entries === undefined) return [];
   if (isMap) return Object.entries(entries).map(([user, hash]) => `${user}:${hash.trim()}`);
   if (entries['auth'] === undefined) {
