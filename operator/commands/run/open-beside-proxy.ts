@@ -27,13 +27,24 @@ import { extensions } from '#operator/startup/extensions.ts';
 import { startFolderControl } from '#operator/startup/folder-control.ts';
 import { prepareAdminApi } from '#operator/startup/open-admin-api.ts';
 import { announceConsole, openConsole, type OpenConsole } from '#operator/startup/open-console.ts';
+import { switchField } from '#proxy/settings.ts';
+import { createRedactor } from '../report/redactor.ts';
+import { watchSteps } from '../report/step-lines.ts';
 import type { Terminal } from '../terminal.ts';
 import { ownSocket } from './local-socket.ts';
 import { routeLines } from './route-lines.ts';
 
 /** The flags of `easegress run` that belong to the operator. */
 export const besideProxySettings = z
-  .strictObject({ ...flagFieldsOf(extensions, 'run'), ...tlsFields, ...consoleFields, ...adminApiFields })
+  .strictObject({
+    ...flagFieldsOf(extensions, 'run'),
+    ...tlsFields,
+    ...consoleFields,
+    ...adminApiFields,
+    showSteps: switchField
+      .prefault('false')
+      .describe('print the request and response of each step of a workflow; implies --threads 0'),
+  })
   .superRefine((settings, context) => {
     const fault = consoleFault(settings);
     if (fault !== null) context.addIssue({ code: 'custom', ...fault });
@@ -76,6 +87,12 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
   const started = await startFolderControl(settings, { proxy: options.proxy, log, print });
   const control = run.use(started.control);
   const { compiling } = control;
+  if (options.settings.showSteps) {
+    const hide = (text: string): string => createRedactor(control.store.list())(text);
+    const show = (lines: string[]): void =>
+      logFormat === 'text' ? print(lines.join('\n')) : log.info({ lines }, 'a step has run');
+    run.use(watchSteps(hide, show));
+  }
   if (![...control.compiler.units().values()].some(({ unit }) => unit.kind === 'owner' || unit.kind === 'broker')) {
     log.warn({ files }, 'nothing is served yet: the files contain no usable route, function or MQTTProxy');
   }

@@ -42,7 +42,12 @@ export function runArgumentsOf(files: string, given: ParsedArguments['given'], e
   if (remote !== undefined)
     throw new SettingsError(`${remote} is only for \`easegress proxy\`; run includes its operator`);
   const settings = { ...settingsOf(besideProxySettings, given, env), files };
-  return { settings, given, env, proxy: readProxySettings(argumentsFor(proxySettingsSchema.shape, given), env) };
+  const proxy = readProxySettings(argumentsFor(proxySettingsSchema.shape, given), env);
+  if (!settings.showSteps) return { settings, given, env, proxy };
+  // The notices of steps hold credentials, and so never leave the thread that serves the requests.
+  if (given.has('--threads') && proxy.threads !== 0)
+    throw new SettingsError('--show-steps serves requests in the main thread; remove --threads');
+  return { settings, given, env, proxy: { ...proxy, threads: 0 } };
 }
 
 /** Resolves after a signal has shut the gateway down. `onServing` is called once, when the first version is applied. */

@@ -1,8 +1,7 @@
 // What `easegress test` says about flows and routes, and its results as JUnit XML.
 
 import { routeName, unitOf, type Units } from '#operator/admin/traffic/names.ts';
-import { type RawObject, titleOf } from '#operator/resources/object.ts';
-import { mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { titleOf } from '#operator/resources/object.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import type { Redacted } from '#proxy/telemetry/samples/redact.ts';
 import type { TestGateway } from './gateway.ts';
@@ -58,24 +57,6 @@ export function coverage(units: Units, reached: ReadonlySet<string>): { total: n
   }
   const missed = [...routes.values()].flatMap(({ title, isReached }) => (isReached ? [] : [title]));
   return { total: routes.size, missed: missed.toSorted() };
-}
-
-/** Returns a function that hides the values of Secrets and the credentials of `Authorization`. */
-export function createRedactor(objects: readonly RawObject[]): (text: string) => string {
-  const valuesOf = (data: unknown): string[] => Object.values(mappingOf(data)).map(textOf);
-  const secrets = objects
-    .filter(({ kind }) => kind === 'Secret')
-    .flatMap(({ spec }) => [
-      ...valuesOf(spec['stringData']),
-      ...valuesOf(spec['data']).map((value) => Buffer.from(value, 'base64').toString()),
-    ])
-    .flatMap((value) => [value.trim(), JSON.stringify(value.trim()).slice(1, -1)])
-    .filter(({ length }) => length > 3)
-    .toSorted((a, b) => b.length - a.length);
-  return (text) =>
-    secrets
-      .reduce((rest, secret) => rest.replaceAll(secret, '***'), text)
-      .replaceAll(/(authorization(?:: |":")(?:\w+ )?)[^"]+/gi, '$1***');
 }
 
 export function junitXml(results: readonly Result[]): string {

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { oneOf } from '#proxy/common/process/flags.ts';
+import { switchField } from '#proxy/settings.ts';
 import { commandFields } from '../input/arguments.ts';
 
 export const testSettings = z
@@ -15,6 +16,7 @@ export const testSettings = z
       .refine((ms) => ms > 0 && ms <= 3_600_000, 'a duration such as 30s, up to 1h')
       .prefault('10s')
       .describe('time for each request'),
+    showSteps: switchField.prefault('false').describe('print the calls of steps also for the tests that pass'),
     trustedPeers: z
       .string()
       .default('')

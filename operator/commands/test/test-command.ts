@@ -12,12 +12,14 @@ import { logTo } from '#proxy/common/process/log.ts';
 import { existingPath } from '../input/arguments.ts';
 import { readPlaces } from '../input/read-files.ts';
 import { lines } from '../print.ts';
+import { createRedactor } from '../report/redactor.ts';
+import { watchSteps } from '../report/step-lines.ts';
 import type { Terminal } from '../terminal.ts';
 import type { TestFile } from './format.ts';
 import { TestGateway } from './gateway.ts';
 import type { Network } from './network.ts';
 import { isTestFile, readTests } from './read-tests.ts';
-import { coverage, flowLines, createRedactor, junitXml, type Result } from './report.ts';
+import { coverage, flowLines, junitXml, type Result } from './report.ts';
 import { runTest, unknownServers } from './run-test.ts';
 import { testSettings } from './settings.ts';
 
@@ -32,6 +34,8 @@ interface Run {
 }
 
 const maxLogLines = 10;
+/** The last calls of steps that are shown for one test. */
+const maxCalls = 20;
 
 export async function testCommand(argv: readonly string[], terminal: Terminal, network: Network): Promise<number> {
   const { several, words, settings } = readCommandLine(testSettings, argv, terminal.env, { repeatable: ['--files'] });
@@ -98,14 +102,20 @@ async function runAll(files: readonly TestFile[], run: Run): Promise<void> {
   fail('the objects have errors', errors);
   const units = control.compiler.units();
   const context = { gateway, jars: new Map(), timeoutMs: settings.timeout, hide };
+  const calls: string[][] = [];
+  using _steps = watchSteps(hide, (call) => {
+    if (calls.push(call) > maxCalls) calls.shift();
+  });
   for (const file of files) {
     for (const test of file.tests) {
-      logged.length = 0;
+      logged.length = calls.length = 0;
       const start = performance.now();
       const { differences, record } = await runTest(test, [...file.scripts, ...scripts], context);
       const flow = record === undefined ? [] : flowLines(record, units, gateway).map(hide);
-      const failure = differences.length === 0 ? [] : [...differences, ...flow, ...logged];
+      const steps = calls.flat().map((line) => `    ${line}`);
+      const failure = differences.length === 0 ? [] : [...differences, ...flow, ...steps, ...logged];
       report({ ...test, ms: performance.now() - start, failure });
+      if (settings.showSteps && failure.length === 0) terminal.out(lines(steps.map((line) => ` ${line}`)));
     }
   }
   const named = files.flatMap((file) => file.scripts.map(({ server }) => server));

@@ -87,7 +87,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
       if (durationMs < shortestFilterMs && result !== 'failed') continue;
       const attributes: Attributes = { 'easegress.pipeline': pipeline, 'easegress.filter': node };
       if (place !== undefined) {
-        attributes['easegress.namespace'] = place.namespace;
+        attributes['easegress.flow.namespace'] = place.namespace;
         addText(attributes, 'url.template', place.template);
       }
       if (result !== '') attributes['easegress.result'] = result;

@@ -14,6 +14,9 @@ const files = {
   '/1k': Buffer.from('k'.repeat(1023) + '\n'),
   [browserPath]: Buffer.alloc(2000, 'b'),
   '/text': Buffer.from(JSON.stringify(Array.from({ length: 1000 }, (_, id) => order(id))).slice(0, 65_536)),
+  '/order-7': Buffer.from(JSON.stringify({ ...order(7), user: 12 })),
+  '/user-12': Buffer.from(JSON.stringify({ id: 12, name: 'Ada', team: 3 })),
+  '/team-3': Buffer.from(JSON.stringify({ id: 3, orders: [order(7), order(8)] })),
   '/10m': Buffer.from('z'.repeat(10_000_000 - 1) + '\n'),
   '/bench.Echo/Unary.call': grpcMessage('answer '.repeat(14)),
 };

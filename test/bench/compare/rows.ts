@@ -10,6 +10,7 @@ import { nginx, workerdBehindNginx } from '../peers/nginx.ts';
 import { nodeFloor } from '../peers/node-floor.ts';
 import { annotatedPath, browserPath, functionPath, type Peer } from '../peers/peer.ts';
 import { traefik } from '../peers/traefik.ts';
+import { withBuilders, withSteps } from '../peers/workflows.ts';
 import type { bodies } from './origin.ts';
 
 /**
@@ -133,6 +134,15 @@ export const rows: readonly Row[] = [
     path: functionPath,
     peer: workerdBehindNginx,
     target: 1.2,
+  },
+  {
+    ...plain,
+    name: 'workflow',
+    title: 'three dependent calls as steps',
+    path: '/team-3',
+    own: withSteps,
+    peer: withBuilders,
+    target: 1,
   },
   // Both may use every core, including that of the load. Threads that shared one core would never contend with each other.
   {
