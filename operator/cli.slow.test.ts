@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { cli } from '#test/support/command.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 interface Outcome {
   readonly code: number;
@@ -92,6 +93,7 @@ describe('the command line', () => {
   });
 
   it('names a port that is in use, and a file that others can access', async () => {
+    allowLoggedError('can be read by others', 'is in use');
     const dir = await mkdtemp(join(tmpdir(), 'easegress-cli-'));
     const taken = createServer().listen(0, '127.0.0.1');
     await once(taken, 'listening');

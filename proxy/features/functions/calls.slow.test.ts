@@ -2,6 +2,9 @@ import { createHash, randomBytes } from 'node:crypto';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { functionUnit, startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+allowLoggedError('function failed', 'cannot load the function');
 
 const code = `import { createHash } from 'node:crypto';
 interface Routes { [path: string]: (request: Request, context: any) => unknown }

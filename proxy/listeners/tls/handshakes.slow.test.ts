@@ -16,9 +16,9 @@ const clientsB = testAuthority('clients B');
 describe('an unknown server name', () => {
   it.each([
     ['none', null, 'handshake'],
-    ['one of 300 bytes', 'a'.repeat(300), 'alert 112'],
-    ['one with a zero byte in it', 'a.test\0.b.test', 'alert 112'],
-    ['an empty one', '', 'handshake'],
+    ['one of 300 bytes', 'a'.repeat(300), 'alert 50'],
+    ['one with a zero byte in it', 'a.test\0.b.test', 'alert 50'],
+    ['an empty one', '', 'alert 50'],
     ['one of bytes that are no ASCII', '\xff\xfe\x80.test', 'handshake'],
     ['an address', '[2001:db8::1]', 'handshake'],
     ['one of spaces', '   ', 'handshake'],

@@ -20,6 +20,7 @@ import {
   type Script,
   startModelProvider,
 } from '#test/support/servers/model-provider.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 const [provider, port] = await Promise.all([startModelProvider(), reservePort(2)]);
 const objects = (at: number, shop = 80) =>
@@ -170,6 +171,7 @@ it.each<[string, Script[], object?]>([
 });
 
 it('survives a restart of everything, and fails closed while the totals are damaged', async () => {
+  allowLoggedError('page 0 is damaged');
   for (const client of [first, second]) await soon(() => outcomeOf(client('stored'))).toBe('ok');
   await Promise.all(
     [0, 1].map((index) =>

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type CachedSite, counting, fresh, startCachedSite } from '#test/support/gateway/cached-site.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 let site: CachedSite;
 
@@ -37,6 +38,7 @@ it('purges for all threads at once', async () => {
 });
 
 it('keeps its responses and releases the lease when threads die', async () => {
+  allowLoggedError(/data thread ended.*(asked to crash|with code 1)/);
   const kept = site.page(counting());
   await kept.get();
   const { promise, resolve } = Promise.withResolvers<void>();

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 const inline = `export default async (request, { env }) => {
   const path = request.url.split('/').at(-1);
@@ -61,6 +62,7 @@ afterAll(async () => {
 
 describe('`streamIdleTimeout`', () => {
   it('lets a stream flow past `timeout`, and ends one that stalls or never starts', async () => {
+    allowLoggedError('the time limit of the function is over');
     const outcomeOf = async (path: string): Promise<string> => {
       const response = await call(path);
       return response.ok ? response.text().catch(() => 'cut off') : String(response.status);

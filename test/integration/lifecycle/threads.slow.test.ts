@@ -3,6 +3,9 @@ import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { manifest, mock, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+allowLoggedError(/data thread ended.*(asked to crash|with code 1)/);
 
 function web(port: number, body: string): string {
   return manifest(server('web', port, [route('/', 'a')]), mock('a', body));

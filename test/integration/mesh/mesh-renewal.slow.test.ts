@@ -10,6 +10,7 @@ import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { isFullRun } from '#test/support/full-run.ts';
 import { startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 const manifests = `
 apiVersion: easegress.megaease.com/v1alpha1
@@ -107,6 +108,7 @@ it.runIf(isFullRun)(
 );
 
 it('is not ready and reports why while its certificate is expired, and recovers when the operator returns', async () => {
+  allowLoggedError('the mesh certificate has expired');
   await using mesh = await startMesh(manifests, ['--mesh-certificate-lifetime', '1s']);
   const [, orders] = await Promise.all([start(mesh, 'stock'), start(mesh, 'orders')]);
   await mesh.stopOperator();
