@@ -1,5 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestRunner, usualScale, type TestRunner } from '#test/support/gateway/runner.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+allowLoggedError('ended a worker of the function');
 
 const code = `const worker = crypto.randomUUID();
 const kept = [];

@@ -10,6 +10,7 @@ import { text as readText } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { ownService } from './network.ts';
 
 /** Evaluates the expression in the request's body. */
@@ -80,6 +81,7 @@ describe('a function', () => {
   });
 
   it('cannot import a file, or the code of its worker', async () => {
+    allowLoggedError('cannot load the function');
     for (const name of [`file://${token}`, token, './entry.ts', 'runner:entry.ts', 'data:text/javascript,1']) {
       expect(await evaluate(`load('${name}')`)).toContain('failed: cannot import');
       expect(await evaluate(`require('${name}')`)).toBe('failed: MODULE_NOT_FOUND');

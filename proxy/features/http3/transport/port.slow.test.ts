@@ -20,6 +20,7 @@ import { answer } from '#test/support/harness/http1-harness.ts';
 import { type Http3Listener, startHttp3 } from '#test/support/harness/http3-listener.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startUdpPath } from '#test/support/servers/udp-path.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { errorCode } from '../protocol/frames.ts';
 import { Handshake } from './handshake.ts';
 
@@ -125,6 +126,7 @@ describe('a port with HTTP/3', () => {
   });
 
   it('loses only its QUIC connections to a trap, and resets them', async () => {
+    allowLoggedError('the QUIC module failed');
     using state = mkdtempDisposableSync(path.join(tmpdir(), 'easegress-quic-'));
     await using server = await startHttp3({ handler, stateDir: state.path });
     const connection = await dial(server);
