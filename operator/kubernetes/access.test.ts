@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { envoyBackendKind } from '#operator/dialects/foreign/resources/policies.ts';
+import { convertedKinds } from '#operator/dialects/foreign/resources/policies.ts';
 import { foreign } from '#operator/dialects/foreign/extension.ts';
 import { gatewayApiRules } from '#operator/dialects/gateway-api/rbac.ts';
 import { meshRules } from '#operator/features/mesh/rbac.ts';
@@ -40,7 +40,7 @@ const isWide = ({ scope }: AccessRule): boolean => scope !== 'own';
 
 describe('the permissions of the operator', () => {
   // Only `easegress convert` reads Envoy Gateway's Backends.
-  const watched = kinds.all.filter((kind) => kind.plural !== '' && kind !== envoyBackendKind);
+  const watched = kinds.all.filter((kind) => kind.plural !== '' && !convertedKinds.includes(kind));
 
   it.each(watched.map((kind) => [kind.kind, kind] as const))('cover what is read of %s', (_name, kind) => {
     const needed = kind.fetch === 'referenced' ? ['get', 'list', 'watch'] : ['list', 'watch'];

@@ -14,6 +14,7 @@ import { http, httpJudges } from './http/run.ts';
 import { http2Client } from './http2-client/run.ts';
 import { fails, line, type Suite } from './suite.ts';
 import { mqtt, mqttReference, mqttShared } from './mqtt/run.ts';
+import { envoy } from './envoy/run.ts';
 import { nginx } from './nginx/run.ts';
 import { promtool } from './promtool/run.ts';
 import { schemathesis } from './schemathesis/run.ts';
@@ -38,6 +39,7 @@ const suites: readonly Suite[] = [
   wycheproof,
   cacheTests,
   nginx,
+  envoy,
   mqtt,
   mqttShared,
   mqttReference,

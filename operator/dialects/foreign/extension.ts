@@ -9,7 +9,7 @@ import { readerOf } from '#operator/kubernetes/access.ts';
 import { oneOf } from '#proxy/common/process/flags.ts';
 import { foreignCompile } from './compile/protections.ts';
 import {
-  envoyBackendKind,
+  convertedKinds,
   type ForeignPolicySpec,
   policyKinds,
   readUnlisted,
@@ -41,7 +41,7 @@ declare module '#operator/resources/typed-object.ts' {
 }
 
 export const foreign: Extension = {
-  kinds: [...policyKinds, envoyBackendKind, unlistedKind],
+  kinds: [...policyKinds, ...convertedKinds, unlistedKind],
   rbac: policyKinds.map(readerOf),
   fromDocument: readUnlisted,
   annotations: {

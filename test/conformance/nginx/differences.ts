@@ -1,12 +1,6 @@
 // Where the gateway differs from ingress-nginx, and why. docs/reference/nginx-differences.md describes those that users can notice.
 
-export interface Difference {
-  /** Matches `host request # field: value of nginx => value of the gateway`. */
-  readonly lines: RegExp;
-  /** How many requests show the difference. `many` means that it affects all requests to a backend. */
-  readonly requests: number | 'many';
-  readonly reason: string;
-}
+import type { Difference } from '../compare.ts';
 
 const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
   [

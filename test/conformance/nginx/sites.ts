@@ -59,6 +59,18 @@ const paths = [
     [...near, ...encoded],
     on({ 'rewrite-target': '/$2', 'x-forwarded-prefix': '/a' }, { '~/a(/|$)(.*)': 'app' }),
   ),
+  site(
+    'handed-over',
+    words('/v2/a /v2/a?b=c /v2/ /repo/a /old/admin /old/repo/a /loop/a'),
+    on(
+      {
+        'configuration-snippet':
+          'rewrite ^/v2/(.*) /repo/$1; rewrite ^/old(.*) $1 last; rewrite ^/loop/(.*) /loop/x$1 last;',
+      },
+      { '/': 'app', '/repo/': 'other' },
+    ),
+    on({ 'whitelist-source-range': '10.0.0.0/8' }, { '/admin': 'app' }),
+  ),
   site('whole', near, rewrite('/', '/a')),
   site('same', near, rewrite('/', '/')),
   site('bare', words('/a /a/ /a/b?c'), rewrite('$2', '~/(a)(.*)')),

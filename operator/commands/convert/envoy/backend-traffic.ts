@@ -267,6 +267,7 @@ function compression(field: Field): Part {
 }
 
 function requestBuffer(field: Field): Part {
+  field.at('mode').accept('BufferAndLimit');
   const limit = rewriter('body-limit', [{ do: [{ maxBodySize: bytesOf(field.at('limit')) }] }]);
   return { steps: [limit], settings: { bufferRequests: true } };
 }

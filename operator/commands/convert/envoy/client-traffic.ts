@@ -4,12 +4,14 @@ import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { keepAliveSection } from './backend-traffic.ts';
 import { withholdCredential } from './conditions.ts';
 import type { Field } from './field.ts';
-import type { Part, Scope, Section } from './sections.ts';
+import type { Part, Section } from './sections.ts';
 
 export const clientTrafficSections: readonly Section[] = [
   { path: 'tls.clientValidation', protects: true, convert: clientValidation },
   // These headers often remove or overwrite an identity that a client could forge.
   { path: 'headers.earlyRequestHeaders', protects: true, convert: earlyHeaders },
+  { path: 'headers.withUnderscoresAction', convert: underscores },
+  { path: 'path', convert: paths },
   {
     path: 'headers.lateResponseHeaders',
     convert: (field) => ({
@@ -51,13 +53,34 @@ function clientValidation(field: Field): Part {
   return { clientValidation: { caCertificateRefs } };
 }
 
-function earlyHeaders(field: Field, { object }: Scope): Part {
-  if (JSON.stringify([object.spec['targetRef'], object.spec['targetRefs']]).includes('"sectionName"'))
-    field.refuse("a listener's filters would run after the Gateway's authentication; target the whole Gateway");
-  return { steps: [{ filter: { name: 'request-headers', kind: 'RequestAdaptor', header: headerChanges(field) } }] };
+function earlyHeaders(field: Field): Part {
+  const { del = [], set, add } = headerChanges(field);
+  const removed = new Set(del.map((name) => name.toLowerCase()));
+  // Envoy removes headers after it has set and added the others.
+  const kept = (headers: Mapping): Mapping =>
+    Object.fromEntries(Object.entries(headers).filter(([name]) => !removed.has(name.toLowerCase())));
+  return { edge: { header: { del: del.filter((name) => !setLater.test(name)), set: kept(set), add: kept(add) } } };
 }
 
-function headerChanges(field: Field): Mapping {
+/** Envoy sets these headers again after the early changes. Our proxies have by then replaced the client's values. */
+const setLater = /^x-(?:forwarded-(?:for|proto)|request-id|envoy-external-address)$/i;
+
+function underscores(field: Field): Part {
+  return { edge: { underscores: field.choice({ Allow: 'allow', DropHeader: 'drop', RejectRequest: 'reject' }) } };
+}
+
+function paths(field: Field): Part {
+  field.accept({});
+  const escapedSlashes = field.at('escapedSlashesAction').choice({
+    KeepUnchanged: 'keep',
+    RejectRequest: 'reject',
+    UnescapeAndForward: 'unescape',
+    UnescapeAndRedirect: 'redirect',
+  });
+  return { edge: { escapedSlashes, mergeSlashes: field.at('disableMergeSlashes').flag() ? false : undefined } };
+}
+
+function headerChanges(field: Field): { del: string[] | undefined; set: Mapping; add: Mapping } {
   const pairs = (list: Field): Mapping => {
     const entries = list.items().flatMap((header) => {
       const [name = '', value] = [header.at('name').text(), header.at('value')];

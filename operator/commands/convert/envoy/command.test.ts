@@ -73,7 +73,7 @@ describe('easegress convert envoy-gateway', () => {
       },
     ],
     ['a limit of requests', { circuitBreaker: { maxParallelRequests: 5 } }, { maxConcurrentRequests: 5 }],
-    ['buffering', { requestBuffer: { limit: '1Ki' } }, { bufferRequests: true }],
+    ['buffering', { requestBuffer: { limit: '1Ki', mode: 'BufferAndLimit' } }, { bufferRequests: true }],
   ])('carries %s over into a valid BackendPolicy', async (_, spec, expected) => {
     const { code, err, out, specOf } = await convert([traffic(spec)]);
     expect([code, specOf('BackendPolicy')]).toMatchObject([0, expected]);
@@ -190,7 +190,7 @@ describe('easegress convert envoy-gateway', () => {
     });
     expect((await convert([policy])).specOf('Gateway')).toMatchObject({ gatewayClassName: 'easegress-separate' });
     expect(load((await convert([policy], { flags: ['--values'] })).out)).toEqual({
-      gatewayAPI: { enabled: true, separate: { enabled: true } },
+      gatewayAPI: { enabled: true, separate: { enabled: true }, service: { externalTrafficPolicy: 'Local' } },
       proxy: {
         trustedPeers: ['10.0.0.0/8'],
         http3: true,
@@ -229,6 +229,7 @@ describe('easegress convert envoy-gateway', () => {
     const { written } = await convert([policy('new', 2026), policy('old', 2025)], { routing });
     expect(written.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual([
       'Pipeline security-old',
+      'GlobalFilter edge-edge',
       'HTTPRoute shop',
       'Gateway edge',
     ]);
@@ -293,6 +294,70 @@ describe('easegress convert envoy-gateway', () => {
     const exempt = envoyPolicy('ClientTrafficPolicy', 'Gateway/edge/a', { http3: {} });
     const { err } = await convert([client(verifying('ca')), exempt], { routing: [edge(https('a', 443)), set] });
     expect(err.includes('`allowedListeners` is left out')).toBe(isClosed);
+  });
+
+  const parametersRef = { group: 'gateway.envoyproxy.io', kind: 'EnvoyProxy', name: 'inner', namespace: 'default' };
+  const gatewayClass = gatewayApiObject('GatewayClass', 'eg', {
+    controllerName: 'gateway.envoyproxy.io/x',
+    parametersRef,
+  });
+  const envoyProxy = (envoyService: Fields, more: Fields = {}): Fields =>
+    envoyObject('EnvoyProxy', 'inner', { provider: { kubernetes: { envoyService } }, ...more });
+
+  it.each<Fields>([
+    { loadBalancerSourceRanges: ['203.0.113.0/24'], annotations: { 'lb.test/scheme': 'internal' } },
+    { type: 'ClusterIP' },
+    { loadBalancerClass: 'vpn' },
+  ])('gives a Gateway a fleet for the Service %j', async (settings) => {
+    const objects = [gatewayClass, envoyProxy({ externalTrafficPolicy: 'Local', ...settings })];
+    const { code, specOf } = await convert(objects);
+    expect([code, specOf('Gateway')?.['gatewayClassName']]).toEqual([0, 'easegress-inner']);
+    expect(load((await convert(objects, { flags: ['--values'] })).out)).toHaveProperty('gatewayAPI.fleets', [
+      { name: 'inner', service: settings },
+    ]);
+  });
+
+  it('keeps the annotations and the address of an internal load balancer on the Gateway', async () => {
+    const annotations = { 'lb.test/scheme': 'internal' };
+    const objects = [gatewayClass, envoyProxy({ type: 'LoadBalancer', annotations, loadBalancerIP: '10.0.0.9' })];
+    expect((await convert(objects)).specOf('Gateway')).toMatchObject({
+      gatewayClassName: 'easegress-separate',
+      infrastructure: { annotations },
+      addresses: [{ value: '10.0.0.9' }],
+    });
+    expect(load((await convert(objects, { flags: ['--values'] })).out)).toHaveProperty('gatewayAPI.addresses', [
+      '10.0.0.9',
+    ]);
+  });
+
+  it.each<[string, Fields[]]>([
+    ['EnvoyProxy default/inner is not in the input', [gatewayClass, traffic({ retry: {} })]],
+    ['its GatewayClass is not in the input', [envoyProxy({ type: 'ClusterIP' })]],
+    ['patch.value.spec.type', [gatewayClass, envoyProxy({ patch: { value: { spec: { type: 'ClusterIP' } } } })]],
+    ['filterOrder', [gatewayClass, envoyProxy({}, { filterOrder: [{ name: 'a', before: 'b' }] })]],
+  ])('closes a Gateway and its TCP listeners: %s', async (reason, objects) => {
+    const routing = [edge({ name: 'db', protocol: 'TCP', port: 5432 }), hostRoute('shop')];
+    const { code, err, written, specOf } = await convert(objects, { routing });
+    expect([code, specOf('Gateway')?.['listeners']]).toEqual([1, [http]]);
+    expect(written.map(({ metadata }) => metadata.name)).toContain('closed-edge');
+    expect(err).toContain(reason);
+  });
+
+  it('closes a Gateway whose configuration is patched', async () => {
+    const { code, out } = await convert([envoyPolicy('EnvoyPatchPolicy', 'Gateway/edge', { type: 'JSONPatch' })]);
+    expect([code, out.includes('status: 503')]).toEqual([1, true]);
+  });
+
+  it("closes a route whose login must precede a Gateway's login from another namespace", async () => {
+    const inShop = { namespace: 'shop' };
+    const routing = [edge(), hostRoute('shop', { parentRefs: [{ name: 'edge', namespace: 'default' }] }, inShop)];
+    const extAuth = { grpc: { backendRefs: [{ name: 'check', port: 80 }] } };
+    const own = envoyPolicy('SecurityPolicy', 'HTTPRoute/shop', { mergeType: 'JSONMerge', extAuth }, inShop);
+    const { code, err, written } = await convert([security({ basicAuth }, 'Gateway/edge'), own], { routing });
+    expect([code, err.includes("must run after the route's own filters")]).toEqual([1, true]);
+    expect(JSON.stringify(written.find(({ metadata }) => metadata.name === 'closed-edge'))).toContain(
+      'HTTPRoute/shop/shop',
+    );
   });
 
   it('keeps the other sections of a closed policy', async () => {

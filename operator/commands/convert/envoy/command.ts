@@ -14,9 +14,10 @@ import type { Terminal } from '../../terminal.ts';
 import { backendTrafficSections } from './backend-traffic.ts';
 import { backendSections } from './backend.ts';
 import { clientTrafficSections, losesAddresses } from './client-traffic.ts';
+import { convertProxies, exposureOf } from './envoy-proxy.ts';
 import { hasOurClass } from './gateway.ts';
 import { ObjectWriter } from './objects.ts';
-import { apiKindOf, envoyGroup, type Report } from './plan.ts';
+import { apiKindOf, envoyGroup, type Exposure, type Plan, type Report } from './plan.ts';
 import { type Converted, convertSections, plain, type Section } from './sections.ts';
 import { securitySections } from './security.ts';
 import { attachmentsOf, olderRival } from './targets.ts';
@@ -25,7 +26,7 @@ export const envoyFields = {
   values: offFlag.describe('for envoy-gateway: print the values of the chart instead of objects'),
 };
 
-/** An EnvoyExtensionPolicy cannot be converted. Its code may restrict access, so the converted routes respond with 503. */
+/** Extensions and patches cannot be converted. They may restrict access, so the converted routes respond with 503. */
 const extensionSections: readonly Section[] = [{ path: '', protects: true, convert: () => ({}) }];
 
 export async function convertEnvoyGateway(argv: readonly string[], terminal: Terminal): Promise<number> {
@@ -35,8 +36,8 @@ export async function convertEnvoyGateway(argv: readonly string[], terminal: Ter
   const messages = new Set(skippedPolicies(input));
   const report: Report = (severity, object, text) =>
     messages.add(`${severity}: ${placeOf({ ...object, kind: apiKindOf(object) }, object.location)}: ${text}`);
-  const { policies, backends } = convertAll(input.objects);
-  const all = [...policies, ...backends];
+  const { policies, backends, proxies } = convertAll(input.objects);
+  const all = [...policies, ...backends, ...proxies];
   for (const converted of all) reportFields(converted, report);
   if (input.skipped?.some(({ reason }) => reason === 'kustomization')) {
     // The generated filters identify routes by namespace and name. If a kustomization changes the namespace, they protect nothing.
@@ -47,8 +48,9 @@ export async function convertEnvoyGateway(argv: readonly string[], terminal: Ter
         'a kustomization may give it another namespace; render the folder with -k, or read the cluster',
       );
   }
-  const items = writeObjects(input, { policies, backends }, report);
-  const values = chartValues(policies, items, report);
+  const plan = planOf(input, { policies, backends, proxies }, report);
+  const items = new ObjectWriter(plan).write();
+  const values = chartValues(policies, items, plan);
   const format = asked.settings.output === 'json' ? 'json' : 'text';
   if (asked.settings.values) terminal.out(printed(format, values, () => writeYaml(values)));
   else
@@ -74,7 +76,8 @@ function skippedPolicies({ skipped = [] }: Input): string[] {
   return skipped
     .filter(
       ({ content }) =>
-        content.includes(`${envoyGroup}/`) && /kind"?: *"?(?:Security|\w+Traffic|EnvoyExtension)Policy/.test(content),
+        content.includes(`${envoyGroup}/`) &&
+        /kind"?: *"?(?:Security|\w+Traffic|EnvoyExtension|EnvoyPatch)Policy/.test(content),
     )
     .map(
       ({ file }) =>
@@ -82,7 +85,7 @@ function skippedPolicies({ skipped = [] }: Input): string[] {
     );
 }
 
-function convertAll(objects: readonly RawObject[]): { policies: Converted[]; backends: Converted[] } {
+function convertAll(objects: readonly RawObject[]): Record<'policies' | 'backends' | 'proxies', Converted[]> {
   const convert = (kind: string, sections: readonly Section[], lost = false): Converted[] =>
     objects
       .filter((object) => object.kind === `${kind}.${envoyGroup}`)
@@ -93,9 +96,10 @@ function convertAll(objects: readonly RawObject[]): { policies: Converted[]; bac
     ...client,
     ...convert('SecurityPolicy', securitySections, lost),
     ...convert('EnvoyExtensionPolicy', extensionSections),
+    ...convert('EnvoyPatchPolicy', extensionSections),
     ...convert('BackendTrafficPolicy', backendTrafficSections, lost),
   ];
-  return { policies, backends: convert('Backend', backendSections) };
+  return { policies, backends: convert('Backend', backendSections), proxies: convertProxies(objects) };
 }
 
 function reportFields({ object, spec, parts, isClosed }: Converted, report: Report): void {
@@ -111,11 +115,11 @@ function reportFields({ object, spec, parts, isClosed }: Converted, report: Repo
     );
 }
 
-function writeObjects(
+function planOf(
   { objects, className }: Input,
-  { policies, backends }: ReturnType<typeof convertAll>,
+  { policies, backends, proxies }: ReturnType<typeof convertAll>,
   report: Report,
-): Mapping[] {
+): Plan {
   const all = policies.flatMap((policy) => {
     const { object, protects } = policy;
     const found = attachmentsOf(policy, objects);
@@ -148,11 +152,12 @@ function writeObjects(
       report('warning', gateway, `it is left unchanged, because its class ${name} does not seem to be Envoy Gateway's`);
     return isMeant;
   });
-  return new ObjectWriter({ objects, gateways, className, attachments, overridden, backends, report }).write();
+  const exposures = new Map(gateways.map((one) => [one, exposureOf(one, { objects, proxies, report })]));
+  return { objects, gateways, exposures, className, attachments, overridden, backends, report };
 }
 
 /** The chart's settings apply to all Gateways, so the first policy that has a setting decides it. */
-function chartValues(policies: readonly Converted[], items: readonly Mapping[], report: Report): Mapping {
+function chartValues(policies: readonly Converted[], items: readonly Mapping[], { exposures, report }: Plan): Mapping {
   const collect = (group: 'proxy' | 'port'): Mapping => {
     const settings: Record<string, unknown> = {};
     for (const { object, parts } of policies) {
@@ -174,10 +179,20 @@ function chartValues(policies: readonly Converted[], items: readonly Mapping[], 
     { name: 'https', port: 443, https: true, ...port, tls },
   ];
   return plain({
-    gatewayAPI: { enabled: true, separate: { enabled: true } },
+    gatewayAPI: { enabled: true, separate: { enabled: true }, ...serviceValues([...exposures.values()]) },
     references: JSON.stringify(items).includes('"configMapKeyRef"') ? { configMaps: true } : undefined,
     proxy: { ...collect('proxy'), ...((tls !== undefined || Object.keys(port).length > 0) && { ports }) },
   });
+}
+
+function serviceValues(exposures: readonly Exposure[]): Mapping {
+  const fleets = new Map(exposures.flatMap(({ fleet }) => (fleet === undefined ? [] : [[fleet.name, fleet] as const])));
+  const addresses = new Set(exposures.flatMap(({ address }) => address ?? []));
+  return {
+    service: exposures.some((one) => one.keepsAddresses) ? { externalTrafficPolicy: 'Local' } : undefined,
+    fleets: fleets.size === 0 ? undefined : [...fleets.values()],
+    addresses: addresses.size === 0 ? undefined : [...addresses],
+  };
 }
 
 function summary(all: readonly Converted[], printsValues: boolean): string[] {

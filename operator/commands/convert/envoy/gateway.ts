@@ -1,4 +1,4 @@
-// The changes that move a Gateway to this controller: its class, and the validation of client certificates. Filters only
+// The changes that move a Gateway to this controller: its class and Service, and the validation of client certificates. Filters only
 // run for HTTP, so a listener whose protection needs more than filters and cannot be converted is left out.
 
 import { isDeepStrictEqual } from 'node:util';
@@ -13,22 +13,27 @@ export function hasOurClass({ spec }: RawObject, className: string): boolean {
 }
 
 export function gatewayChanges(gateway: RawObject, plan: Plan): Mapping {
-  const { parametersRef, ...infrastructure } = mappingOf(gateway.spec['infrastructure']);
+  const { parametersRef: _proxy, ...own } = mappingOf(gateway.spec['infrastructure']);
+  const { fleet, marks = {}, address } = plan.exposures.get(gateway) ?? {};
   const isOurs = hasOurClass(gateway, plan.className);
-  if (!isOurs || parametersRef !== undefined) {
+  if (!isOurs) {
     const text =
-      'it gets a new Service, without the settings of any EnvoyProxy; if it is internal, check `spec.infrastructure.annotations`';
+      "it gets a new Service; settings in Envoy Gateway's own configuration are not read, so check that it is not more public than the old one";
     plan.report('warning', gateway, text);
   }
+  // As in Envoy Gateway, the values of the EnvoyProxy win over those of the Gateway.
+  const joined = Object.entries(marks).map(([name, texts]) => [name, { ...mappingOf(own[name]), ...mappingOf(texts) }]);
+  const infrastructure: Mapping = { ...own, ...Object.fromEntries(joined) };
   return {
     // Envoy Gateway gives each Gateway its own address. The shared class would publish the routes of an internal Gateway.
-    ...(!isOurs && { gatewayClassName: `${plan.className}-separate` }),
+    ...((!isOurs || fleet !== undefined) && { gatewayClassName: `${plan.className}-${fleet?.name ?? 'separate'}` }),
+    ...(address !== undefined && { addresses: gateway.spec['addresses'] ?? [{ type: 'IPAddress', value: address }] }),
     infrastructure: Object.keys(infrastructure).length === 0 ? undefined : infrastructure,
     ...listenerChanges(gateway, plan),
   };
 }
 
-function listenerChanges(gateway: RawObject, { attachments, objects, report }: Plan): Mapping {
+function listenerChanges(gateway: RawObject, { attachments, objects, exposures, report }: Plan): Mapping {
   const policiesOf = (listener: Mapping): Converted[] =>
     ofSection(gateway, listener, attachments).map(({ policy }) => policy);
   const validationsOf = (listener: Mapping): Mapping[] =>
@@ -38,7 +43,8 @@ function listenerChanges(gateway: RawObject, { attachments, objects, report }: P
           parts.flatMap((part) => (part.clientValidation === undefined ? [] : [part.clientValidation])),
         );
   const isUnfiltered = (listener: Mapping): boolean =>
-    /^(?:TCP|TLS)$/.test(textOf(listener['protocol'])) && policiesOf(listener).some(restrictsConnections);
+    /^(?:TCP|TLS)$/.test(textOf(listener['protocol'])) &&
+    (exposures.get(gateway)?.isClosed === true || policiesOf(listener).some(restrictsConnections));
   // An existing `tls.frontend` of the Gateway is never replaced. It may be the result of an earlier conversion.
   const ownFrontend = memberOf(gateway.spec['tls'], 'frontend');
   const all = mappingsIn(gateway.spec['listeners']);

@@ -3,6 +3,7 @@
 //   policy on a Gateway   GlobalFilter, which skips the listeners and routes whose own policy replaces it
 //   policy on a route     Pipeline, which each rule names in an ExtensionRef
 //   settings of backends  BackendPolicy
+//   every Gateway         GlobalFilter with an EnvoyEdge, for what Envoy does without being asked
 //
 // If a protection cannot be attached, the written objects make its target refuse all traffic. The target then stays
 // closed even after the user has deleted the original policy.
@@ -17,21 +18,25 @@ import { listOf, type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/comm
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { Names } from '../names.ts';
 import { gatewayChanges } from './gateway.ts';
+import { Order } from './order.ts';
 import { apiKindOf, envoyGroup, type Plan } from './plan.ts';
-import { closedStep, type Converted, pipelineOf, plain, refusal, rewriter, type Step } from './sections.ts';
-import { type Attachment, isHttpRoute, merges, ofSection, replacementsOf, rulesOf, sameKind } from './targets.ts';
+import { closedStep, type Converted, edgeStep, pipelineOf, plain, refusal, type Step } from './sections.ts';
+import { type Attachment, isHttpRoute, merges, ofSection, rulesOf, sameKind } from './targets.ts';
 
 export class ObjectWriter {
   private readonly plan: Plan;
   private readonly names: Names;
+  private readonly order: Order;
   private readonly own: Mapping[] = [];
-  private readonly pipelines = new Map<Converted, string>();
+  private readonly pipelines = new Map<string, string>();
   /** Conditions that select the routes and ListenerSets to close. A GlobalFilter on each Gateway refuses their requests. */
-  private readonly closures: Mapping[] = [];
+  private readonly closures: Mapping[];
 
   constructor(plan: Plan) {
     this.plan = plan;
     this.names = new Names(plan.objects);
+    this.order = new Order(plan);
+    this.closures = this.order.closures();
   }
 
   /** Gateways come last, so that `kubectl apply` serves no route before its protections exist. */
@@ -40,12 +45,7 @@ export class ObjectWriter {
     for (const backend of backends) this.pipelineFor(backend);
     for (const attachment of attachments) this.attach(attachment);
     const routes = objects.filter(({ kind }) => kind.endsWith('Route')).flatMap((route) => this.route(route));
-    if (this.closures.length > 0) {
-      // In older proxies `$easegress_route` is empty. The last condition makes them refuse all requests instead of none.
-      const all = [...this.closures, { value: '$easegress_route', not: true }].map((condition) => [condition]);
-      for (const gateway of gateways)
-        this.globalFilter({ ...gateway, name: `closed-${gateway.name}` }, gateway, '', [refusal('closed', all)]);
-    }
+    for (const gateway of gateways) this.equip(gateway);
     const grants = objects.filter(({ kind }) => kind === 'ReferenceGrant').flatMap((grant) => this.grant(grant));
     return [
       ...grants,
@@ -53,6 +53,19 @@ export class ObjectWriter {
       ...routes,
       ...gateways.map((gateway) => this.changed(gateway, gatewayChanges(gateway, this.plan))),
     ].map(plain);
+  }
+
+  /** Writes the GlobalFilters of a Gateway that stand for no single policy. */
+  private equip(gateway: RawObject): void {
+    const add = (prefix: string, steps: readonly Step[]): void => {
+      if (steps.length > 0) this.globalFilter({ ...gateway, name: `${prefix}-${gateway.name}` }, gateway, '', steps);
+    };
+    // In older proxies `$easegress_route` is empty. The last condition makes them refuse all requests instead of none.
+    const closures = [...this.closures, { value: '$easegress_route', not: true }].map((condition) => [condition]);
+    if (this.plan.exposures.get(gateway)?.isClosed === true) add('closed', [closedStep]);
+    else if (this.closures.length > 0) add('closed', [refusal('closed', closures)]);
+    add('cors', this.order.corsOn(gateway));
+    this.edge(gateway);
   }
 
   private attach(attachment: Attachment): void {
@@ -66,8 +79,9 @@ export class ObjectWriter {
     }
     this.backendPolicy(attachment);
     if (target.kind === 'Gateway') {
-      if (steps.length > 0)
-        this.globalFilter(sourceOf(object), target, section, [...this.exemptions(attachment), ...steps]);
+      const placed = steps.length === 0 ? null : this.order.onGateway(attachment);
+      if (placed !== null) this.globalFilter(sourceOf(object), target, placed.section, placed.steps);
+      if (found === undefined && policy.parts.some(({ edge }) => edge !== undefined)) this.close(attachment);
       if (found === undefined)
         report(`${title} is not in the input; convert it together with all its routes and policies`);
     } else if (found === undefined && steps.length > 0) {
@@ -86,31 +100,36 @@ export class ObjectWriter {
       this.globalFilter({ ...sourceOf(policy.object), namespace: target.namespace }, target, section, [closedStep]);
       return true;
     }
-    if (isHttpRoute(target)) this.closures.push({ value: '$easegress_route', equals: keyOf(target) });
+    if (target.kind === 'GatewayClass') this.closures.push({ value: '$easegress_route' });
+    else if (isHttpRoute(target)) this.closures.push({ value: '$easegress_route', equals: keyOf(target) });
     else if (target.kind.endsWith('ListenerSet'))
       this.closures.push({ value: '$easegress_listener', matches: `/${quoteRegexp(keyOf(target))}/` });
     else return found !== undefined && target.kind.endsWith('Route');
     return this.plan.gateways.length > 0;
   }
 
-  private exemptions(attachment: Attachment): Step[] {
-    const { listeners, routes, partly } = replacementsOf(attachment, this.plan.attachments);
-    const { policy, target } = attachment;
-    for (const route of partly)
-      this.plan.report(
-        'warning',
-        policy.object,
-        `it also applies to the rules of ${route} that have their own policy; move these rules to a separate route`,
-      );
-    const conditions = [
-      ...listeners.map((name) => ({
-        value: '$easegress_listener',
-        equals: `${target.namespace}/${target.name}/${name}`,
-      })),
-      ...routes.map((key) => ({ value: '$easegress_route', equals: key })),
-    ];
-    const steps = conditions.map((condition) => ({ when: [condition], do: [{ result: 'result0' }] }));
-    return steps.length === 0 ? [] : [{ ...rewriter('has-own-policy', steps), skips: 'all' }];
+  /** Gives the Gateway an EnvoyEdge, and another to each listener whose ClientTrafficPolicy needs different settings. */
+  private edge(gateway: RawObject): void {
+    const { attachments } = this.plan;
+    const edgeOf = (listener: Mapping): Mapping => {
+      const policies = ofSection(gateway, listener, attachments).map(({ policy }) => policy);
+      const parts = policies.filter(({ object }) => object.namespace === gateway.namespace).flatMap((one) => one.parts);
+      const fields = Object.fromEntries(parts.flatMap(({ edge = {} }) => Object.entries(plain(edge))));
+      if (!attachments.some(({ policy }) => policy.spec.at('clientIPDetection').isSet)) return fields;
+      // Envoy Gateway removes this header even behind a trusted load balancer, which passes on what clients send.
+      const header = mappingOf(fields['header']);
+      return { ...fields, header: { ...header, del: [...listOf(header['del']), 'X-Forwarded-Client-Cert'] } };
+    };
+    const usual = edgeOf({});
+    const others = mappingsIn(gateway.spec['listeners']).filter(
+      (one) => textOf(one['protocol']).startsWith('HTTP') && !isDeepStrictEqual(edgeOf(one), usual),
+    );
+    const add = (section: string, fields: Mapping): void => {
+      const name = ['edge', gateway.name, section].filter(Boolean).join('-');
+      this.globalFilter({ ...gateway, name }, gateway, section, [edgeStep(fields)]);
+    };
+    add('', { ...usual, overridable: others.length > 0 || undefined });
+    for (const listener of others) add(textOf(listener['name']), edgeOf(listener));
   }
 
   private backendPolicy(attachment: Attachment): void {
@@ -146,12 +165,14 @@ export class ObjectWriter {
       return reference;
     };
     const rules = rulesOf(route).map((rule) => {
-      const added = ofSection(route, rule, attachments)
-        .filter(({ policy }) => policy.steps.length > 0 && policy.object.namespace === route.namespace)
-        .map(({ policy }) => ({
-          type: 'ExtensionRef',
-          extensionRef: { group: ownGroup, kind: 'Pipeline', name: this.pipelineFor(policy) },
-        }));
+      const added = this.order.inRule(route, rule).map((run) => ({
+        type: 'ExtensionRef',
+        extensionRef: {
+          group: ownGroup,
+          kind: 'Pipeline',
+          name: this.pipelineFor(run.attachment.policy, run.steps, route),
+        },
+      }));
       const kept = mappingsIn(rule['filters']).filter((filter) => !added.some((one) => isDeepStrictEqual(one, filter)));
       if (kept.some(({ extensionRef }) => mappingOf(extensionRef)['group'] === envoyGroup))
         report(
@@ -207,9 +228,11 @@ export class ObjectWriter {
       .map(({ policy }) => `${apiKindOf(policy.object)}/${policy.object.name}`);
   }
 
-  private pipelineFor(converted: Converted): string {
-    return getOrInsert(this.pipelines, converted, () =>
-      this.add('Pipeline', sourceOf(converted.object), pipelineOf(converted.steps)),
+  /** All routes of a namespace that need the same steps of a policy share one Pipeline. */
+  private pipelineFor({ object, steps: all }: Converted, steps = all, { namespace }: ObjectKey = object): string {
+    const spec = pipelineOf(steps);
+    return getOrInsert(this.pipelines, JSON.stringify([keyOf(object), namespace, spec]), () =>
+      this.add('Pipeline', { ...sourceOf(object), namespace }, spec),
     );
   }
 
@@ -235,6 +258,7 @@ const prefixes: Readonly<Record<string, string>> = {
   ClientTrafficPolicy: 'client',
   SecurityPolicy: 'security',
   EnvoyExtensionPolicy: 'extension',
+  EnvoyPatchPolicy: 'patch',
   BackendTrafficPolicy: 'traffic',
 };
 

@@ -13,11 +13,22 @@ export interface Step {
   readonly filter: Mapping & { readonly name: string; readonly kind: string };
   /** If the filter ends with `result0`, the pipeline skips the next step, or all remaining steps. */
   readonly skips?: 'next' | 'all';
+  /** The step's place in `phases`. Absent if the step may run at any time. */
+  readonly phase?: number | undefined;
 }
+
+/** Envoy runs these sections in this order, whether their policies are attached to a Gateway or to a route. */
+export const phases = ['cors', 'extAuth', 'apiKeyAuth', 'basicAuth', 'oidc', 'jwt', 'authorization', 'rateLimit'];
 
 /** The result of converting one section. */
 export interface Part {
   readonly steps?: readonly Step[];
+  /** Fields of the Gateway's EnvoyEdge filter. */
+  readonly edge?: Mapping;
+  /** Settings of the Gateway's Service, with the names of `gatewayAPI.service` in the chart's values. */
+  readonly service?: Mapping;
+  /** The address of the Gateway. */
+  readonly address?: string | undefined;
   /** Fields of a BackendPolicy. */
   readonly settings?: Mapping;
   /** Settings for the section `proxy` of the Helm chart's values. */
@@ -77,18 +88,24 @@ export function convertSections(
     const fault =
       section.protects && !isWhole ? 'it belongs to a protection that is incomplete' : faultOf(part, object);
     protects ||= section.protects === true && (section.path !== '' || fault !== null);
-    if (fault === null) parts.push(part);
+    const phase = phases.includes(section.path) ? phases.indexOf(section.path) : undefined;
+    if (fault === null) parts.push({ ...part, steps: (part.steps ?? []).map((step) => ({ ...step, phase })) });
     else
       for (const leaf of field.leaves()) if (leaf.outcome.state === 'carried' && !done.has(leaf.path)) leaf.skip(fault);
     for (const leaf of field.leaves()) done.add(leaf.path);
     isClosed ||= section.protects === true && fault !== null;
   }
-  const steps = [...(isClosed ? [closedStep] : []), ...parts.flatMap((part) => part.steps ?? [])];
+  const steps = [...(isClosed ? [closedStep] : []), ...inOrder(parts.flatMap((part) => part.steps ?? []))];
   return { object, spec, parts, steps, protects, isClosed };
 }
 
+export function inOrder<T extends Step>(steps: readonly T[]): T[] {
+  return steps.toSorted((a, b) => (a.phase ?? -1) - (b.phase ?? -1));
+}
+
 /** Returns why our schemas reject the converted part, or null if it is valid. Variables that Flux fills in later are accepted. */
-function faultOf({ steps = [], settings }: Part, { namespace, name, location }: RawObject): string | null {
+function faultOf(part: Part, { namespace, name, location }: RawObject): string | null {
+  const { edge, settings, steps = edge === undefined ? [] : [edgeStep(edge)] } = part;
   const targetRefs = [{ kind: 'Gateway', name: 'any' }];
   const objects = [
     ...(steps.length === 0 ? [] : [{ kind: 'Pipeline', spec: pipelineOf(steps) }]),
@@ -115,6 +132,16 @@ export function pipelineOf(steps: readonly Step[]): Mapping {
 
 export function rewriter(name: string, steps: readonly Mapping[]): Step {
   return { filter: { name, kind: 'Rewriter', steps } };
+}
+
+export function edgeStep(fields: Mapping): Step {
+  return { filter: { name: 'edge', kind: 'EnvoyEdge', ...fields } };
+}
+
+/** Returns a step that skips later steps if any of the conditions holds. Returns no step without conditions. */
+export function skipIf(name: string, skips: 'next' | 'all', conditions: readonly Mapping[]): Step[] {
+  const steps = conditions.map((condition) => ({ when: [condition], do: [{ result: 'result0' }] }));
+  return steps.length === 0 ? [] : [{ ...rewriter(name, steps), skips }];
 }
 
 /** Responds with 503 if all conditions of one alternative hold. */

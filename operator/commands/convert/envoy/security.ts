@@ -1,7 +1,7 @@
 // The sections of a SecurityPolicy, in the order in which Envoy runs them. Defaults are those of Envoy Gateway 1.9.
 
 import { corsOf } from '#operator/dialects/gateway-api/compile/routes/filter-steps.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingOf, mappingsIn, tryJson } from '#proxy/common/primitives/mapping.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { tlsPolicyOf } from './backend.ts';
@@ -15,6 +15,7 @@ import {
 } from './conditions.ts';
 import type { Field } from './field.ts';
 import { type Part, rewriter, type Scope, type Section, secretValue, type Step } from './sections.ts';
+import { mayAttach, targetsIn } from './targets.ts';
 
 export const securitySections: readonly Section[] = [
   { path: 'cors', convert: cors },
@@ -34,11 +35,12 @@ export const securitySections: readonly Section[] = [
 function remainder(spec: Field, { object, objects }: Scope): Part {
   for (const leaf of spec.at('cors').leaves()) if (leaf.outcome.state === 'refused') leaf.skip(leaf.outcome.reason);
   if (!spec.at('mergeType').accept('StrategicMerge', 'JSONMerge')) return {};
-  const parents = objects.filter(
-    ({ kind, spec: { targetRef, targetRefs, targetSelectors } }) =>
-      kind === object.kind &&
-      mappingsIn([targetRef, targetRefs, targetSelectors].flat()).some((target) => target['kind'] === 'Gateway'),
-  );
+  const routes = targetsIn(object, objects).map(({ found }) => found);
+  const isAbove = (other: RawObject): boolean =>
+    targetsIn(other, objects).some(
+      (one) => one.target.kind === 'Gateway' && routes.some((route) => route === undefined || mayAttach(route, one)),
+    );
+  const parents = objects.filter((other) => other.kind === object.kind && isAbove(other));
   const isShared = ({ path }: Section): boolean => path in object.spec && parents.some((one) => path in one.spec);
   if (securitySections.some((section) => section.protects && isShared(section)))
     spec
@@ -49,7 +51,7 @@ function remainder(spec: Field, { object, objects }: Scope): Part {
 
 function cors(field: Field): Part {
   const list = (name: string): string[] => field.at(name).list() ?? [];
-  const settings = corsOf({
+  const step = corsStep({
     allowOrigins: list('allowOrigins'),
     allowMethods: list('allowMethods'),
     allowHeaders: list('allowHeaders'),
@@ -57,7 +59,11 @@ function cors(field: Field): Part {
     allowCredentials: field.at('allowCredentials').flag(),
     maxAge: Math.floor((parseDuration(field.at('maxAge').text() ?? '0s') ?? 0) / 1000),
   });
-  return { steps: [{ filter: { name: 'cors', kind: 'CORSAdaptor', ...settings } }] };
+  return { steps: [step] };
+}
+
+export function corsStep(settings: Parameters<typeof corsOf>[0]): Step {
+  return { filter: { name: 'cors', kind: 'CORSAdaptor', ...corsOf(settings) } };
 }
 
 function externalAuth(field: Field, { object, objects }: Scope): Part {
@@ -97,6 +103,7 @@ function httpCheck(server: Field, origin: string, headers: readonly string[] = [
     sendHeaders: [...new Set(['authorization', ...headers.map((name) => name.toLowerCase())])],
     copyHeaders: server.at('headersToBackend').list(),
     requireOk: true,
+    envoy: true,
   };
 }
 
@@ -227,7 +234,7 @@ function conditionsOf(rule: Field, scope: Scope): Mapping[] {
   ];
 }
 
-/** A token needs every claim and every scope, but a Validator accepts any listed value, so each gets its own Validator. */
+/** Several conditions may name the same claim, but a Validator has one condition for each claim, so each gets its own. */
 function claimChecks(principal: Field, { spec }: Scope): Step[] {
   if (!principal.isSet) return [];
   const provider = spec.at('jwt.providers').first();
@@ -236,12 +243,13 @@ function claimChecks(principal: Field, { spec }: Scope): Step[] {
   if (provider.leaves().some(({ outcome }) => outcome.state === 'refused')) principal.refuse('`jwt` is not converted');
   const claims = principal.at('claims').items();
   for (const claim of claims) claim.at('valueType').accept('String', 'StringArray');
+  const scopes = principal.at('scopes').list() ?? [];
   const required = [
-    ...claims.map((claim) => ({ [claim.at('name').text() ?? '']: { values: claim.at('values').list() } })),
-    ...(principal.at('scopes').list() ?? []).map((name) => ({ scope: { values: [name] } })),
+    ...claims.map((claim) => ({ claims: { [claim.at('name').text() ?? '']: { values: claim.at('values').list() } } })),
+    ...(scopes.length === 0 ? [] : [{ scopes }]),
   ];
   return required.map((one, index) => ({
-    filter: { name: `claim-${index + 1}`, kind: 'Validator', jwt: { ...check, claims: one } },
+    filter: { name: `claim-${index + 1}`, kind: 'Validator', jwt: { ...check, ...one } },
   }));
 }
 

@@ -25,19 +25,25 @@ export function merges({ object }: Converted): boolean {
   return object.spec['mergeType'] !== undefined;
 }
 
+type Target = Omit<Attachment, 'policy'>;
+
 export function attachmentsOf(policy: Converted, objects: readonly RawObject[]): Attachment[] {
-  const { namespace, spec } = policy.object;
+  return targetsIn(policy.object, objects).map((target) => ({ ...target, policy }));
+}
+
+export function targetsIn(policy: RawObject, objects: readonly RawObject[]): Target[] {
+  const { namespace, spec } = policy;
   const reachesOthers = mappingsIn(spec['targetSelectors']).some(
     ({ namespaces }) => (memberOf(namespaces, 'from') ?? 'Same') !== 'Same',
   );
-  const all = targetsOf(spec, policy.object.kind).flatMap(({ kind, name, section, selector }): Attachment[] => {
+  const all = targetsOf(spec, policy.kind).flatMap(({ kind, name, section, selector }): Target[] => {
     const found = objects.filter((one) =>
       one.kind === kind && name === ''
         ? (reachesOthers || one.namespace === namespace) && (selector === undefined || selects(selector, one.labels))
         : keyOf(one) === keyOf({ kind, namespace, name }),
     );
-    if (found.length > 0 || name === '') return found.map((one) => ({ policy, target: one, section, found: one }));
-    return [{ policy, target: { kind, namespace, name }, section, found: undefined }];
+    if (found.length > 0 || name === '') return found.map((one) => ({ target: one, section, found: one }));
+    return [{ target: { kind, namespace, name }, section, found: undefined }];
   });
   return [...new Map(all.map((one) => [`${keyOf(one.target)} ${one.section}`, one])).values()];
 }
@@ -82,11 +88,8 @@ export function replacementsOf(one: Attachment, all: readonly Attachment[]): Rep
     ({ policy, target }) => !merges(policy) && policy.object.namespace === target.namespace,
   );
   const listeners = rivals.filter(({ target, section }) => keyOf(target) === keyOf(one.target) && section !== '');
-  const mayAttach = ({ kind, name }: Mapping): boolean =>
-    textOf(kind).endsWith('ListenerSet') || name === one.target.name;
   const routes = rivals.filter(
-    ({ target, found }) =>
-      isHttpRoute(target) && (found === undefined || mappingsIn(found.spec['parentRefs']).some(mayAttach)),
+    ({ target, found }) => isHttpRoute(target) && (found === undefined || mayAttach(found, one)),
   );
   const isWhole = ({ target, section, found }: Attachment): boolean =>
     found === undefined
@@ -98,6 +101,15 @@ export function replacementsOf(one: Attachment, all: readonly Attachment[]): Rep
     routes: keys(routes.filter(isWhole)),
     partly: keys(routes.filter((route) => !isWhole(route))),
   };
+}
+
+/** Whether the route may be served by the Gateway or listener that the policy targets. */
+export function mayAttach(route: RawObject, { target, section }: Target): boolean {
+  return mappingsIn(route.spec['parentRefs']).some(({ kind, name, namespace, sectionName = section }) => {
+    if (textOf(kind).endsWith('ListenerSet')) return section === '';
+    const isNamed = name === target.name && (namespace ?? route.namespace) === target.namespace;
+    return isNamed && (section === '' || sectionName === section);
+  });
 }
 
 export function sameKind({ policy }: Attachment, all: readonly Attachment[]): Attachment[] {

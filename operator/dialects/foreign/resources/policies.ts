@@ -110,20 +110,22 @@ function closedPolicy(spec: Mapping, purposes: Purposes): Mapping {
   return Object.assign({}, ...fields, pick(spec, 'targetRef', 'targetRefs', 'targetSelectors', 'selector'));
 }
 
-/**
- * Envoy Gateway's Backend is only read for `easegress convert`. It protects nothing, so the operator does not watch it.
- */
-export const envoyBackendKind: ResourceKind = {
+/** These kinds of Envoy Gateway are only read for `easegress convert`. The operator does not watch them. */
+export const convertedKinds = Object.entries({
+  Backend: 'backends',
+  EnvoyProxy: 'envoyproxies',
+  EnvoyPatchPolicy: 'envoypatchpolicies',
+}).map(([apiKind, plural]): ResourceKind => ({
   ...common,
-  kind: 'Backend.gateway.envoyproxy.io',
-  apiKind: 'Backend',
+  kind: `${apiKind}.gateway.envoyproxy.io`,
+  apiKind,
   group: 'gateway.envoyproxy.io',
   version: 'v1alpha1',
-  singular: 'backend',
-  plural: 'backends',
+  singular: apiKind.toLowerCase(),
+  plural,
   enabled: ({ convertsPolicies }) => convertsPolicies === true,
-  read: (object) => readPolicy(object, `Backend/${object.name}`, {}),
-};
+  read: (object) => readPolicy(object, `${apiKind}/${object.name}`, {}),
+}));
 
 /** Holds the policies in files that are not listed above, but look like protections. Their names are `Kind.name`. */
 export const unlistedKind: ResourceKind = {

@@ -38,7 +38,7 @@ const redirectSchema = z.strictObject({
 
 const rewriteSchema = z.strictObject({ hostname: hostname.optional(), path: pathModifierSchema.optional() });
 
-const corsSchema = z.strictObject({
+export const corsSchema = z.strictObject({
   allowOrigins: words,
   allowCredentials: z.boolean().default(false),
   allowMethods: words,

@@ -1,0 +1,134 @@
+// What an EnvoyProxy says about who can reach a Gateway: the settings of its Service, and a changed order of filters. The
+// other fields describe Envoy's Pods and telemetry, and are not read.
+//
+// A Gateway can set the annotations and labels of its Service itself. Any other restriction needs a fleet, whose class
+// only exists once the chart has the printed values. So the Gateway is never published without its restriction.
+
+import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import type { Field } from './field.ts';
+import { envoyGroup, type Exposure, type Report } from './plan.ts';
+import { type Converted, convertSections, type Part, plain, type Section } from './sections.ts';
+
+const proxyKind = `EnvoyProxy.${envoyGroup}`;
+/** The most annotations, and the most labels, that all versions of the Gateway API allow in `spec.infrastructure`. */
+const maxMarks = 8;
+
+const sections: readonly Section[] = [
+  { path: 'provider.kubernetes.envoyService', protects: true, convert: service },
+  { path: 'filterOrder', protects: true, convert: () => ({}) },
+];
+
+export function convertProxies(objects: readonly RawObject[]): Converted[] {
+  return objects
+    .filter(({ kind }) => kind === proxyKind)
+    .map((object) => {
+      const envoyService = memberOf(memberOf(object.spec['provider'], 'kubernetes'), 'envoyService') ?? undefined;
+      const spec = plain({
+        provider: envoyService && { kubernetes: { envoyService } },
+        filterOrder: object.spec['filterOrder'],
+      });
+      return { ...convertSections({ ...object, spec }, sections, { objects, losesAddresses: false }), object };
+    });
+}
+
+function service(field: Field): Part {
+  field.accept({});
+  for (const name of ['name', 'allocateLoadBalancerNodePorts']) field.at(name).skip('the Gateway gets a new Service');
+  const patch = field.at('patch.value');
+  if (patch.leaves().every(({ path }) => /\.value\.spec\.(?:ports|ipFamil|trafficDistribution)/.test(path)))
+    field.at('patch').skip('the Gateway gets a new Service');
+  const texts = (name: string): Mapping | undefined => {
+    const members = field.at(name).accept({}) ? [] : Object.keys(mappingOf(field.at(name).value));
+    const values = field.at(name).members();
+    return members.length === 0 ? undefined : Object.fromEntries(members.map((key, at) => [key, values[at]?.text()]));
+  };
+  const settings = {
+    type: field.at('type').choice({ LoadBalancer: undefined, NodePort: 'NodePort', ClusterIP: 'ClusterIP' }),
+    loadBalancerClass: field.at('loadBalancerClass').text(),
+    loadBalancerSourceRanges: field.at('loadBalancerSourceRanges').list(),
+    externalTrafficPolicy: field.at('externalTrafficPolicy').choice({ Local: undefined, Cluster: 'Cluster' }),
+    annotations: texts('annotations'),
+    labels: texts('labels'),
+  };
+  return { service: plain(settings), address: field.at('loadBalancerIP').text() };
+}
+
+interface Surroundings {
+  readonly objects: readonly RawObject[];
+  readonly proxies: readonly Converted[];
+  readonly report: Report;
+}
+
+export function exposureOf(gateway: RawObject, surroundings: Surroundings): Exposure {
+  const used = proxiesOf(gateway, surroundings);
+  const parts = used.flatMap((proxy) => proxy?.parts ?? []);
+  const services = parts.map((part) => part.service ?? {});
+  const { externalTrafficPolicy, annotations: _a, labels: _l, ...restrictions } = merged(services);
+  const [annotations, labels] = ['annotations', 'labels'].map((name) => merged(services.map((one) => one[name])));
+  const marks = Object.fromEntries(Object.entries({ annotations, labels }).filter(([, texts]) => sizeOf(texts) > 0));
+  const own = mappingOf(gateway.spec['infrastructure']);
+  const hasRoom = Object.entries(marks).every(([name, texts]) => sizeOf(merged([texts, own[name]])) <= maxMarks);
+  const common = {
+    address: parts.findLast(({ address }) => address !== undefined)?.address,
+    keepsAddresses: externalTrafficPolicy === undefined,
+    isClosed: used.some((proxy) => proxy?.isClosed ?? true),
+  };
+  const proxy = used.at(-1);
+  if (proxy === undefined || (sizeOf(restrictions) === 0 && hasRoom)) return { ...common, marks };
+  const fleet = { name: fleetName(proxy, surroundings.proxies), service: { ...restrictions, ...marks } };
+  return { ...common, marks: {}, fleet };
+}
+
+/** The EnvoyProxies that apply to a Gateway, the weakest first. Undefined stands for one that is not in the input. */
+function proxiesOf(gateway: RawObject, { objects, proxies, report }: Surroundings): (Converted | undefined)[] {
+  const gatewayClass = objects.find(
+    (one) => keyOf(one) === `GatewayClass//${textOf(gateway.spec['gatewayClassName'])}`,
+  );
+  const named = (reference: unknown): (Converted | undefined)[] => {
+    const { kind, name, namespace = gateway.namespace } = mappingOf(reference);
+    if (kind !== 'EnvoyProxy') return [];
+    const found = proxies.find(({ object }) => object.name === name && object.namespace === namespace);
+    const title = `EnvoyProxy ${textOf(namespace)}/${textOf(name)}`;
+    if (found === undefined)
+      report(
+        'error',
+        gateway,
+        `${title} is not in the input and may restrict access, so the Gateway is closed; add it`,
+      );
+    return [found];
+  };
+  const own = named(memberOf(gateway.spec['infrastructure'], 'parametersRef'));
+  if (own.length > 0 && own[0]?.object.spec['mergeType'] === undefined) return own;
+  if (gatewayClass !== undefined) return [...named(gatewayClass.spec['parametersRef']), ...own];
+  const isNamed = ({ object }: Converted): boolean =>
+    objects.some(({ spec }) =>
+      [spec, spec['infrastructure']].some((part) => memberOf(memberOf(part, 'parametersRef'), 'name') === object.name),
+    );
+  const stray = proxies.find((proxy) => proxy.protects && !isNamed(proxy));
+  if (stray === undefined) return own;
+  const text = `its GatewayClass is not in the input and may name EnvoyProxy ${stray.object.name}, so the Gateway is closed; add the class`;
+  report('error', gateway, text);
+  return [undefined, ...own];
+}
+
+/** The chart allows 30 characters. */
+function fleetName(proxy: Converted, all: readonly Converted[]): string {
+  const nameOf = ({ object }: Converted): string =>
+    object.name
+      .replaceAll('.', '-')
+      .replace(/^(?=\d)/, 'n')
+      .slice(0, 26)
+      .replace(/-+$/, '');
+  const earlier = all.slice(0, all.indexOf(proxy)).filter((other) => nameOf(other) === nameOf(proxy)).length;
+  const isTaken = earlier > 0 || nameOf(proxy) === 'separate';
+  return isTaken ? `${nameOf(proxy)}-${earlier + 1}` : nameOf(proxy);
+}
+
+function merged(mappings: readonly unknown[]): Mapping {
+  return Object.fromEntries(mappings.flatMap((one) => Object.entries(mappingOf(one))));
+}
+
+function sizeOf(mapping: unknown): number {
+  return Object.keys(mappingOf(mapping)).length;
+}

@@ -1,0 +1,59 @@
+// Where converted policies differ from Envoy, and why. docs/guides/envoy-gateway.md describes those that users can notice.
+
+import type { Difference } from '../compare.ts';
+
+const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
+  [
+    'many',
+    /# (request (via|forwarded|x-forwarded-host|x-forwarded-port)|response (via|server)): none =>/,
+    'the gateway adds Via, Forwarded, X-Forwarded-Host, X-Forwarded-Port and Server',
+  ],
+  ['many', /# request x-request-id: [\da-f-]{36} => [\da-f]{16}-\w+$/, 'request IDs have another format'],
+  [
+    'many',
+    /# request x-forwarded-for: [\d.]+ => 127\.0\.0\.\d$/,
+    'Envoy states its own address for a client on loopback',
+  ],
+  [3, /# request x-forwarded-for: 10\.0\.0\.1,\S+ => 127\.0\.0\.1$/, 'only trusted peers may state earlier addresses'],
+  [
+    'many',
+    /# request x-asked: (.*) x-envoy-internal=true => \1$/,
+    'no request is called internal, not even that to the HTTP authorization server',
+  ],
+  [
+    3,
+    /X-Envoy-unknown.* # request (x-envoy-unknown: \S+ => none|x-asked: (.*) x-envoy-unknown=\S+ => \2)$/,
+    "all headers with Envoy's prefix are removed",
+  ],
+  [
+    'many',
+    /# response x-envoy-upstream-service-time: \d+ => none$/,
+    "the time of the authorization server's refusal is not revealed",
+  ],
+  [6, /^\S+ \/\.\.\/api\/items # status: 200 => 400$/, 'a path must not lead above the root'],
+  [6, /%2e%2e;\/admin # (status: 200 => 40[13]|target: \S+ => \/api\/admin)$/, 'Tomcat reads an escaped `..;` as `..`'],
+  [2, /^(split|path-rule) \/api\/admin;x # status: 200 => 40[13]$/, 'Tomcat reads a path without its parameters'],
+  [1, /# request x-added: mine,server => mine, server$/, 'joined values have a space'],
+  [13, /# request x-auth-user: none => ada$/, 'the backend is always told who has logged in with a password'],
+  ['many', /# response www-authenticate: (Basic|Bearer) realm="http:\S+.* => \1/, 'the realm is not the URL'],
+  [
+    4,
+    /# response www-authenticate: none => Bearer error="insufficient_scope"/,
+    'the client is told which scopes it needs (RFC 6750)',
+  ],
+  [2, /^keys .* # status: 401 => 400$/, 'a Validator refuses a wrong API key with 400'],
+  [
+    15,
+    /^limit\S+ .* # response (x-ratelimit-\w+: \d+ => none|(ratelimit\S*|retry-after|x-eg-rate-limiter): none => .*)$/,
+    'limits are described in the newer RateLimit headers',
+  ],
+  [10, /^cors OPTIONS .* # exact status: 200 => 204$/, 'the response to a preflight has no content'],
+  [
+    5,
+    /^cors OPTIONS .* # response access-control-(allow-methods|max-age): \S+ => none$/,
+    'an origin that is not allowed gets no CORS header at all',
+  ],
+  [30, /^cors .* # response vary: none => Origin/, 'caches must know that a response depends on the origin'],
+];
+
+export const differences = rows.map(([requests, lines, reason]): Difference => ({ requests, lines, reason }));
