@@ -122,6 +122,11 @@ const gateway = (listener: string, spec = '') => [
   ...object('Gateway', 'edge', `{ gatewayClassName: ours, listeners: [${listener}], ${spec} }`),
   ...route(rule('open'), rule('admin')),
 ];
+const trust = object(
+  'BackendTLSPolicy',
+  'web',
+  "{ targetRefs: [{ group: '', kind: Service, name: web }], validation: { hostname: a.test, caCertificateRefs: [{ group: '', kind: ConfigMap, name: it }] } }",
+);
 const consumer = (name: string, source = from('key', name)) => object('Consumer', name, `{ keys: [${source}] }`);
 const template =
   "{ runtime: inline, source: { inline: 'export default () => new Response()' }, envFrom: [{ secretRef: { name: it, optional: true } }] }";
@@ -202,6 +207,15 @@ const uses: Record<string, readonly [RawObject, RawObject[]]> = {
       secure,
       "tls: { frontend: { default: { validation: { caCertificateRefs: [{ group: '', kind: ConfigMap, name: it }] } } } }",
     ),
+  ],
+  'a BackendTLSPolicy': [configMap({ 'ca.crt': authority.ca }), [...gateway(plain), ...trust]],
+  "a Gateway's client certificate": [
+    secret(tls),
+    [
+      ...gateway(plain, 'tls: { backend: { clientCertificateRef: { name: it } } }'),
+      ...trust,
+      configMap({ 'ca.crt': authority.ca }),
+    ],
   ],
 };
 

@@ -169,7 +169,12 @@ export class RuleActions {
     for (const { index: at, share } of paths) {
       const plan = plans[at] ?? this.failure();
       const title = rule.filters.some(isRedirect) ? this.title('redirect') : plan.title;
-      const target = this.targetOf({ ...plan, title, steps: ordered([...common, ...plan.steps]) });
+      const target = this.targetOf({
+        ...plan,
+        title,
+        gateway: use.place.gateway,
+        steps: ordered([...common, ...plan.steps]),
+      });
       if ('reason' in target) return this.invalid(use, target);
       targets.push(share === undefined ? target : { ...target, share: withSessions(share, split, targets.length) });
     }
@@ -361,7 +366,7 @@ export class RuleActions {
   }
 
   /** Consecutive filters become one pipeline. */
-  private targetOf({ steps, policies, title, scope }: Plan): RuleTarget | FilterFault {
+  private targetOf({ steps, policies, title, scope, gateway }: Plan): RuleTarget | FilterFault {
     const names: string[] = [];
     let group: FilterStep[] = [];
     for (const [index, step] of steps.entries()) {
@@ -373,7 +378,7 @@ export class RuleActions {
       const next = steps[index + 1];
       if (typeof next === 'object') continue;
       const about = next === undefined ? { policies, title, scope } : { policies: [], title: this.title('filters') };
-      const made = this.pipelines.of({ steps: group, ...about });
+      const made = this.pipelines.of({ steps: group, gateway, ...about });
       if ('fault' in made) return made.fault;
       names.push(made.name);
       group = [];

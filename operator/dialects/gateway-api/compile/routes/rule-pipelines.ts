@@ -2,7 +2,7 @@
 // and changing weights or the order of rules rebuilds nothing.
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
+import { mappingOf, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
 import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
@@ -22,6 +22,8 @@ export interface PipelinePlan {
   readonly title: string;
   /** Says which BackendPolicies apply to the step `proxy`. */
   readonly scope?: BackendScope | undefined;
+  /** The Gateway whose client certificate the steps present to backends, if there is one. */
+  readonly gateway?: string | undefined;
 }
 
 type Made = { readonly name: string } | { readonly fault: FilterFault };
@@ -39,8 +41,8 @@ export class RulePipelines {
   }
 
   of(plan: PipelinePlan): Made {
-    const { steps, policies, title, scope } = plan;
-    const content = steps.map(({ name, fields }) => [name, fields]);
+    const { steps, policies, title, scope, gateway = '' } = plan;
+    const content = steps.map(({ name, fields }) => [name, withoutCertificates(fields, gateway)]);
     // The content of BackendPolicies is not part of the pipeline's name, so that editing a policy keeps open
     // connections and the state of circuit breakers.
     const id = digest([
@@ -96,6 +98,16 @@ export class RulePipelines {
     this.diagnostics.push(...findings.filter((_, index) => made.diagnostics[index]?.path.startsWith('.filters')));
     return { name: `pipeline/${key}` };
   }
+}
+
+/**
+ * The pipeline's name must not depend on the content of a Secret or ConfigMap, because proxies can only keep the pipeline
+ * under its name while that content is unread. The backend decides the CA, and the Gateway the client certificate.
+ */
+function withoutCertificates(fields: FilterStep['fields'], gateway: string): FilterStep['fields'] {
+  if (!('mtls' in fields)) return fields;
+  const { rootCertBase64: _ca, certBase64: _certificate, keyBase64: _key, ...others } = mappingOf(fields['mtls']);
+  return { ...fields, mtls: { ...others, gateway } };
 }
 
 /**
