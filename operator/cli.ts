@@ -117,7 +117,7 @@ async function main(argv: readonly string[]): Promise<number> {
   if (command === undefined) return unknownCommand(name);
   if (name !== 'help' && rest.some((argument) => argument === '--help' || argument === '-h')) return showHelp([name]);
   try {
-    const local = await localCommands[name]?.();
+    const local = Object.hasOwn(localCommands, name) ? await localCommands[name]?.() : undefined;
     if (local === undefined) return await command(rest);
     const { withLocalGateway } = await import('./commands/input/local.ts');
     return await command(await withLocalGateway(local, rest, terminal));
@@ -260,7 +260,8 @@ async function showVersion(): Promise<number> {
 async function showHelp([name = '']: readonly string[]): Promise<number> {
   if (name !== '' && !Object.hasOwn(commands, name)) return unknownCommand(name);
   const { helpText, usage } = await import('./commands/help/help.ts');
-  const page = name === '' ? undefined : (await import('./commands/help/catalog.ts')).catalog[name];
+  const catalog = name === '' ? {} : (await import('./commands/help/catalog.ts')).catalog;
+  const page = Object.hasOwn(catalog, name) ? catalog[name] : undefined;
   terminal.out(page === undefined ? usage : helpText(page));
   return 0;
 }

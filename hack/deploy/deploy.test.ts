@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { V1Node } from '@kubernetes/client-node';
 import { expect, it } from 'vitest';
 import { contentTag, imageCommands, type ImagePlan } from './image.ts';
-import { architecturesOf, ownPlatform, platformOf } from './platform.ts';
+import { architecturesOf, ownPlatform, platformOf, futureNode } from './platform.ts';
 
 const kubelet = (kubeletVersion: string, name = '') =>
   ({ metadata: { name }, status: { nodeInfo: { kubeletVersion } } }) as V1Node;
@@ -39,6 +39,19 @@ it.each<[V1Node, string, string?]>([
 
 it('leaves the Service to a cloud that has load balancers', () => {
   expect(platformOf({ spec: { providerID: 'hcloud://123' } }, []).values).toEqual([]);
+});
+
+it.each([
+  ['v1.34.1-eks-113cf36', 'https://0123.gr7.eu-west-1.eks.amazonaws.com', 'EKS'],
+  ['v1.34.1-gke.1200', 'https://192.0.2.1', 'GKE'],
+  ['v1.34.1', 'https://shop.hcp.westeurope.azmk8s.io:443', 'AKS'],
+  ['v1.34.1', 'https://192.0.2.1', 'Kubernetes'],
+])('recognises a cluster without nodes by its version %s and its server %s', (version, server, name) => {
+  expect(platformOf(futureNode(version, server), []).name).toBe(name);
+});
+
+it('builds for amd64 in a cluster without nodes, or for what is installed', () => {
+  expect([architecturesOf([], null), architecturesOf([], ['arm64'])]).toEqual([['amd64'], ['arm64']]);
 });
 
 it('does not take reserved nodes for those that will run the Pods', () => {

@@ -8,14 +8,14 @@ import { parseArgs } from 'node:util';
 import type { V1Node, V1Service } from '@kubernetes/client-node';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { contentTag, imageCommands } from './image.ts';
-import { architecturesOf, type Command, ownPlatform, platformOf } from './platform.ts';
+import { architecturesOf, type Command, futureNode, ownPlatform, platformOf } from './platform.ts';
 
 const usage = `Usage: npm run deploy -- [FLAGS]
 
 Builds the image, brings it to the cluster, and installs or upgrades the chart.
 
   --registry HOST/PATH   where to push the image; not needed for kind, k3d, minikube and Docker Desktop
-  --arch LIST            amd64, arm64 or both, comma-separated; default: those of the nodes
+  --arch LIST            amd64, arm64 or both, comma-separated; default: those of the nodes, or amd64 without nodes
   --context NAME         default: the current context of kubectl
   --namespace NAME       default: easegress-system
   --values FILE          values for helm; repeatable, as is --set KEY=VALUE
@@ -61,6 +61,10 @@ async function main(flags: Flags): Promise<void> {
   const { context, server, platform, installed } = cluster;
   const action = installed === null ? 'Install' : 'Upgrade';
   console.log(`# ${action} ${flags.namespace}/${release} in ${context} (${platform.name} at ${server})`);
+  if (!cluster.hasNodes)
+    console.log(
+      `# There is no Linux node yet, so an autoscaler must add one for ${cluster.architectures.join(' or ')}; --arch changes that`,
+    );
   console.log(commands.map(shellLine).join('\n'));
   if (flags['dry-run']) return;
   for (const [program = ''] of commands)
@@ -76,7 +80,8 @@ function inspect({ context = run(['kubectl', 'config', 'current-context']), name
   const helm = ['helm', '--kube-context', context, '--namespace', namespace];
   const server = run([...kubectl, 'config', 'view', '--minify', '-o', 'jsonpath={.clusters[0].cluster.server}']);
   const nodes: V1Node[] = list(kubectl, 'nodes', '-l', 'kubernetes.io/os=linux');
-  if (nodes[0] === undefined) throw new Error(`the cluster ${context} has no Linux node; add one`);
+  const version = (): string => JSON.parse(run([...kubectl, 'get', '--raw', '/version'])).gitVersion;
+  const node = nodes[0] ?? futureNode(version(), server);
   const isOwn = URL.parse(server)?.hostname === process.env['EASEGRESS_NODE_ADDRESS'];
   const exists = run([...helm, 'list', '--deployed', '--failed', '--short', '--filter', `^${release}$`]) !== '';
   const values = (): { image: { registry: string; architectures?: string[] }; className: string } =>
@@ -89,7 +94,8 @@ function inspect({ context = run(['kubectl', 'config', 'current-context']), name
     helm,
     values,
     installed,
-    platform: isOwn ? ownPlatform : platformOf(nodes[0], list(kubectl, 'services', '--all-namespaces')),
+    hasNodes: nodes.length > 0,
+    platform: isOwn ? ownPlatform : platformOf(node, list(kubectl, 'services', '--all-namespaces')),
     architectures:
       arch === undefined ? architecturesOf(nodes, installed && (installed.image.architectures ?? [])) : readArch(arch),
   };

@@ -1,7 +1,7 @@
 // Recognises the platform of a cluster by its nodes and Services, and decides how an image reaches the nodes, which chart
 // values fit, and which CPU architectures the image needs. These functions run no commands.
 
-import type { V1Node, V1Service } from '@kubernetes/client-node';
+import type { V1Node, V1NodeSystemInfo, V1Service } from '@kubernetes/client-node';
 
 export type Command = readonly string[];
 
@@ -24,6 +24,13 @@ export const ownPlatform: Platform = {
 const cloudProviders = /^(?!(?:rke2|k3s|k0s|talos|metal3|baremetalhost|vsphere|proxmox|nutanix|docker):)./;
 const hostPorts = ['--set', 'proxy.hostPort.enabled=true'];
 const valuesFile = (name: string): string[] => ['--values', `charts/easegress/platforms/${name}.yaml`];
+
+/** What is known of the nodes of a cluster that only adds them on demand. `server` is the URL of the API server. */
+export function futureNode(version: string, server: string): V1Node {
+  const labels =
+    URL.parse(server)?.hostname.endsWith('.azmk8s.io') === true ? { 'kubernetes.azure.com/cluster': '' } : {};
+  return { metadata: { labels }, status: { nodeInfo: { kubeletVersion: version } as V1NodeSystemInfo } };
+}
 
 export function platformOf({ metadata, spec, status }: V1Node, services: readonly V1Service[]): Platform {
   const { name = '', labels = {} } = metadata ?? {};
@@ -89,6 +96,8 @@ const ordinaryTaint = /^(?:node\.|node-role\.)(?:\w+\.)?kubernetes\.io\//;
  * reserved by taints. An autoscaler then adds a node for the gateway, and the architecture of that node is unknown.
  */
 export function architecturesOf(nodes: readonly V1Node[], installed: readonly string[] | null): string[] {
+  // The Pods' affinity names the architectures of the image, so an autoscaler adds a node that fits.
+  if (nodes.length === 0) return installed === null || installed.length === 0 ? ['amd64'] : installed.toSorted();
   const isOpen = ({ spec }: V1Node): boolean =>
     (spec?.taints ?? []).every(({ key, effect }) => effect === 'PreferNoSchedule' || ordinaryTaint.test(key));
   const found = [...new Set(nodes.flatMap(({ status }) => status?.nodeInfo?.architecture ?? []))];

@@ -275,6 +275,14 @@ const alerts: readonly Alert[] = [
     description: `Raise --max-series of ${aboutPod} by at least {{ $value }}.`,
   },
   {
+    alert: 'EasegressInternalErrors',
+    expr: `sum by (${pod}) (increase(easegress_internal_errors_total{work!="request"}[15m])) > 0`,
+    for: '1m',
+    severity: 'warning',
+    summary: 'A bug has ended a connection, a check or a task.',
+    description: `The log of ${aboutPod} has the stack. Report it with the file that easegress report writes.`,
+  },
+  {
     alert: 'EasegressConfigurationRejected',
     expr: `max by (${pod}) (easegress_proxy_rejected_units{}) > 0 or max by (${pod}) (easegress_operator_internal_error_objects{}) > 0`,
     for: '10m',

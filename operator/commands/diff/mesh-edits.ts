@@ -11,6 +11,7 @@ import {
   unlistedService,
 } from '#operator/features/mesh/resources/service-mesh.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import { type FieldChange, fieldChanges } from '#operator/compile/pipelines/field-changes.ts';
 import { addSettings, type Difference, settingDifferences, type Settings } from './behaviour/settings.ts';
 import type { State } from './behaviour/state.ts';
@@ -51,7 +52,7 @@ function meshDifferences(before: ServiceMeshSpec | undefined, after: ServiceMesh
   return [
     ...own.map((change) => judged(change, 'the mesh', before === undefined)),
     ...Object.keys({ ...oldServices, ...newServices }).flatMap((name) =>
-      serviceDifferences(name, oldServices[name], newServices[name]),
+      serviceDifferences(name, ownValue(oldServices, name), ownValue(newServices, name)),
     ),
     ...settingDifferences(settingsOf(old), settingsOf(after)),
   ];

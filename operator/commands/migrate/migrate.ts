@@ -6,6 +6,7 @@ import { hasNginxClass, ingressClassNameOf } from '#operator/dialects/ingress/ng
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { optionalValue, SettingsError } from '#proxy/common/process/flags.ts';
+import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import { type CommandArguments, commandFields, readArguments } from '../input/arguments.ts';
 import { lines, printed, reportUnread } from '../print.ts';
 import type { Input } from '../input/read-input.ts';
@@ -131,7 +132,7 @@ function uncheckedParts(
 }
 
 function configErrors({ config, options }: ChartValues, { compiler }: Input): string[] {
-  const lacking = Object.keys(config).filter((name) => compiler.ingress?.nginx.config[name] === undefined);
+  const lacking = Object.keys(config).filter((name) => ownValue(compiler.ingress?.nginx.config, name) === undefined);
   return [
     ...options.filter(({ protectionMissing }) => protectionMissing).map(optionLine),
     ...(lacking.length === 0

@@ -10,6 +10,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
 import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { isObjectName } from '#proxy/common/primitives/text/names.ts';
+import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
@@ -29,7 +30,8 @@ import type { CompiledUnit } from '../result.ts';
 import { insideOf } from '../tenancy/servers.ts';
 import { isTooLarge, sizeFinding } from '../engine/unit-size.ts';
 import { takePools } from '../upstreams/upstreams.ts';
-import { rejectedByProxies, takeValues, valuesIn } from './values.ts';
+import { takeNeededValues } from './optional-values.ts';
+import { rejectedByProxies, valuesIn } from './values.ts';
 
 /** State of a pipeline for objects that refer to it. It does not change with the content of the pipeline. */
 export type PipelineState = 'missing' | 'refused' | 'sound';
@@ -363,7 +365,7 @@ function compileFilter(
 ): CompiledFilter {
   const { source } = input;
   const { policies = input.spec.resilience } = filter;
-  const resolved = takeValues(read, { ...filter, source: filter.from ?? source, place });
+  const resolved = takeNeededValues(read, { ...filter, source: filter.from ?? source, place });
   const { values, missing, findings = [] } = resolved;
   const taken = takePools(read, {
     name,
@@ -375,8 +377,8 @@ function compileFilter(
     sources: filter.from === null ? [source] : [source, filter.from],
     imported: filter.imported,
     place,
-    service: input.services?.[name],
-    scope: input.scopes?.[name],
+    service: ownValue(input.services, name),
+    scope: ownValue(input.scopes, name),
   });
   const asked = insideOf(read, filter, (filter.from ?? source).origin, place);
   const retry = forwarderRetry(filter, policies, place);

@@ -1,7 +1,7 @@
 // In a folder of manifests, the PEM fields of an HTTPServer take `{valueFrom: {file: …}}`. The files' contents replace the
 // references before the object is validated. The CRD keeps plain strings, because a cluster has no files.
 
-import { type Mapping, mappingOf, memberOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, memberOf, ownValue } from '#proxy/common/primitives/mapping.ts';
 import { isElsewhere, type SourceUse } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { FileValue } from '../named-file.ts';
@@ -36,7 +36,7 @@ export function readWithPemFiles<T>({ spec, files }: RawObject, read: (spec: Map
   const unread = new Map<string, Finding[]>();
   for (const use of pemFileUses(spec)) {
     const { file = '' } = use.source;
-    const value = files?.[file] ?? inCluster;
+    const value = ownValue(files, file) ?? inCluster;
     const isKey = String(use.path[0]).startsWith('key');
     resolved = replaced(resolved, use.path, ('data' in value && pemIn(value.data, isKey)) || unusable);
     if ('data' in value) continue;

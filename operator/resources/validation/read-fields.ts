@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
-import { memberOf } from '#proxy/common/primitives/mapping.ts';
+import { memberOf, ownValue } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { isSourced, openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -106,7 +106,7 @@ function locate(root: z.ZodType, value: unknown, path: Issue['path']): Located {
   for (const each of path) {
     const step = typeof each === 'number' ? each : String(each);
     const shape = shapeOf(schema);
-    if (shape.type === 'object') schema = shape.fields[step] ?? z.unknown();
+    if (shape.type === 'object') schema = ownValue(shape.fields, String(step)) ?? z.unknown();
     else if (shape.type === 'list') schema = shape.item;
     else if (shape.type === 'map') schema = shape.value;
     else if (shape.type === 'choice') schema = chosenField(shape, current, step);
@@ -125,7 +125,7 @@ function chosenField(
   if (step === shape.key) return z.enum([...shape.options.keys()]);
   const option = shape.options.get(String(memberOf(value, shape.key)));
   const inner = option === undefined ? null : shapeOf(option);
-  return (inner?.type === 'object' ? inner.fields[step] : undefined) ?? z.unknown();
+  return (inner?.type === 'object' ? ownValue(inner.fields, String(step)) : undefined) ?? z.unknown();
 }
 
 const formats: Readonly<Record<string, string>> = {

@@ -454,8 +454,8 @@ export const diagnosticCodes = {
     severity: 'error',
     title: 'Internal error of the operator',
     cause:
-      'The object triggers a bug. Its requests are refused, or its last change is not in effect; the message says which.',
-    remedy: "Undo the change before an operator restarts, and report the bug with the stack from the operator's log.",
+      'The object triggers a bug. Its requests are refused, its last change is not in effect, or its status is unknown; the message says which.',
+    remedy: "Undo the change, and report the bug with the stack from the operator's log.",
   },
   // ── the proxy's verdict ──
   UnsupportedByProxy: {

@@ -137,10 +137,21 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
    * so `create` must throw for an invalid value. Proxies then keep their previous version.
    */
   readonly checkValue?: (spec: z.infer<S>, field: string, base64: string) => readonly ValueFinding[];
+  /**
+   * Returns the spec to run if the value that `path` refers to is missing. Only for values that neither protect nor
+   * serve: with null, the pipeline is refused.
+   */
+  readonly withoutValue?: (spec: z.infer<S>, path: readonly (string | number)[]) => ReducedSpec<z.infer<S>> | null;
   /** Adds the defaults that only apply to objects in Easegress's own form. The fields have not been validated. */
   readonly fromEasegress?: (fields: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>>;
   /** How a valid spec behaves differently from Easegress, with the remedy, for users who migrate. */
   readonly unlikeEasegress?: (spec: z.infer<S>) => [path: string, message: string][];
+}
+
+export interface ReducedSpec<T> {
+  readonly spec: T;
+  /** What is different, as the start of a sentence. */
+  readonly effect: string;
 }
 
 export function eventSeries(unit: string, filter: string, kind: string): string {

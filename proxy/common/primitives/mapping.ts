@@ -33,6 +33,11 @@ export function memberOf(holder: unknown, key: string | number): unknown {
     : undefined;
 }
 
+/** Like memberOf(), for a record whose values have a known type. Use it wherever users or clients choose the key. */
+export function ownValue<T>(record: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
+  return record !== undefined && Object.hasOwn(record, key) ? record[key] : undefined;
+}
+
 /** A copy with only the named members. */
 export function pick(value: unknown, ...names: readonly string[]): Mapping {
   return Object.fromEntries(Object.entries(mappingOf(value)).filter(([name]) => names.includes(name)));

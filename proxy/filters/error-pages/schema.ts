@@ -16,6 +16,8 @@ export const maxPageRequests = 256;
 
 const poolDefaults = poolSchema.parse({ maxConcurrentRequests: maxPageRequests });
 
+const plainPage = { body: '${status} ${status_text}\n', contentType: 'text/plain; charset=utf-8' };
+
 const codeSchema = z
   .union([z.int(), z.string().max(7)])
   .refine((code) => rangeOf(code) !== null, {
@@ -76,6 +78,10 @@ export const errorPagesSchema = defineFilterSchema({
       const use = { path: `pages[${index}]`, role: `page#${index}`, fromUrl: true } as const;
       return service === undefined ? [] : [{ ...use, pool: { ...poolDefaults, service } }];
     }),
+  withoutValue: (spec, [, index]) => ({
+    spec: { ...spec, pages: spec.pages.map((page, at) => (at === index ? { ...page, ...plainPage } : page)) },
+    effect: 'a plain page is used instead',
+  }),
   check: ({ pages }) =>
     pages.flatMap(({ body, service, path }, index): [string, string][] => {
       if (service !== undefined) return [];

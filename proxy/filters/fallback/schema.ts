@@ -18,6 +18,7 @@ export const fallbackSchema = defineFilterSchema({
   role: 'adaptor',
   neverPasses: () => true,
   access: harmless('mockCode', 'mockHeaders', 'mockBody'),
+  withoutValue: (spec) => ({ spec: { ...spec, mockBody: '' }, effect: 'the response has no body' }),
   status: 'stable',
   untrusted: 'yes',
   since: '0.1.0',

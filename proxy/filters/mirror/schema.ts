@@ -37,5 +37,9 @@ export const mirrorSchema = defineFilterSchema({
   since: '0.1.0',
   events: ['mirrored', 'mirror_failed', 'mirror_dropped'],
   pools: ({ pools }) => pools.map((pool) => ({ path: 'pools[0]', role: 'mirror', pool, verifies: true })),
+  withoutValue: ({ pools }) => ({
+    spec: { pools: pools.map(({ healthCheck: _healthCheck, ...pool }) => pool), percent: 0 },
+    effect: 'no copies are sent',
+  }),
   check: ({ pools, mtls }) => [...pools.flatMap((pool) => checkPool(pool, 'pools[0]')), ...checkMtls(mtls)],
 });

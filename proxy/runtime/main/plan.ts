@@ -117,6 +117,8 @@ async function resolveNames(names: ReadonlySet<string>, deps: PlanDeps): Promise
   }
   return () => {
     const known = deps.resolver.current();
-    return Object.fromEntries([...names].flatMap((name) => (known[name] === undefined ? [] : [[name, known[name]]])));
+    return Object.fromEntries(
+      [...names].filter((name) => Object.hasOwn(known, name)).map((name) => [name, known[name] ?? []]),
+    );
   };
 }

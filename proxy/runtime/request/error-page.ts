@@ -4,7 +4,7 @@
 import type { FailedRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
-import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import type { Exchange, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { OwnerPolicy } from '#proxy/router/owner.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
@@ -13,6 +13,7 @@ import type { ListenerRuntime } from './listener-runtime.ts';
 export interface RoutedRequest {
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;
+  readonly head: RequestHead;
   readonly method: string;
   readonly target: string;
   readonly authority: string;
@@ -35,12 +36,20 @@ export function renderErrorPage(run: RoutedRequest, response: PipelineResponse, 
   return false;
 }
 
-function pipelinesOf({ listener, authority, ownerPolicy: owner, path }: RoutedRequest) {
+function pipelinesOf({ listener, authority, head, ownerPolicy: owner, path }: RoutedRequest) {
   const isRouted = path !== null && path.slot !== null;
   // The pages of GlobalFilters do not apply to the hosts of an HTTPServer, which does not share its hosts with other
   // routes.
   const isShared = owner === null || owner.semantics === 'longest';
-  const named = [owner?.after, owner?.before, ...(isShared && !isRouted ? listener.hosts.errorPagesOf(authority) : [])];
+  // Until the filters of a Gateway's listener have passed, their owner is the request's owner.
+  const filtering = head.listenerFilters === undefined ? owner : listener.hosts.named(head.listenerFilters)?.content;
+  const ofListener = filtering?.listenerFilters?.pipelines?.toReversed() ?? [];
+  const named = [
+    owner?.after,
+    owner?.before,
+    ...ofListener,
+    ...(isShared && !isRouted ? listener.hosts.errorPagesOf(authority) : []),
+  ];
   return [
     path?.slot,
     ...(path?.through?.toReversed() ?? []),

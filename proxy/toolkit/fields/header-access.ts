@@ -13,7 +13,7 @@ const bearsOnAccess =
  */
 export const overwrittenHeaders: AccessRule = (before, after) => {
   const [old, now] = [relevantHeaders(before), relevantHeaders(after)];
-  const isLost = (name: string): boolean => !(name in now) && !/^(?:access|cache)-control/.test(name);
+  const isLost = (name: string): boolean => !Object.hasOwn(now, name) && !/^(?:access|cache)-control/.test(name);
   if (Object.keys(old).some(isLost)) return 'weaker';
   return sameValue(old, now) ? 'harmless' : 'unknown';
 };
@@ -22,7 +22,7 @@ const removedHeaders: AccessRule = (before, after, parents) => {
   const asMap = (names: unknown) => Object.fromEntries(listOf(names).map((name) => [String(name).toLowerCase(), '']));
   const [old, now] = [asMap(before), asMap(after)];
   const direction = overwrittenHeaders(old, now, parents);
-  return direction === 'harmless' && Object.keys(old).some((name) => !(name in now)) ? 'unknown' : direction;
+  return direction === 'harmless' && Object.keys(old).some((name) => !Object.hasOwn(now, name)) ? 'unknown' : direction;
 };
 
 export const headerEditAccess = { del: removedHeaders, set: overwrittenHeaders, add: overwrittenHeaders };

@@ -23,6 +23,8 @@ export class DataFile {
   private savedState = '';
   private saving: Promise<void> | null = null;
   private lastWarning = '';
+  /** A file that cannot be read may still be recovered, so it is never overwritten. */
+  private isUnreadable = false;
 
   constructor(stateDir: string, stores: DataStores, warn: Warn) {
     this.file = path.join(stateDir, 'shared-data.json');
@@ -39,7 +41,9 @@ export class DataFile {
     } catch (error) {
       // Error messages from both parsers would quote the data.
       const { code: reason = 'the file is damaged' } = error as NodeJS.ErrnoException;
-      if (reason !== 'ENOENT') this.warn({ file: this.file, reason }, 'cannot read shared data; starting without it');
+      this.isUnreadable = reason !== 'ENOENT';
+      const message = 'cannot read shared data, so none is saved; restore or delete the file, and restart';
+      if (this.isUnreadable) this.warn({ file: this.file, reason }, message);
     }
   }
 
@@ -64,7 +68,7 @@ export class DataFile {
   private async write(): Promise<void> {
     for (const { replica } of this.stores.all()) replica.collect();
     const state = this.state();
-    if (state === this.savedState) return;
+    if (state === this.savedState || this.isUnreadable) return;
     const { texts, isComplete } = fitting(this.stores.all());
     try {
       await replaceFile(this.file, `{"stores":[${texts.join()}]}`);

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ownGroup } from '#operator/resources/index.ts';
 import { createCompiler } from '#test/support/extensions.ts';
 import {
   attaching,
@@ -20,6 +21,7 @@ import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 
 const pagesOf = (name: string, page = {}) => ({ kind: 'ErrorPages', pages: [{ body: `${name} \${status}`, ...page }] });
+const lostPage = pagesOf('lost', { body: { valueFrom: { configMapKeyRef: { name: 'absent', key: 'page' } } } });
 const to = (name: string, backend: string, meta = {}) =>
   ingress(name, { rules: [hostRule(name, { '/status': backend })] }, meta);
 const nginxClass = { kind: 'IngressClass', name: 'nginx' };
@@ -49,6 +51,10 @@ beforeAll(async () => {
     object('Filter', 'rendered', { kind: 'ErrorPages', pages: [errors] }),
     object('Filter', 'broken', { kind: 'ErrorPages', pages: [{ ...broken, codes: [404], body: 'spare' }, broken] }),
     object('Filter', 'typed', { kind: 'ErrorPages', pages: [{ body: '<p>${uri}</p>' }, json] }),
+    object('Filter', 'lost', lostPage),
+    pipeline('lost', [{ name: 'pages', ...lostPage }]),
+    to('lost-filter', 'failing', attaching('Filter/lost')),
+    to('lost-pipeline', 'failing', attaching('Pipeline/lost')),
     to('plain', 'failing'),
     to('empty', 'empty'),
     to('closed', 'failing', attaching('Filter/none')),
@@ -65,8 +71,27 @@ beforeAll(async () => {
   };
   const own = { rules: [{ host: 'server', paths: [route('/status', 'last')] }] };
   const proxy = { name: 'proxy', kind: 'Proxy', pools: [{ service: { name: 'failing', port: 80 } }] };
+  const reference = (name: string) => ({
+    type: 'ExtensionRef',
+    extensionRef: { group: ownGroup, kind: 'Filter', name },
+  });
+  const listeners = Object.entries({
+    filtered: ['own'],
+    guarded: ['key', 'own'],
+    'lost-listener': ['lost'],
+    'lost-global': [],
+  }).map(([name, filters]) => ({
+    name,
+    hostname: name,
+    port: gateway.http,
+    protocol: 'HTTP',
+    filters: { requests: filters.map(reference) },
+  }));
   const more = [
     edgeGateway(gateway.http),
+    { ...edgeGateway(0), metadata: { name: 'filtering' }, spec: { gatewayClassName: 'easegress', listeners } },
+    { ...edgeRoute('filtered'), spec: { parentRefs: [{ name: 'filtering' }], rules: [rule] } },
+    globalFilter('lost', [{ kind: 'Gateway', name: 'filtering', sectionName: 'lost-global' }], lostPage),
     edgeRoute('route', rule),
     globalFilter('of-gateway', [edge], pagesOf('gateway')),
     globalFilter('of-listener', [{ ...edge, sectionName: 'two' }], pagesOf('listener', { codes: [404] })),
@@ -95,6 +120,13 @@ it.each([
   ['a listener without a matching route', 'one', '/', '404: gateway 404'],
   ['a listener with its own page', 'two', '/status/404', '404: listener 404'],
   ['a listener without a page for the status', 'two', '/status/500', '500: gateway 500'],
+  ['a filter of a listener', 'filtered', '/status/404', '404: own 404'],
+  ['a filter of a listener without a matching route', 'filtered', '/', '404: own 404'],
+  ["a refusal of a listener's earlier filter", 'guarded', '/status/200', '400: own 400'],
+  ...['lost-filter', 'lost-pipeline', 'lost-listener', 'lost-global'].flatMap((host) => [
+    [`a success behind the missing page of ${host}`, host, '/status/200', '200: original'],
+    [`an error behind the missing page of ${host}`, host, '/status/404', '404: 404 Not Found\n'],
+  ]),
   ['a filter after the Proxy', 'server', '/status/500', '500: last 500'],
   ['a path that an HTTPServer lacks', 'server', '/', '404: '],
   ['a failed Service with a spare page', 'broken', '/status/404', '404: spare'],

@@ -104,6 +104,7 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   EasegressAccessLogDropping: { easegress_access_log_lines_dropped_total: ['0+1', '9+0'] },
   EasegressSpansDropping: { easegress_spans_dropped_total: ['0+1', '9+0'] },
   EasegressMetricsIncomplete: { easegress_metrics_names_refused: flag },
+  EasegressInternalErrors: { 'easegress_internal_errors_total{work="connection"}': ['0+1', '9+0'] },
   EasegressConfigurationRejected: { easegress_proxy_rejected_units: flag },
   EasegressProxyStale: { easegress_proxy_stale: flag },
   EasegressProxyOutdated: { easegress_proxy_snapshot_age_seconds: ['0+60', '30+0'] },

@@ -184,6 +184,13 @@ groups:
         annotations:
           summary: "Some routes have no metrics, so their alerts cannot fire."
           description: "Raise --max-series of {{ or $labels.pod $labels.instance }} by at least {{ $value }}."
+      - alert: EasegressInternalErrors
+        expr: sum by (namespace, pod, instance) (increase(easegress_internal_errors_total{namespace="NAMESPACE",work!="request"}[15m])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A bug has ended a connection, a check or a task."
+          description: "The log of {{ or $labels.pod $labels.instance }} has the stack. Report it with the file that easegress report writes."
       - alert: EasegressConfigurationRejected
         expr: max by (namespace, pod, instance) (easegress_proxy_rejected_units{namespace="NAMESPACE"}) > 0 or max by (namespace, pod, instance) (easegress_operator_internal_error_objects{namespace="NAMESPACE"}) > 0
         for: 10m

@@ -33,8 +33,14 @@ export async function openRevisionFile(
     const { revisions } = fileSchema.parse(JSON.parse(await readFile(file, 'utf8')));
     store.apply(revisions.map((each) => ({ type: 'upsert', object: { ...noMetadata, ...each, kind } })));
   } catch (err) {
-    if (codeOf(err) !== 'ENOENT')
-      log.warn({ file, err }, 'cannot read the revisions of functions; starting without them');
+    if (codeOf(err) !== 'ENOENT') {
+      // The file may still be recovered, so it is never overwritten.
+      log.warn(
+        { file, err },
+        'cannot read the revisions of functions, so none are saved; restore or delete the file, and restart',
+      );
+      return () => {};
+    }
   }
   let saved = Promise.resolve();
   let isQueued = false;

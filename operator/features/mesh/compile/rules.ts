@@ -3,6 +3,7 @@
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { HostMatch, PathContent } from '#proxy/common/contract/units/units.ts';
+import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { type CellKind, levels } from '#operator/compile/engine/graph.ts';
 import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
@@ -27,7 +28,7 @@ export const meshRuleCell: CellKind<MeshRule> = {
     if (source === undefined) return { units: [], diagnostics: [] };
     const service = `${namespace}/${name}`;
     const keys = Array.from(read.get(meshRoutes, service)?.entries() ?? [], ([, route]) => route);
-    const routes = keys.flatMap((route) => read.get(meshRouteCell, route)?.byService[name] ?? []);
+    const routes = keys.flatMap((route) => ownValue(read.get(meshRouteCell, route)?.byService, name) ?? []);
     const rule = (paths: PathContent[], sources: [Source, ...Source[]]) =>
       emit(
         'rule',

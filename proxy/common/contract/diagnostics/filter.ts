@@ -32,6 +32,13 @@ export const filterDiagnostics = {
       'A filter refers to a Secret, a ConfigMap or a file that does not exist, cannot be read, or does not have the key.',
     remedy: 'Create the missing object, file or key, or correct the name. Until then the pipeline answers 503.',
   },
+  ValueOmitted: {
+    severity: 'warning',
+    title: 'Optional value of a filter not found',
+    cause:
+      'An error page, a fallback response, a mirror or a health check refers to a Secret, a ConfigMap or a file that is missing. Requests are served without that part.',
+    remedy: 'Create the missing object, file or key, or correct the name.',
+  },
   ValueInvalid: {
     severity: 'error',
     title: 'Value of a filter is malformed',

@@ -45,7 +45,7 @@ export function readEvents(mode: EventMode, headers: Headers, body: Uint8Array):
 export function isWanted(event: CloudEvent, path: string, triggers: readonly EventTrigger[]): boolean {
   const matches = (filter: Readonly<Record<string, string>>): boolean =>
     Object.entries(filter).every(([name, wanted]) => {
-      const value = formatAttribute(event[name.toLowerCase()]);
+      const value = Object.hasOwn(event, name.toLowerCase()) ? formatAttribute(event[name.toLowerCase()]) : undefined;
       return wanted.endsWith('*') ? value?.startsWith(wanted.slice(0, -1)) === true : value === wanted;
     });
   const passes = ({ path: only, filters }: EventTrigger): boolean =>

@@ -1,5 +1,6 @@
 // Cache of outgoing field names. How HTTP/2 encodes a name is only determined once per spelling.
 
+import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import { validToken } from '#proxy/protocols/http/chars.ts';
 import { staticNames } from '../hpack/static-table.ts';
 
@@ -88,7 +89,7 @@ export function outgoingName(name: string): OutgoingName {
 
 function checkName(name: string): OutgoingName {
   const lower = name.toLowerCase();
-  const use = validToken(name) ? (uses[lower] ?? outgoing.plain) : outgoing.invalid;
+  const use = validToken(name) ? (ownValue(uses, lower) ?? outgoing.plain) : outgoing.invalid;
   const repeats = (use === outgoing.plain || use === outgoing.date) && !changing.has(lower);
   return { use, index: staticNames.get(lower) ?? 0, name: lower, repeats };
 }

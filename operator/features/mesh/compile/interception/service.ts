@@ -13,6 +13,7 @@ import { anyOutgoingListener, type MeshPart } from '#proxy/common/contract/units
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import { meshService } from '../claims.ts';
 import { coverageCell, interceptsCell, membersCell, membersName } from '../members.ts';
 import { answer, compileFilters } from '../pipeline.ts';
@@ -60,7 +61,8 @@ export const serviceCell: CellKind<MeshedService> = {
       const isMeshed = meshedPorts.includes(port);
       const routes = compiled.flatMap(({ byPort, byService }) => {
         if (isIntercepted) return byPort[`${service}/${port}`] ?? [];
-        return isMeshed && byService[name]?.source?.origin.namespace === namespace ? byService[name] : [];
+        const ofService = ownValue(byService, name);
+        return isMeshed && ofService?.source?.origin.namespace === namespace ? ofService : [];
       });
       const target = `${service}/${name}/${port}`;
       for (const [callers, own] of routesByCallers(routes, namespace)) {
