@@ -14,9 +14,10 @@ import { createConsistentHash, createModuloHash } from './hashing.ts';
 import { HeaderSessions } from './header-sessions.ts';
 import { PersistentSessions } from './persistent-sessions.ts';
 import { Outliers, type Ejection } from '../health/outliers.ts';
+import { noSlowStarts, slowStartsAfter } from './slow-start.ts';
 import { StickySessions } from './sticky.ts';
 import type { Target } from './target.ts';
-import { endpointsOf, idSetOf, without } from './target-lists.ts';
+import { endpointsOf, without } from './target-lists.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 
 interface SelectorDeps {
@@ -76,8 +77,7 @@ export class Selector implements Balancer<Target> {
   private healthyCount = 0;
   private policy: Balancer<Target>;
   private sticky: StickySessions<Target> | HeaderSessions<Target> | PersistentSessions<Target> | null = null;
-  /** When the slow start of a target began, by its id. */
-  private readonly warming = new Map<string, number>();
+  private slowStarts = noSlowStarts;
   private nextReturn = Number.POSITIVE_INFINITY;
   /** Targets that exist before the first request need no slow start. */
   private used = false;
@@ -185,13 +185,12 @@ export class Selector implements Balancer<Target> {
 
   /** A server that is back from an ejection gets one request at a time. A server in slow start gets a growing share. */
   private admits(target: Target): boolean {
-    const { outliers, warming } = this;
+    const { outliers, slowStarts } = this;
     const busy = outliers.some && this.activeAt(target) > 0;
     if (busy && target.pools.every(({ endpoint }) => outliers.isSuspect(endpoint))) return false;
-    const since = warming.size === 0 ? undefined : warming.get(target.id);
+    const since = slowStarts.until === 0 ? undefined : slowStarts.since.get(target.id);
     if (since === undefined) return true;
     const share = (this.deps.now() - since) / (this.members.content.slowStart ?? 1);
-    if (share >= 1) warming.delete(target.id);
     return this.deps.random() < Math.max(initialShare, share);
   }
 
@@ -221,15 +220,11 @@ export class Selector implements Balancer<Target> {
     else this.sticky = sessionHeader === undefined ? null : new HeaderSessions(sessionHeader, usable);
   }
 
-  private trackSlowStarts(usable: readonly Target[], now: number): void {
+  private trackSlowStarts(after: readonly Target[], now: number): void {
     const { content, byClient } = this.members;
-    if (content.slowStart === undefined || byClient || !this.used) {
-      this.warming.clear();
-      return;
-    }
-    const [before, after] = [idSetOf(this.usable), idSetOf(usable)];
-    for (const id of this.warming.keys()) if (!after.has(id)) this.warming.delete(id);
-    for (const id of after) if (!before.has(id)) this.warming.set(id, now);
+    const { slowStart: durationMs } = content;
+    if (durationMs === undefined || byClient || !this.used) this.slowStarts = noSlowStarts;
+    else this.slowStarts = slowStartsAfter(this.slowStarts, { before: this.usable, after, durationMs, now });
   }
 
   private createPolicy(position: number): Balancer<Target> {

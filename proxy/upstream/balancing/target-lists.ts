@@ -11,8 +11,6 @@ interface Named {
 
 export const idsOf = memoized((targets: readonly Named[]): readonly string[] => targets.map(({ id }) => id));
 
-export const idSetOf = memoized((targets: readonly Named[]): ReadonlySet<string> => new Set(idsOf(targets)));
-
 /** The `host:port` of all addresses of the targets. */
 export const endpointsOf = memoized(
   (targets: readonly { readonly pools: readonly { readonly endpoint: string }[] }[]): ReadonlySet<string> =>
