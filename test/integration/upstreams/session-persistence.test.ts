@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { edgeGateway, edgeRoute } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
-import { type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
+import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 
 const rest = new AsyncDisposableStack();
@@ -221,6 +221,24 @@ it('starts a session on the version whose page comes from the cache, also for th
     expect([...versions].toSorted()).toEqual(['a', 'b']);
     expect((await gateway.ask(host, '/cached/page')).headers.get('cache-status')?.[0]).toContain('hit');
   }
+});
+
+it.each([
+  ['a', 'b'],
+  ['b', 'a'],
+])('moves a session of an Ingress with a canary once, if its backend %s loses its Pods', async (from, other) => {
+  const split = (weight: string) => [
+    nginxIngress('stable', { affinity: 'cookie' }, { host: 'site', paths: { '/': 'a' } }),
+    nginxIngress('canary', { canary: 'true', 'canary-weight': weight }, { host: 'site', paths: { '/': 'b' } }),
+  ];
+  await serve({}, { more: split(from === 'a' ? '0' : '100') });
+  const visit = browser();
+  expect((await visit('/', 'site')).charAt(0)).toBe(from);
+  const more = split(from === 'a' ? '1' : '100');
+  await serve({}, { more, gone: from });
+  await expect.poll(() => visit('/', 'site')).toContain(other);
+  await serve({}, { more });
+  expect((await visit('/', 'site')).charAt(0)).toBe(other);
 });
 
 it('ends a session after absoluteTimeout, although the browser keeps the cookie', async () => {

@@ -43,6 +43,8 @@ export interface Place {
   /** For snippets that search a location. */
   readonly locations?: readonly PathLocation[] | undefined;
   readonly canary?: Readonly<Route> | undefined;
+  /** Only set if there is a canary, and the route has affinity. */
+  readonly stableLacksPods?: true | undefined;
   /** One half of a pipeline that is split. */
   readonly part?: 'checks' | 'rest' | undefined;
   /** The backend is another pipeline, which follows this one. */
@@ -141,7 +143,7 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   const answered = hasErrors && route.interceptsErrors ? 'errors' : 'END';
   const afterAnswer = { '': answered, failureCode: answered };
   if (canary !== undefined && place.canary !== undefined) {
-    flow.steps('split', canaryChoice(route, place.canary), { result0: 'canary', '': 'proxy' });
+    flow.steps('split', canaryChoice(route, place.canary, place), { result0: 'canary', '': 'proxy' });
     const pool = {
       ...canary,
       ...canaryPool(route, place.canary),

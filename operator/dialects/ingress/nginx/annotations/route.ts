@@ -80,7 +80,7 @@ export interface Route {
   /** Name of the affinity cookie, and the other fields of `stickySession`. */
   affinity: { readonly cookie: string; readonly fields: Fields } | null;
   /** For a canary: steps that yield `result0` for its requests. */
-  canary: { readonly steps: Step[]; readonly sticky: boolean } | null;
+  canary: { readonly steps: Step[]; readonly sticky: boolean; readonly hasWeight: boolean } | null;
   /** Name of the Service that responds for a backend without endpoints, and for `errorCodes`. */
   defaultBackend: string;
   errorCodes: number[];

@@ -16,6 +16,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { placeholderService, compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
 import { serviceNamed, spokenOf } from '#operator/compile/tenancy/references.ts';
+import { lacksPods } from '#operator/compile/upstreams/endpoints.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import {
   backendTarget,
@@ -119,6 +120,7 @@ export class NginxPipelines {
         ]),
       ),
       canary: canary?.route,
+      stableLacksPods: (canary !== undefined && route.affinity !== null && this.lacksPods(backend)) || undefined,
       part: wanted.part,
       handsOver: isOwnBackend(backend) || undefined,
     };
@@ -187,6 +189,11 @@ export class NginxPipelines {
       canary: filter === 'canary' ? canary?.source.origin : undefined,
     });
     return { ...scope, isInSplit: route.affinity !== null && canary?.route.canary?.sticky === true };
+  }
+
+  private lacksPods(backend: IngressBackend | null): boolean {
+    if (backend?.kind !== 'service') return false;
+    return lacksPods(this.read, `${this.source.origin.namespace}/${backend.name}/${backend.port}`);
   }
 
   private portHasTls({ backend, at }: Wanted): boolean {

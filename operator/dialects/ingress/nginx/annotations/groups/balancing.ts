@@ -57,10 +57,22 @@ export const balancing: Feature = {
 /** Fields of a pool. `path` is that of the rule, and `suffix` is added to the name of the cookie. */
 export function affinityFields({ affinity }: Readonly<Route>, path = '/', suffix = ''): Fields {
   if (affinity === null) return {};
-  const lbCookiePath = /^[\w/.~-]{1,1024}$/.test(path) ? path : '/';
+  const lbCookiePath = cookiePathOf(path);
   return {
     loadBalance: { stickySession: { lbCookiePath, ...affinity.fields, lbCookieName: affinity.cookie + suffix } },
   };
+}
+
+function cookiePathOf(rulePath: string): string {
+  return /^[\w/.~-]{1,1024}$/.test(rulePath) ? rulePath : '/';
+}
+
+/** The value of a Set-Cookie header that deletes the affinity cookie. `path` is that of the rule. */
+export function cookieDeletion({ cookie, fields }: NonNullable<Route['affinity']>, path = '/'): string {
+  const { lbCookiePath = cookiePathOf(path), lbCookieDomain: domain } = fields;
+  // Browsers ignore a cookie with one of these prefixes unless it is secure.
+  const secure = /^__(?:host|secure)-/i.test(cookie) ? '; Secure' : '';
+  return `${cookie}=; Max-Age=0; Path=${String(lbCookiePath)}${typeof domain === 'string' ? `; Domain=${domain}` : ''}${secure}`;
 }
 
 /** Browsers keep no cookie for longer than 400 days. */

@@ -5,6 +5,7 @@ import { literal, type Condition, type Step } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
 import type { Annotations, Keys } from '../keys.ts';
 import type { Fields, Route } from '../route.ts';
+import { cookieDeletion } from './balancing.ts';
 import { parseFlag, regexpProblem } from '../values.ts';
 
 const details = {
@@ -32,6 +33,7 @@ export const canaries: Feature = {
         toCanary({ chance }),
       ],
       sticky: keys.choice('affinity-canary-behavior', ['sticky', 'legacy']) !== 'legacy',
+      hasWeight: chance > 0,
     };
   },
 };
@@ -45,14 +47,26 @@ export function appliesToCanary(key: string): boolean {
 }
 
 /** Steps that yield `result0` for the canary's requests. A client with an affinity cookie stays on its backend. */
-export function canaryChoice({ affinity }: Readonly<Route>, { canary }: Readonly<Route>): Step[] {
+export function canaryChoice(
+  { affinity }: Readonly<Route>,
+  { canary }: Readonly<Route>,
+  {
+    cookiePath,
+    stableLacksPods,
+  }: { readonly cookiePath?: string | undefined; readonly stableLacksPods?: true | undefined },
+): Step[] {
   if (canary === null) return [];
   if (affinity === null || !canary.sticky) return canary.steps;
-  const { cookie } = affinity;
+  const onStable = { value: `\${cookie_${affinity.cookie}}` };
+  const onCanary = { value: `\${cookie_${affinity.cookie}-canary}` };
+  if (stableLacksPods !== true || !canary.hasWeight) return [toStable(onStable), toCanary(onCanary), ...canary.steps];
+  // The cookie of the stable backend is deleted, so that its sessions do not move back when it has Pods again.
+  const deletion = { name: 'Set-Cookie', value: literal(cookieDeletion(affinity, cookiePath)), append: true };
   return [
-    toStable({ value: `\${cookie_${cookie}}` }),
-    toCanary({ value: `\${cookie_${cookie}-canary}` }),
+    { when: [onStable], do: [{ responseHeader: deletion }] },
+    toCanary(onCanary),
     ...canary.steps,
+    toCanary(onStable),
   ];
 }
 
