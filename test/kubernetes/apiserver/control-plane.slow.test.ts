@@ -1,4 +1,4 @@
-// Trouble of the control plane with real processes: a Secret that cannot be read, a proxy that restarts without the API
+// Trouble of the control plane with real processes: a Secret and policies that cannot be read, a proxy that restarts without the API
 // server, and an operator that is locked out. The tests share one gateway, and run in order.
 
 import { readFile } from 'node:fs/promises';
@@ -17,6 +17,13 @@ import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
 import { deployOperator } from '#test/support/kubernetes/operator-deployment.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { explainCommand } from '#operator/commands/explain/explain.ts';
+import { reportCommand } from '#operator/commands/report/report.ts';
+import { policyKinds } from '#operator/dialects/foreign/resources/policies.ts';
+import { explain } from '#proxy/runtime/explain/explain.ts';
+import { openSourceOf } from '#test/support/kubernetes/cluster-source.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
 
 allowLoggedError('cannot read or save the totals', 'keep refusing the token');
 
@@ -41,8 +48,10 @@ beforeAll(async () => {
   await namespace.put('Consumer', 'acme', { plan: 'pro', keys: [keyOf('acme')] });
   const paths = ['login', 'quota'].map((backend) => ({ path: `/${backend}`, backend }));
   await namespace.put('HTTPServer', 'web', { port, rules: [{ paths }] });
-  const ports = `--fleet-ports=${fleet.flags[fleet.flags.indexOf('--fleet-ports') + 1]}`;
-  await deployOperator(namespace, release, [`--release=${release}`, '--consumers=true', ports]);
+  const ports = ['--fleet-ports', '--ingress-ports'].map(
+    (flag) => `${flag}=${fleet.flags[fleet.flags.indexOf(flag) + 1]}`,
+  );
+  await deployOperator(namespace, release, [`--release=${release}`, '--consumers=true', ...ports]);
   operator = await fleet.startOperator(1);
   proxy = await fleet.startProxy(1);
 }, 300_000);
@@ -96,6 +105,46 @@ it('a proxy keeps a login whose Secret a restarted operator cannot read, until t
   await grant();
   await until('the new password works', async () => (await login('two')) === 200);
   await fleet.fleet.stop(await starting);
+});
+
+it('policies whose list fails are unread until it succeeds', async () => {
+  const { client, name } = fleet.namespace;
+  const [group, kind, plural] = ['security.istio.io', 'AuthorizationPolicy', 'authorizationpolicies'];
+  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+  const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+  // The webhook that converts the stored version is gone, as after the removal of its controller.
+  const webhook = {
+    conversionReviewVersions: ['v1'],
+    clientConfig: { url: `https://127.0.0.1:${await reservePort()}` },
+  };
+  const versions = ['v1beta1', 'v1'].map((version, at) => ({ name: version, served: true, storage: at === 0, schema }));
+  const spec = {
+    group,
+    scope: 'Namespaced',
+    names: { kind, plural },
+    versions,
+    conversion: { strategy: 'Webhook', webhook },
+  };
+  await client.request({ method: 'POST', path: crds, body: { metadata: { name: `${plural}.${group}` }, spec } });
+  const body = { apiVersion: `${group}/v1beta1`, kind, metadata: { name: 'staff' }, spec: {} };
+  const create = () =>
+    client.request({ method: 'POST', path: `/apis/${group}/v1beta1/namespaces/${name}/${plural}`, body });
+  await expect.poll(create, { timeout: 20_000 }).toBeDefined();
+  await using opened = await openSourceOf(server.access.kubeconfig, { kinds: policyKinds, gatewayApi: true });
+  const witness = new ObjectWitness();
+  await opened.source.start(witness.listen);
+  expect([witness.names(), opened.source.unread()]).toEqual([
+    ['UnreadPolicies/all'],
+    expect.arrayContaining([`${kind}.${group}`]),
+  ]);
+  const mended = { spec: { conversion: { strategy: 'None', webhook: null } } };
+  await client.request({
+    method: 'PATCH',
+    path: `${crds}/${plural}.${group}`,
+    contentType: 'application/merge-patch+json',
+    body: mended,
+  });
+  await expect.poll(() => witness.names(), { timeout: 60_000 }).toEqual([`${kind}.${group}/staff`]);
 });
 
 it('a proxy that is killed while no operator leads serves quotas again, and its requests count once', async () => {
@@ -164,5 +213,13 @@ it('status names a ServiceAccount that was created again, and says since when no
   await expect
     .poll(status, { timeout: 30_000, interval: 1000 })
     .toMatchObject({ code: 1, out: expect.stringMatching(causes) });
+  const cluster = ['--kubeconfig', server.access.kubeconfig];
+  const explained = await runCommand(
+    (argv, terminal) => explainCommand(argv, terminal, explain),
+    ['a.test/', ...cluster],
+  );
+  expect(explained.out).toMatch(causes);
+  expect((await runCommand(reportCommand, ['--file=-', ...cluster])).err).toMatch(causes);
+  await expect(runCommand(topCommand, cluster)).rejects.toThrow(/^no operator has led since/);
   expect([await has(proxy, /^easegress_proxy_stale 1/m), await login('two')]).toEqual([true, 200]);
 });
