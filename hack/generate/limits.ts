@@ -56,6 +56,7 @@ import { wasmRows } from './limits/wasm-limits.ts';
 import { gatewayRows } from './limits/gateway-limits.ts';
 import { tenancyRows } from './limits/tenancy-limits.ts';
 import { registryRows } from './limits/registry-limits.ts';
+import { workflowRows } from './limits/workflow-limits.ts';
 import { tracingRows } from './limits/tracing-limits.ts';
 
 type Row = readonly [what: string, maxSize: string, setting: string, above: string];
@@ -85,6 +86,9 @@ ${table(head, streamRows)}
 ## Memory and processes
 
 ${table(head, processes())}
+## Workflows
+
+${table(head, workflowRows)}
 ## Functions and WebAssembly
 
 ${table(head, [...functionRows(size), ...wasmRows(size)])}

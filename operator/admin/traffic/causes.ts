@@ -159,7 +159,9 @@ function poolName(units: Units, pool: TrafficStats): string {
 }
 
 function filterName(units: Units, { unit, part }: TrafficStats): string {
-  const kind = unitOf(units, unit, 'pipeline')?.content.filters.find(({ name }) => name === part)?.kind;
+  // Nodes that share a name have a suffix, as in `users@owner`.
+  const filter = part.replace(/[@:].*/s, '');
+  const kind = unitOf(units, unit, 'pipeline')?.content.filters.find(({ name }) => name === filter)?.kind;
   return `filter ${part}${kind === undefined ? '' : ` (${kind})`}`;
 }
 

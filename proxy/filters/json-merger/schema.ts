@@ -7,7 +7,7 @@ import { flag, list, map, requiredText } from '#proxy/common/primitives/schema/f
 const narrows = { protects: true, restricts: true };
 
 const part = z.strictObject({
-  namespace: requiredText('The namespace of a branch.', 256),
+  namespace: requiredText('The namespace of a branch or a step.', 256),
   key: requiredText('The field of the answer that gets it. Default: the answer itself.', 256).optional(),
   optional: flag('If it fails, the answer is partial instead of an error.').default(false),
   unwrap: requiredText('Takes only the value of this field, such as `data.items`.', 256).meta(narrows).optional(),

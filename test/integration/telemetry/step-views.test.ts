@@ -114,7 +114,10 @@ it.each([
   [{ request: { path: '/other' } }, /Other filters\n.*\n.*Step rights\.request\.path changes/],
   [{ request: { ...rights.request, method: 'DELETE' } }, /Step rights\.request\.method: GET → DELETE/],
   [{ accept: [403] }, /Other protection.*\n.*\n.*Step rights\.accept: none → \[403\]/],
-  [{ request: { ...rights.request, copyHeaders: ['Cookie'] } }, /Other protection.*\n.*\n.*copyHeaders: none → \[Cookie\]/],
+  [
+    { request: { ...rights.request, copyHeaders: ['Cookie'] } },
+    /Other protection.*\n.*\n.*copyHeaders: none → \[Cookie\]/,
+  ],
 ])('reports the change %j of a step', async (change, expected) => {
   expect((await diff([site, checks()], [site, checks({ ...rights, ...change })])).out).toMatch(expected);
 });
