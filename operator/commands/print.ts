@@ -38,7 +38,8 @@ export function reportUnread(
   { err }: Pick<Terminal, 'err'>,
 ): number {
   const unread = places.filter(({ severity }) => severity === 'error');
-  err(lines([...findingLines(unread), ...asNotes(skipNotes(skipped))]));
+  const repeated = places.filter(({ code }) => code === 'RepeatedKey');
+  err(lines([...findingLines([...unread, ...repeated]), ...asNotes(skipNotes(skipped))]));
   return unread.length;
 }
 

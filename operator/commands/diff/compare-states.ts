@@ -11,6 +11,7 @@ import { EditedObjects } from './behaviour/edited-objects.ts';
 import { Port } from './behaviour/port.ts';
 import { ProtectedServers } from './behaviour/protected-servers.ts';
 import type { State } from './behaviour/state.ts';
+import { type Change, changeOf } from './change.ts';
 import { PortDiff } from './port-diff.ts';
 
 export function comparePorts(before: State, after: State): PortDiff[] {
@@ -36,6 +37,15 @@ export function comparePorts(before: State, after: State): PortDiff[] {
   for (const { unit, content } of gone)
     diffs.push(new PortDiff(content, oldPort(unit.name), new Port(after, ''), { ...shared, elsewhere: [] }));
   return diffs.toSorted((a, b) => a.listener.port - b.listener.port);
+}
+
+/** A function may be added together with its protection, so no request needs to lose one for a way around it to appear. */
+export function newSideDoors(before: State, after: State): Change[] {
+  return [...after.sideDoors].flatMap(([key, text]) => {
+    const title = key.replace('/', ' ');
+    const change = changeOf([{ kind: 'less-protected', text }], { example: title, objects: [title] });
+    return before.sideDoors.has(key) || change === null ? [] : [change];
+  });
 }
 
 /** Edits of objects that only act through a running operator, or whose errors hide what they did. */

@@ -8,9 +8,13 @@ import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/
 import { mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { checkRepository } from '../input/check-input.ts';
 import type { Input } from '../input/read-input.ts';
+import { failsRequests } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
 
-/** From best to worst. `incomplete`: served without one of its annotations. `closed`: some or all paths are not served. */
-export const outcomes = ['works', 'differs', 'undecided', 'incomplete', 'closed'] as const;
+/**
+ * From best to worst. `incomplete`: served without one of its annotations. `failing`: served, but some requests are known to fail.
+ * `closed`: some or all paths are not served.
+ */
+export const outcomes = ['works', 'differs', 'undecided', 'incomplete', 'failing', 'closed'] as const;
 export type Outcome = (typeof outcomes)[number];
 
 export interface Assessment {
@@ -88,7 +92,7 @@ function otherPortFindings(ingresses: readonly RawObject[], all: readonly RawObj
       const { port, targetPort } =
         ports.find((one) => [one['port'], one['name'], one['targetPort']].some((key) => wanted.includes(key))) ?? {};
       if (typeof targetPort !== 'number' || targetPort === 0 || targetPort === port) return [];
-      const message = `for the ExternalName Service ${name}, ingress-nginx connects to \`targetPort\` ${targetPort}, and this gateway to \`port\` ${String(port)}; use ${targetPort} as the port in the Service and the Ingress`;
+      const message = `for the ExternalName Service ${name}, ingress-nginx connects to \`targetPort\` ${targetPort}, and this gateway to \`port\` ${String(port)}${failsRequests}; use ${targetPort} as the port in the Service and the Ingress`;
       return [diagnostic('SuspiciousValue', ingress, '', message)];
     });
   });
@@ -102,6 +106,7 @@ function hasSnippets({ annotations }: RawObject): boolean {
 
 function outcomeOf(findings: readonly Diagnostic[]): Outcome {
   if (findings.some(({ severity }) => severity === 'error')) return 'closed';
+  if (findings.some(({ message }) => message.includes(failsRequests))) return 'failing';
   if (findings.some(({ code }) => code === 'AnnotationNotApplied' || code === 'CanaryNotServed')) return 'incomplete';
   if (findings.some(({ code }) => code === 'UnexpandedVariable')) return 'undecided';
   return findings.some(({ severity }) => severity === 'warning') ? 'differs' : 'works';

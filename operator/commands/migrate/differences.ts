@@ -14,6 +14,8 @@ export interface Remark {
   readonly message: string;
   /** `namespace/name` of the Ingresses concerned. Absent if the remark concerns all Ingresses. */
   readonly ingresses?: readonly string[];
+  /** The remark does not depend on the input. */
+  readonly isGeneral?: true;
 }
 
 interface IngressFacts {
@@ -160,7 +162,9 @@ export function remarksOn(
   const remarks = (rules: readonly Rule[]): Remark[] =>
     rules.flatMap(([topic, message, concerns]) => {
       const concerned = all.filter(({ facts }) => concerns?.(facts) ?? true).map(({ title }) => title);
-      return concerned.length === 0 ? [] : { topic, message, ...(concerns && { ingresses: concerned }) };
+      return concerned.length === 0
+        ? []
+        : { topic, message, ...(concerns ? { ingresses: concerned } : { isGeneral: true }) };
     });
   return { differences: remarks(differences), checks: remarks(checks) };
 }

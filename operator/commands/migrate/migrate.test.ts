@@ -104,8 +104,19 @@ describe('easegress migrate nginx', () => {
     const { code, out } = await migrate(input);
     expect(code).toBe(0);
     expect(out).toMatch(
-      /\nStill different.*gets 503.*\n {4}concerns default\/uploads\n.*: use-http2\n\nCheck around.*nginxNames/s,
+      /\nStill different.*gets 503.*\n {4}concerns default\/uploads\n.*: use-http2\n\nCheck around.*concerns.*docs nginx-differences/s,
     );
+  });
+
+  it('prints no advice that is true of every Ingress', async () => {
+    expect((await migrate(manifest(plain))).out).not.toMatch(/Still different|Check around/);
+  });
+
+  it('does not count an Ingress as movable if some of its requests are known to fail', async () => {
+    const login = { 'auth-type': 'basic', 'auth-secret': 'users', 'auth-realm': 'off' };
+    const users = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'users' }, stringData: { auth: 'a:{PLAIN}b' } };
+    const { code, out } = await migrate(manifest(nginxIngress('shop', login), users));
+    expect([code, out]).toEqual([1, expect.stringMatching(/^Would fail some requests.*\n0 of 1 Ingress/s)]);
   });
 
   it('names beside its verdict what it could not read', async () => {

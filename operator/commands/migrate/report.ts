@@ -13,6 +13,7 @@ const headings: Readonly<Record<Outcome, string>> = {
   differs: 'Work differently',
   undecided: 'Cannot be judged until their variables are substituted',
   incomplete: 'Would be served without some annotations',
+  failing: 'Would fail some requests that ingress-nginx serves',
   closed: 'Would answer 503 on some or all paths',
 };
 
@@ -42,8 +43,9 @@ export function ingressReport({
   const more = all.filter(({ outcome, withSnippets = outcome }) => !canMove(outcome) && canMove(withSnippets)).length;
   return lines([
     ...sections,
-    ...remarkLines('Still different from ingress-nginx; `easegress docs nginx-differences` has all cases', differences),
-    ...remarkLines('Check around these Ingresses; `easegress docs from-ingress-nginx` has the steps', checks),
+    ...remarkLines('Still different from ingress-nginx', differences),
+    ...remarkLines('Check around these Ingresses', checks),
+    'note: `easegress docs nginx-differences` lists what differs for every Ingress, and `easegress docs from-ingress-nginx` what to check around them',
     ...(more === 0 ? [] : [`note: ${more} more can move with \`nginxSnippets: true\`; --nginx-snippets shows how`]),
     ...asNotes(notes),
     ...errors.map((error) => `error: ${error}`),
@@ -51,11 +53,14 @@ export function ingressReport({
   ]);
 }
 
+/** Advice that is true of every Ingress is left to the manual. */
 function remarkLines(heading: string, remarks: readonly Remark[]): string[] {
-  const entries = remarks.flatMap(({ message, ingresses }) => [
-    `  - ${message}`,
-    ...(ingresses === undefined ? [] : [`    concerns ${someOf(ingresses, 5).join(', ')}`]),
-  ]);
+  const entries = remarks
+    .filter(({ isGeneral }) => isGeneral !== true)
+    .flatMap(({ message, ingresses }) => [
+      `  - ${message}`,
+      ...(ingresses === undefined ? [] : [`    concerns ${someOf(ingresses, 5).join(', ')}`]),
+    ]);
   return entries.length === 0 ? [] : [heading, ...entries, ''];
 }
 

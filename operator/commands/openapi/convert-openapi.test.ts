@@ -104,3 +104,40 @@ it('joins regular expressions that are too many, and fails if the manifests stil
   expect(JSON.stringify((await convert(withPaths('r'))).specs('HTTPServer'))).toContain('$|^/r1000/');
   await expect(convert(withPaths('r'.repeat(50)))).rejects.toThrow(/split it.*regular expressions/s);
 });
+
+const swagger = (post: object, more: object = {}) => ({ swagger: '2.0', paths: { '/a': { post } }, ...more });
+const field = { name: 'user', in: 'formData', type: 'string' };
+const [form, multipart, json] = ['application/x-www-form-urlencoded', 'multipart/form-data', 'application/json'];
+
+it.each([
+  ['no types', swagger({ parameters: [field] }), [form, multipart]],
+  [
+    'a shared field',
+    swagger({ parameters: [{ $ref: '#/parameters/user' }] }, { parameters: { user: field } }),
+    [form, multipart],
+  ],
+  ['JSON', swagger({ parameters: [field] }, { consumes: [json] }), [json, form, multipart]],
+  ['JSON and one form', swagger({ parameters: [field], consumes: [json, `${form}; charset=utf-8`] }), [json, form]],
+  ['cleared types', swagger({ parameters: [{ name: 'a', in: 'body', schema: {} }], consumes: [] }), [json]],
+])('accepts the right bodies for Swagger 2 with %s', async (_, document, types) => {
+  const content = types.map((type) => [type, expect.any(Number)]);
+  expect((await convert(document)).api).toHaveProperty('rules.operations.0.body.content', content);
+});
+
+it('keeps the formats of lists and the nullable members of Swagger 2', async () => {
+  const list = (place: string, collectionFormat: string) => ({
+    name: collectionFormat,
+    in: place,
+    type: 'array',
+    items: { type: 'integer' },
+    collectionFormat,
+  });
+  const body = { name: 'a', in: 'body', schema: { properties: { a: { maxLength: 7, 'x-isnullable': true } } } };
+  const { api } = await convert(swagger({ parameters: [list('query', 'tsv'), list('header', 'pipes'), body] }));
+  expect(api).toMatchObject({
+    rules: {
+      operations: [{ parameters: ['tabDelimited', 'pipeDelimited'].map((style) => ({ style, explode: false })) }],
+      schemas: expect.arrayContaining([{ maxLength: 7, nullable: true }]),
+    },
+  });
+});

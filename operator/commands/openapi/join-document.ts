@@ -5,7 +5,6 @@ import { readFile, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle } from '@apidevtools/json-schema-ref-parser';
-import { upgradeFromTwoToThree } from '@scalar/openapi-upgrader/2.0-to-3.0';
 import { parseDocument, valueAt } from '#operator/features/openapi/compile/document.ts';
 import { maxDocumentBytes } from '#operator/resources/named-file.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -13,6 +12,7 @@ import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
 import { isMapping, type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { quoted, sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { upgradeSwagger } from './swagger.ts';
 
 /**
  * Matches the parts of a document that the validation of requests does not use, so that broken references there are ignored.
@@ -29,7 +29,7 @@ export async function joinDocument(text: string, file: string | null): Promise<s
   if (joined['swagger'] === undefined) return JSON.stringify(joined);
   if (Number(joined['swagger']) !== 2)
     throw new Error(`the version of Swagger is ${JSON.stringify(joined['swagger'])}; expected 2.0`);
-  return JSON.stringify(upgradeFromTwoToThree({ ...withStableReferences(joined), swagger: '2.0' }));
+  return JSON.stringify(upgradeSwagger(withStableReferences(joined)));
 }
 
 async function withOtherFiles(root: Mapping, folder: string, name: string): Promise<Mapping> {

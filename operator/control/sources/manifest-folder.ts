@@ -14,7 +14,7 @@ export const maxFiles = 50_000;
 export const maxDepth = 32;
 
 export interface FileProblem {
-  readonly code: 'FileUnreadable' | 'FileTooLarge' | 'InvalidYaml' | 'PastedCharacter';
+  readonly code: 'FileUnreadable' | 'FileTooLarge' | 'InvalidYaml' | 'PastedCharacter' | 'RepeatedKey';
   /** One-based. Absent if the problem concerns the whole file. */
   readonly line?: number;
   readonly message: string;

@@ -5,7 +5,7 @@ import { isOtherGroup } from '#operator/resources/api-groups.ts';
 import { writableKinds } from '#operator/resources/documents.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import { isMapping, textOf } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 
 export function resemblesManifest(value: unknown, kinds: Kinds): boolean {
@@ -19,14 +19,32 @@ export function resemblesManifest(value: unknown, kinds: Kinds): boolean {
   if (isOtherGroup(apiVersion, kinds)) return false;
   if (kind !== '') {
     if (isKnownKind(kind.replace(/List$/, ''), kinds)) return true;
-    // Easegress's form. The values of a chart may have a name and the kind of their workload too.
-    return apiVersion === '' && fields.has('name') && /^[A-Z]/.test(kind) && !/Deployment|Set$|Job$/.test(kind);
+    return apiVersion === '' && (hasOwnFields(value) || hasOwnFields(fields.get('spec')) || easegressKind.test(kind));
   }
   if (fields.has('spec') && fields.size === 1) return true;
-  if (fields.has('metadata')) return fields.has('spec') || apiVersion !== '';
-  const hasOwnFields = Array.isArray(fields.get('filters')) || (fields.has('port') && fields.has('rules'));
+  if (fields.has('metadata') && (apiVersion !== '' || hasOwnFields(fields.get('spec')))) return true;
   const namesOwnKind = [...fields.values()].some((member) => kinds.get(textOf(member))?.group === ownGroup);
-  return fields.has('name') && (hasOwnFields || namesOwnKind);
+  return (fields.has('name') || fields.has('metadata')) && (hasOwnFields(value) || namesOwnKind);
+}
+
+/** Easegress's other kinds, such as MeshController or EtcdServiceRegistry. */
+const easegressKind = /^[A-Z]\w+(?:Controller|ServiceRegistry|Server|Proxy)$/;
+
+/** Whether a spec has the fields of a route, a pipeline or a policy. */
+function hasOwnFields(spec: unknown): boolean {
+  const has = (name: string): boolean => Object.hasOwn(mappingOf(spec), name);
+  const marks = [
+    'flow',
+    'beforePipeline',
+    'parentRefs',
+    'gatewayClassName',
+    'ingressClassName',
+    'targetRef',
+    'targetRefs',
+  ];
+  return (
+    Array.isArray(mappingOf(spec)['filters']) || marks.some(has) || (has('rules') && (has('port') || !has('name')))
+  );
 }
 
 /** For text that is not valid YAML. */
@@ -34,11 +52,23 @@ export function resemblesManifestText(text: string, kinds: Kinds): boolean {
   if (text.includes(ownGroup)) return true;
   return text.split(/^---/m).some((document) => {
     const apiVersion = /^apiVersion: *["']?([\w./-]+)/m.exec(document)?.[1];
+    if (mayProtect(document, kinds)) return true;
     // A second `apiVersion` means that a `---` is missing, and the second document may be one of our manifests.
     if (isOtherGroup(apiVersion, kinds) && document.match(/^apiVersion:/gm)?.length === 1) return false;
     const declared = document.matchAll(/(?<![\w-])kind["']?\s*[:=\s]\s*["']?([A-Z]\w+)/g);
     return [...declared].some(([, kind = '']) => isKnownKind(kind, kinds));
   });
+}
+
+/** Whether the text may be another controller's policy for a route, which closes that route once it can be read. */
+function mayProtect(document: string, kinds: Kinds): boolean {
+  const kind = /^kind: *["']?(\w+)/m.exec(document)?.[1];
+  const hasTargets =
+    /\btarget(?:Refs?|Selectors)\b/.test(document) && /\bkind: *["']?(?:Gateway|\w+Route)\b/.test(document);
+  return (
+    kind !== undefined &&
+    (hasTargets || kinds.all.some((one) => one.foreign && one.apiKind === kind && document.includes(one.group)))
+  );
 }
 
 function isKnownKind(kind: string, kinds: Kinds): boolean {

@@ -7,9 +7,10 @@ import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
 import { type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
 import { revisionClaim, functionRevisions } from './compile/revisions.ts';
+import { callerClaims } from './compile/side-doors.ts';
 import { functionTarget } from './compile/target.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
-import { routeChecks } from '#operator/compile/routes/age-warnings.ts';
+import { routeChecks } from '#operator/compile/routes/route-checks.ts';
 import { filterExpansions, configuredHosts, functionTargets } from '#operator/compile/hooks.ts';
 import { hostMatches } from '#operator/dialects/ingress/compile/claims.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
@@ -80,6 +81,7 @@ const compile: CompileHooks = {
     if (object.kind === 'FunctionSpec') addMember(functionMember(object), context);
     const revision = object.kind === 'ControllerRevision' ? revisionClaim(object) : null;
     if (revision !== null) context.add(functionRevisions, revision);
+    callerClaims(object, context.add);
   },
   provides: [
     provide(functionTargets, functionTarget),

@@ -129,3 +129,30 @@ describe('readYaml', () => {
     );
   });
 });
+
+describe('a repeated key', () => {
+  it.each([
+    'metadata:\n  annotations:\n    a: "1"\n    b: x\n    "a": "2"\n',
+    '{"metadata": {"annotations":\n{"a": "0",\n"b": "x",\n\n"a": "1", "a": "2"}}}',
+  ])('takes its last value in the annotations of %j', (text) => {
+    expect(readYaml(text)).toMatchObject({
+      problems: [],
+      doubts: [{ code: 'RepeatedKey', line: 5, message: expect.stringContaining('repeat "a",') }],
+      documents: [{ value: { metadata: { annotations: { a: '2', b: 'x' } } } }],
+    });
+  });
+
+  it('takes its last value in the labels of an item of a list', () => {
+    const [document] = readYaml('items: [[], { spec: { a: [1] }, metadata: { labels: { a: 1, a: 2 } } }]').documents;
+    expect(document?.value).toHaveProperty('items.1.metadata.labels', { a: 2 });
+  });
+
+  it.each([
+    'metadata: { labels: { a: 1, a: 2 } }\nspec: { a: 1, a: 2 }',
+    'metadata: { annotations: { a: 1 }, annotations: { b: 2 } }',
+    'spec: { labels: { a: 1, a: 2 } }',
+    'metadata: { labels: { a: { b: 1, b: 2 } } }',
+  ])('is an error in %j', (text) => {
+    expect(readYaml(text)).toMatchObject({ documents: [], problems: [{ code: 'InvalidYaml' }] });
+  });
+});

@@ -4,18 +4,21 @@
 // documents.
 
 import {
+  constructFromEvents,
   CORE_SCHEMA,
   dump,
   loadAll,
   mergeTag,
+  parseEvents,
   YAMLException,
   DEFAULT_SCALAR_STYLE_RULES,
   SCALAR_STYLE,
   type ScalarStyleRule,
 } from 'js-yaml';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
-import { sizeText } from '#proxy/common/primitives/text/wording.ts';
+import { quoted, sizeText, someOf } from '#proxy/common/primitives/text/wording.ts';
 import { withoutMembers } from './egctl-export.ts';
+import { withoutRepeatedKeys } from './repeated-keys.ts';
 import { jsonComment, pastedInto, type YamlMistake, explainParseError } from './yaml-reasons.ts';
 
 export const maxFileBytes = 8 * 1024 * 1024;
@@ -35,7 +38,7 @@ export interface YamlSource {
 }
 
 export interface YamlProblem {
-  readonly code: 'InvalidYaml' | 'FileTooLarge' | 'PastedCharacter';
+  readonly code: 'InvalidYaml' | 'FileTooLarge' | 'PastedCharacter' | 'RepeatedKey';
   readonly line: number;
   readonly message: string;
 }
@@ -150,8 +153,9 @@ function parsePart(source: string): YamlPart {
   const comment = jsonComment(source);
   if (comment !== null) return { values: null, problem: { code: 'InvalidYaml', ...comment } };
   let values: unknown[];
+  let repetition: YamlProblem | null;
   try {
-    values = loadAll(source, { schema, maxDepth: 100, maxAliases: 10_000 });
+    ({ values, repetition } = load(source));
   } catch (error) {
     return { values: null, problem: { code: 'InvalidYaml', ...whatIsWrong(error, source) } };
   }
@@ -160,8 +164,23 @@ function parsePart(source: string): YamlPart {
   if (problem !== null) return { values: null, problem };
   const { wrong, doubtful } = pastedInto(found, source);
   if (wrong !== null) return { values: null, problem: { code: 'InvalidYaml', ...wrong } };
-  const doubt: YamlProblem | null = doubtful === null ? null : { code: 'PastedCharacter', ...doubtful };
+  const doubt: YamlProblem | null = doubtful === null ? repetition : { code: 'PastedCharacter', ...doubtful };
   return { values, offset: contentOffset(source), problem, doubt };
+}
+
+function load(source: string): { values: unknown[]; repetition: YamlProblem | null } {
+  const [parsing, constructing] = [{ maxDepth: 100 }, { schema, maxAliases: 10_000 }];
+  try {
+    return { values: loadAll(source, { ...parsing, ...constructing }), repetition: null };
+  } catch (error) {
+    if (!(error instanceof YAMLException) || error.reason !== 'duplicated mapping key') throw error;
+    const { events, repeated } = withoutRepeatedKeys(parseEvents(source, parsing), source);
+    const names = someOf([...new Set(repeated.map(({ name }) => quoted(name)))], 5).join(', ');
+    const message = `the labels or annotations repeat ${names}, and the last value counts, as with kubectl; remove the others`;
+    const line = newlines(source.slice(0, repeated[0]?.offset)) + 1;
+    const values = constructFromEvents(events, { source, ...constructing });
+    return { values, repetition: { code: 'RepeatedKey', line, message } };
+  }
 }
 
 function whatIsWrong(error: unknown, source: string): YamlMistake {

@@ -18,7 +18,11 @@ const decoders: Readonly<Record<ParameterRules['in'], (text: string) => string>>
   header: (text) => headerText(text).trim(),
   cookie: (text) => decoded(text.replace(/^"(.*)"$/, '$1')),
 };
-const delimiters: Readonly<Record<string, RegExp>> = { spaceDelimited: /%20|\+/, pipeDelimited: /%7c|\|/i };
+const delimiters: Readonly<Record<string, RegExp>> = {
+  spaceDelimited: /%20|[+ ]/,
+  pipeDelimited: /%7c|\|/i,
+  tabDelimited: /%09|\t/,
+};
 const literals = new Map<string, unknown>([
   ['true', true],
   ['false', false],

@@ -31,6 +31,10 @@ const check = (files: Files) => runCommand(validate, [folderWith({ ...base, ...f
 describe('validate', () => {
   it.each<[string, Files]>([
     ['2 files with values', { 'values.yaml': 'kind: DaemonSet\nname: logs', 'mkdocs.yml': 'a: !!python/name:x' }],
+    [
+      '2 files with values',
+      { 'a.yaml': 'kind: Workers\nname: pool', 'b.yaml': 'metadata: { type: Machines }\nspec: { labels: [small] }' },
+    ],
     ['1 patch', { 'p.yaml': '- { op: remove, path: /spec }' }],
     ['1 patch', { 'base/kustomization.yaml': 'patches: [{ path: p.yaml }]', 'base/p.yaml': ingress('a b') }],
     ['1 further variant', { 'prod/kustomization.yaml': 'resources: [i.yaml]', 'prod/i.yaml': ingress() }],
@@ -93,6 +97,19 @@ describe('validate', () => {
     [
       'a duplicate that a kustomization lists',
       { 'base/kustomization.yaml': 'resources: [ingress.yaml, j.yaml]', 'base/j.yaml': ingress() },
+    ],
+    [
+      'a policy with a repeated key',
+      { 'p.yaml': object('gateway.envoyproxy.io/v1alpha1 SecurityPolicy', 'a', 'spec: { a: 1, a: 2 }') },
+    ],
+    [
+      'a policy without apiVersion',
+      { 'p.yaml': 'kind: SecurityPolicy\nmetadata: { name: a }\nspec: { targetRefs: [] }' },
+    ],
+    ['a route without a kind', { 'r.yaml': 'metadata: { name: a }\nspec: { rules: [] }' }],
+    [
+      'a damaged route beside braces',
+      { 'r.yaml': `${ingress()}spec: {}\n---\n${object('v1 ConfigMap', 'a', "data: { a: '{{ b }}' }")}` },
     ],
     ['a duplicate', { 'other/i.yaml': ingress() }],
     ['a damaged variant', { 'prod/kustomization.yaml': 'resources: [i.yaml]', 'prod/i.yaml': ingress('a b') }],

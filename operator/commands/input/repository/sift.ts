@@ -136,8 +136,12 @@ function isReleaseList(value: unknown): boolean {
 }
 
 /** Why a file that is not valid YAML is skipped. Null if it is valid, or a damaged manifest. */
-function unparsedReason(text: string, { problems }: YamlText): SkipReason | null {
+function unparsedReason(text: string, { problems, parts }: YamlText): SkipReason | null {
   if (problems.length === 0) return null;
+  // Braces in another document, such as a dashboard in the output of a chart, do not explain a damaged manifest.
+  const isDamaged = (part: string): boolean =>
+    !/\{[{%]/.test(part) && !hasVariable(part) && resemblesManifestText(part, kinds);
+  if ([...parts].some(([part, { problem }]) => problem !== null && isDamaged(part))) return null;
   // In a Pipeline, braces are more likely a template of a filter that lacks its quotes.
   const hasFilters = /kind["']?: *["']?(?:Pipeline|(?:Global)?Filter)\b/.test(text);
   if (helmTemplate.test(text) || (!hasFilters && /\{\{.*\}\}|\{%.*%\}/.test(text))) return 'template';

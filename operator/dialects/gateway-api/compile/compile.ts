@@ -1,7 +1,7 @@
 // Plugs the Gateway API into compile.
 
 import { objects } from '#operator/compile/engine/inputs.ts';
-import { routeChecks } from '#operator/compile/routes/age-warnings.ts';
+import { outerChecks, routeChecks } from '#operator/compile/routes/route-checks.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { HostMatch, Origin } from '#proxy/common/contract/units/units.ts';
 import { tlsPolicyClaims, backendTlsPolicyCell, tlsPolicies } from './backend-tls.ts';
@@ -26,7 +26,7 @@ import { isSolver } from './routes/solvers.ts';
 import { streamRouteCell } from './routes/stream-routes.ts';
 import { targetLookups } from '#operator/compile/targets.ts';
 import { findRoute, routeHostnames } from './routes/policy-targets.ts';
-import { findGatewayTarget, gatewayListeners } from './gateways/filter-targets.ts';
+import { findGatewayTarget, gatewayListeners, parentChecks } from './gateways/filter-targets.ts';
 
 export const gatewayCompile: CompileHooks = {
   outputs: {
@@ -71,6 +71,7 @@ export const gatewayCompile: CompileHooks = {
         },
       ),
     ),
+    provide(outerChecks, parentChecks),
     provide(competingRoutes, { routeBefore, bypassFindings }),
   ],
 };

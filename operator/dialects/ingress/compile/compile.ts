@@ -1,7 +1,8 @@
 // Plugs Ingresses into compile.
 
 import { hostAreaClaims, type MemberClaim } from '#operator/compile/tenancy/areas.ts';
-import { routeChecks } from '#operator/compile/routes/age-warnings.ts';
+import { classCover } from './attached.ts';
+import { outerChecks, routeChecks } from '#operator/compile/routes/route-checks.ts';
 import { refusesRequests } from '../nginx/compile/claims.ts';
 import type { HostMatch } from '#proxy/common/contract/units/units.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
@@ -62,9 +63,17 @@ export const ingressCompile: CompileHooks = {
       ].flat();
       return backends.map((backend) => ({
         restricts,
-        through: [...(filters ?? []), ...(backend.kind === 'Pipeline' ? [backend] : [])],
+        through: [
+          ...(filters ?? []),
+          ...(backend.kind === 'Pipeline' || backend.kind === 'FunctionSpec' ? [backend] : []),
+        ],
       }));
     }),
+    provide(outerChecks, (read, object) =>
+      object.kind === 'Ingress'
+        ? { restricts: false, through: classCover(read, object.spec).map(({ key }) => key) }
+        : null,
+    ),
     provide(configuredHosts, (object) => (object.kind === 'Ingress' ? hostsOfRules(object) : [])),
   ],
 };

@@ -39,11 +39,13 @@ export interface Api {
 }
 
 const methods = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace'];
+/** Swagger 2 has these formats of lists in paths and headers too. `tabDelimited` is our name for its `tsv`. */
+const delimited = ['spaceDelimited', 'pipeDelimited', 'tabDelimited'] as const;
 /** By location, the default first. */
 const styles = {
-  path: ['simple', 'label', 'matrix'],
-  query: ['form', 'spaceDelimited', 'pipeDelimited', 'deepObject'],
-  header: ['simple'],
+  path: ['simple', 'label', 'matrix', ...delimited],
+  query: ['form', 'deepObject', ...delimited],
+  header: ['simple', ...delimited],
   cookie: ['form'],
 } as const;
 const locations = ['path', 'query', 'header', 'cookie'] as const;

@@ -6,6 +6,13 @@ export const valueDiagnostics = {
       'A value is enclosed in typographic quotes, or starts or ends with a no-break space. Text copied from web pages often does.',
     remedy: 'Replace it with `"` or a plain space. If the characters are intended, put the whole value in `"`.',
   },
+  RepeatedKey: {
+    severity: 'warning',
+    title: 'Label or annotation is repeated',
+    cause:
+      'A manifest has the same label or annotation twice, as charts often print. The last value counts, as with kubectl.',
+    remedy: 'Remove the earlier entry, or the value of the chart that adds it.',
+  },
   UnexpandedVariable: {
     severity: 'warning',
     title: 'Field cannot be checked',

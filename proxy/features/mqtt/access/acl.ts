@@ -57,6 +57,11 @@ export class Acl {
     const levels = topic.split('/');
     return patterns.flatMap(({ access, filter }) => {
       if (username === undefined && filter.includes('%u')) return [];
+      // As in mosquitto 2.1, a name with a slash is granted nothing, because it could reach below another client's topics.
+      const hasLevels =
+        (filter.includes('%c') && clientId.includes('/')) ||
+        (filter.includes('%u') && username?.includes('/') === true);
+      if (hasLevels && access !== 'deny') return [];
       const own = filter.replaceAll(/%[cu]/g, (mark) => (mark === '%c' ? clientId : (username ?? '')));
       return matches(own.split('/'), levels) ? access : [];
     });

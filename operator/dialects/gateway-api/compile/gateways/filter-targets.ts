@@ -1,7 +1,7 @@
 // Gateways and their listeners as targets of GlobalFilters and BackendPolicies.
 
 import type { Reader } from '#operator/compile/engine/graph.ts';
-import { find } from '#operator/compile/engine/inputs.ts';
+import { find, objects } from '#operator/compile/engine/inputs.ts';
 import { type Cover, coverOf } from '#operator/compile/pipelines/global-filters.ts';
 import { targetKey, type TargetListener, type TargetState } from '#operator/compile/targets.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
@@ -10,6 +10,9 @@ import type { PolicyTarget } from '#operator/resources/policy-target.ts';
 import type { ServedListener } from '../routes/attachment.ts';
 import { isStrict, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
+import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { parentOf } from '../claims.ts';
+import { gatewayBehind } from './listener-sets.ts';
 import { hostMatchOf } from '../hostnames.ts';
 import { classOf } from './classes.ts';
 import { gatewayStateCell } from './gateways.ts';
@@ -73,4 +76,32 @@ export function listenerTargets({ gateway, parent, name: sectionName }: ServedLi
 
 export function listenerCover(read: Reader, listener: ServedListener): Cover {
   return coverOf(read, ...listenerTargets(listener));
+}
+
+/** What the Gateways and listeners that a route names add to its own filters. */
+export function parentChecks(read: Reader, route: TypedObject): { restricts: boolean; through: string[] } | null {
+  if (route.kind !== 'HTTPRoute' && route.kind !== 'GRPCRoute') return null;
+  const checks = { restricts: false, through: [] as string[] };
+  for (const reference of route.spec.parentRefs) {
+    const key = parentOf(reference, route.namespace) ?? '';
+    const parent = read.get(objects, key)?.object;
+    const gateway = read.get(objects, `Gateway/${gatewayBehind(read, key)}`)?.object;
+    if (gateway?.kind !== 'Gateway' || (parent?.kind !== 'Gateway' && parent?.kind !== 'ListenerSet')) continue;
+    const listeners = parent.spec.listeners.filter(({ name }) => name === (reference.sectionName ?? name));
+    const filters = listeners.flatMap((listener) => listener.filters?.requests ?? []);
+    const sections = parent === gateway ? listeners.map(({ name }) => ({ sectionName: name })) : [];
+    const targets = [{}, ...sections].map((one) =>
+      targetKey({ kind: 'Gateway', name: gateway.name, ...one }, gateway.namespace),
+    );
+    const asksForCertificates =
+      gateway.spec.tls?.frontend !== undefined && listeners.some(({ protocol }) => protocol === 'HTTPS');
+    checks.restricts ||= asksForCertificates || filters.some(({ type }) => type === 'ExternalAuth');
+    checks.through.push(
+      ...coverOf(read, ...targets).map((one) => one.key),
+      ...filters.flatMap((one) =>
+        one.type === 'ExtensionRef' ? `${one.extensionRef.kind}/${parent.namespace}/${one.extensionRef.name}` : [],
+      ),
+    );
+  }
+  return checks;
 }

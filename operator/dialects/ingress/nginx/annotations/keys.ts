@@ -24,6 +24,9 @@ export interface KeyFacts {
   readonly names?: 'Secret' | 'ConfigMap';
 }
 
+/** Ends the reason for a difference that makes requests fail. `migrate` does not count such an Ingress as movable. */
+export const failsRequests = ', so some requests that ingress-nginx serves fail';
+
 export interface Verdict {
   readonly key: string;
   readonly verdict: Support | 'invalid';

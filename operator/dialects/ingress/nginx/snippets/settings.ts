@@ -10,6 +10,7 @@ import { inputSteps, proxyHeaders } from './headers.ts';
 import { assign, guarded, holds, type Location, mainId, refusal, state } from './model.ts';
 import { assignments, type Backends } from './proxy-pass.ts';
 import { denials } from './restrictions.ts';
+import { failsRequests } from '../annotations/keys.ts';
 
 /** A location, or an `if` in it that has settings. */
 export interface Scope extends Pick<Location, 'modifier' | 'path'> {
@@ -52,7 +53,10 @@ export function accessSteps({ block, location }: Scope, route: Route): Step[] {
   }
   const [lifting] = location.own('allow', 'auth_basic', 'satisfy');
   if (lifting !== undefined && route.addressRules.length + route.authentication.length > 0) {
-    reader.differs(lifting, 'does not lift the restrictions of the path; use an Ingress of its own for this location');
+    reader.differs(
+      lifting,
+      `does not lift the restrictions of the path${failsRequests}; use an Ingress of its own for this location`,
+    );
   }
   const [stricter] = location.own('satisfy');
   if (stricter !== undefined && route.satisfyAny && !location.is('satisfy', 'any')) {
