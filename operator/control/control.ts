@@ -50,6 +50,8 @@ export interface ControlCore extends Pick<Control, 'store' | 'sessions' | 'compi
   /** Schedules a status update for these objects. */
   readonly refresh: (keys: readonly string[]) => void;
   readonly log: Log;
+  /** Aborts a start that is waiting for the API server. */
+  readonly signal?: AbortSignal | undefined;
   /** Disposed after the loop has stopped. */
   readonly run: AsyncDisposableStack;
 }
@@ -100,7 +102,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     if (isReporting) reporter.update({ stale });
   };
   const extended = run.use(new AsyncDisposableStack());
-  const added = await options.extend({ store, sessions, compiler, compiling, refresh, log, run: extended });
+  const added = await options.extend({ store, sessions, compiler, compiling, refresh, log, signal, run: extended });
   const statuses = createStatusTable({
     kinds,
     statuses: added.flatMap(({ status }) => status ?? []),

@@ -3,11 +3,11 @@ import { createStore } from '#operator/control/store.ts';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { watchCrdVersion } from './crd-version.ts';
 
-it('follows the version of the CRDs, and keeps the last one while the API server fails', async () => {
+it('waits for the version of the CRDs, follows it, and keeps the last one while the API server fails', async () => {
   const crd = (version: string) => ({
     metadata: { annotations: { 'gateway.networking.k8s.io/bundle-version': version } },
   });
-  const responses = [crd('v1.6.3'), crd('v1.7.1'), 500, 500, 403];
+  const responses = [429, crd('v1.6.3'), crd('v1.7.1'), 500, 500, 403];
   const store = createStore();
   const warnings: unknown[] = [];
   let scheduled = Promise.withResolvers<() => void>();
@@ -20,8 +20,9 @@ it('follows the version of the CRDs, and keeps the last one while the API server
       },
     },
     clock: {
-      timer(_ms, fn) {
-        scheduled.resolve(fn);
+      timer(ms, fn) {
+        if (ms === 1_000) fn();
+        else scheduled.resolve(fn);
         return () => {};
       },
     },
@@ -35,5 +36,5 @@ it('follows the version of the CRDs, and keeps the last one while the API server
     await scheduled.promise;
     seen.push(store.list()[0]?.spec['version']);
   }
-  expect([seen, warnings.length]).toEqual([['v1.6.3', 'v1.7.1', 'v1.7.1', 'v1.7.1', ''], 1]);
+  expect([seen, warnings.length]).toEqual([['v1.6.3', 'v1.7.1', 'v1.7.1', 'v1.7.1', ''], 2]);
 });

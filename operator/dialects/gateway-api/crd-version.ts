@@ -16,10 +16,12 @@ interface WatchDeps {
   readonly clock: Pick<Clock, 'timer'>;
   readonly store: Pick<Store, 'apply'>;
   readonly log: Pick<StartContext['log'], 'warn'>;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The version is polled, because the operator has permission to get CRDs, but not to watch them. */
 const intervalMs = 30_000;
+const firstRetryMs = 1_000;
 const timeoutMs = 10_000;
 
 export async function readCrdAnnotations(
@@ -47,23 +49,33 @@ export async function readCrdVersion(client: WatchDeps['client']): Promise<strin
   }
 }
 
-/** Resolves after the first attempt, so that the initial compile has the version. A failure keeps the last version. */
-export async function watchCrdVersion({ client, clock, store, log }: WatchDeps): Promise<Disposable> {
+/**
+ * Resolves after the first answer, because without the version an ExternalAuth would pass on headers that it must remove.
+ * A later failure keeps the last version.
+ */
+export async function watchCrdVersion({ client, clock, store, log, signal }: WatchDeps): Promise<Disposable> {
   let isStopped = false;
   let hasFailed = false;
   let cancelTimer: (() => void) | null = null;
-  const read = async (): Promise<void> => {
+  const read = async (): Promise<boolean> => {
     const version = await readCrdVersion(client).catch((err: unknown) => {
       if (!hasFailed && !isStopped) log.warn({ err }, 'cannot read the version of the Gateway API CRDs; retrying');
       return null;
     });
-    if (isStopped) return;
+    if (isStopped) return false;
     hasFailed = version === null;
     const object = { ...noMetadata, kind: crdVersionKind, namespace: '', name: 'httproutes', spec: { version } };
     if (!hasFailed) store.apply([{ type: 'upsert', object }]);
-    cancelTimer = clock.timer(intervalMs, () => void read());
+    return !hasFailed;
   };
-  await read();
+  const poll = (): void => {
+    if (!isStopped) cancelTimer = clock.timer(intervalMs, () => void read().then(poll));
+  };
+  while (!(await read())) {
+    await new Promise<void>((resolve) => clock.timer(firstRetryMs, resolve));
+    signal?.throwIfAborted();
+  }
+  poll();
   return {
     [Symbol.dispose]() {
       isStopped = true;

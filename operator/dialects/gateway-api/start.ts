@@ -13,8 +13,8 @@ import { GatewayServices } from './services/services.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 
 export async function startGateways(context: StartContext, client: ApiClient): Promise<Running> {
-  const { settings, compiling, leadership, store, log, run } = context;
-  if (settings.gatewayApi) run.use(await watchCrdVersion({ client, clock: systemClock, store, log }));
+  const { settings, compiling, leadership, store, log, run, signal } = context;
+  if (settings.gatewayApi) run.use(await watchCrdVersion({ client, clock: systemClock, store, log, signal }));
   const { gatewayServices: options, ingressController: controllerName, podNamespace: namespace, release } = settings;
   const names = { controllerName, adoptedController: adoptedController(compiling.gateways) };
   if (options === null) return { writer: (deps) => gatewayWriter(deps, names) };
