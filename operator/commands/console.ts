@@ -15,6 +15,7 @@ import { callPort } from './call-port.ts';
 import { commandFields } from './input/arguments.ts';
 import { readOperatorFlags } from './input/operator-flags.ts';
 import { forwardPort, type PortForward } from './port-forward.ts';
+import { SetupError } from './setup-error.ts';
 import type { Terminal } from './terminal.ts';
 
 export const consoleSettings = z.strictObject({
@@ -74,7 +75,9 @@ export async function newLink(address: string): Promise<string> {
   const { host, response } = await callPort(address, '/debug/console-link', call);
   const answer = z.object({ link: z.string() }).safeParse(await response.json().catch(() => null));
   if (answer.success) return answer.data.link;
-  throw new Error(`${host} has no console; start the gateway with --console, and use the debug port of its operator`);
+  throw new SetupError(
+    `${host} has no console; start the gateway with --console, and use the debug port of its operator`,
+  );
 }
 
 /** The token must not cross a network in clear text. */
@@ -90,14 +93,17 @@ export async function forwardConsole(
   { env }: Terminal,
 ): Promise<PortForward> {
   using client = createApiClient(cluster);
-  const { deployment, note } = await readOperatorFlags(client, settings.release);
+  const { deployment, note, isOutage } = await readOperatorFlags(client, settings.release);
   if (deployment === undefined) {
     const reason = note.replace(/, so its default flags are used/, '');
-    throw new Error(`${reason}; if the console is exposed, name it with --url`);
+    if (isOutage === true) throw new Error(reason);
+    throw new SetupError(`${reason}; if the console is exposed, name it with --url`);
   }
   const port = deployment.args.findLast((arg) => arg.startsWith('--console='))?.match(/\d+$/)?.[0];
   if (port === undefined) {
-    throw new Error(`the console is off; upgrade the release ${deployment.release} with --set console.enabled=true`);
+    throw new SetupError(
+      `the console is off; upgrade the release ${deployment.release} with --set console.enabled=true`,
+    );
   }
   return forwardPort({ ...settings, ...deployment, port: Number(port) }, env);
 }

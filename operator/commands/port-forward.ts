@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { SetupError } from './setup-error.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface ForwardTarget {
@@ -34,8 +35,10 @@ export async function forwardPort(target: ForwardTarget, env: Terminal['env']): 
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const { promise, resolve, reject } = Promise.withResolvers<string>();
-  const fail = (reason: string): void =>
-    reject(new Error(`cannot forward port ${port} of the operator ${namespace}/${name}: ${reason}`));
+  const fail = (reason: string): void => {
+    const message = `cannot forward port ${port} of the operator ${namespace}/${name}: ${reason}`;
+    reject(/forbidden|not in the PATH/i.test(reason) ? new SetupError(message) : new Error(message));
+  };
   let complaint = '';
   child.stderr.on('data', (chunk: Buffer) => (complaint = (complaint + chunk.toString()).slice(-maxComplaint)));
   createInterface({ input: child.stdout }).on('line', (line) => {

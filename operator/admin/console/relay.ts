@@ -14,8 +14,22 @@ interface TokenSource {
   forget(): void;
 }
 
-/** `base` ends with a slash. */
-export function relayTo(base: URL, cluster: TokenSource): (call: ApiCall) => Promise<string> {
+export class Unreachable extends Refusal {
+  /** The message without its remedy, which only suits a browser. */
+  readonly reason: string;
+
+  constructor(base: URL, cause: Error) {
+    const reason = `The console at ${base.host} does not answer (${messageOf(rootCause(cause))}).`;
+    super(503, `${reason} Run \`easegress console\` again.`);
+    this.reason = reason;
+    this.cause = cause;
+  }
+}
+
+const logInAgain = 'The cluster does not accept the token of your kubeconfig. Log in to the cluster again.';
+
+/** `base` ends with a slash. `badToken` is the message for a token that the console refuses. */
+export function relayTo(base: URL, cluster: TokenSource, badToken = logInAgain): (call: ApiCall) => Promise<string> {
   return async ({ method, path, query, body }) => {
     const { token } = await cluster.access().catch((error: Error) => {
       throw new Refusal(503, `The kubeconfig gives no token: ${error.message}`);
@@ -28,11 +42,7 @@ export function relayTo(base: URL, cluster: TokenSource): (call: ApiCall) => Pro
       redirect: 'error',
       signal: AbortSignal.timeout(answerMs),
     }).catch((error: Error) => {
-      const message = messageOf(rootCause(error));
-      throw new Refusal(
-        503,
-        `The console at ${base.host} does not answer (${message}). Run \`easegress console\` again.`,
-      );
+      throw new Unreachable(base, error);
     });
     if (response.ok) return response.text();
     const refusal = apiError.safeParse(await response.json().catch(() => null)).data;
@@ -41,6 +51,6 @@ export function relayTo(base: URL, cluster: TokenSource): (call: ApiCall) => Pro
     }
     // A 401 would make the page discard its own token, which is still valid.
     cluster.forget();
-    throw new Refusal(403, 'The cluster does not accept the token of your kubeconfig. Log in to the cluster again.');
+    throw new Refusal(403, badToken);
   };
 }

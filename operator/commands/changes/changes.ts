@@ -10,9 +10,8 @@ import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { type Clock, systemClock } from '#proxy/common/process/clock.ts';
 import { offFlag, oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
-import { consoleSettings } from '../console.ts';
 import { lines, printed } from '../print.ts';
-import { openConsoleReader } from '../report/console-reader.ts';
+import { ConsoleReader, readerSettings } from '../report/console-reader.ts';
 import type { Terminal } from '../terminal.ts';
 import { labelled, timeOf } from '../top/report.ts';
 import { exitCodes, lacksChanges, waitForVerdict } from './wait.ts';
@@ -26,7 +25,7 @@ export const changesSettings = z.strictObject({
   wait: offFlag.describe('wait for the verdicts, and report them in the exit code'),
   failOn: oneOf('any', 'bad').prefault('any').describe('with bad, --wait exits with 0 instead of 3 or 4'),
   output: oneOf('text', 'json', 'yaml').prefault('text').describe('text, json or yaml (-o)'),
-  ...consoleSettings.shape,
+  ...readerSettings.shape,
 });
 
 export async function changesCommand(
@@ -54,11 +53,11 @@ async function showChanges(
     throw new SettingsError('in a cluster, --wait needs the namespace of your objects, as in: -n shop');
   const sinceMs = settings.since === '' ? null : ageOf(settings.since, terminal.now());
   const startedAt = clock.now();
-  await using connections = new AsyncDisposableStack();
-  const reader = await openConsoleReader(settings, terminal, connections);
+  using reader = new ConsoleReader(settings, terminal, wait ? namespace : '');
   const read = async (): Promise<ChangeListing> => {
-    const page = await reader('/api/changes', { namespace, limit: '500' });
-    if (!Array.isArray(memberOf(page, 'rows'))) throw new Error('the console sent no list of changes; check --url');
+    const page = await reader.read('/api/changes', { namespace, limit: '500' });
+    if (!Array.isArray(memberOf(page, 'rows')))
+      throw new SettingsError('the console sent no list of changes; check --url');
     // The cast is safe, because every console that has this endpoint responds with a ChangeListing.
     return page as ChangeListing;
   };

@@ -4,6 +4,7 @@
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
 import { z } from 'zod';
+import { SetupError } from '../setup-error.ts';
 
 /** The operator's own `--release` and `--pod-namespace`. The commands' `--release` selects an operator instead. */
 export interface OperatorPlace {
@@ -25,6 +26,8 @@ export interface OperatorFlags {
   };
   /** Why the Deployments could not be listed. */
   readonly unreadable?: string;
+  /** The API server failed or did not respond, so a later try may succeed. */
+  readonly isOutage?: boolean;
   readonly flags: readonly string[];
   /** Empty if there is nothing to report. */
   readonly note: string;
@@ -117,8 +120,9 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
   try {
     answer = await client.request({ path: `/apis/apps/v1${place}/deployments`, query: { labelSelector } });
   } catch (error) {
-    const { message: unreadable } = troubleOf(error);
-    return { flags: [], unreadable, note: `the operator's Deployment cannot be read, so ${defaults}: ${unreadable}` };
+    const { kind, message: unreadable } = troubleOf(error);
+    const note = `the operator's Deployment cannot be read, so ${defaults}: ${unreadable}`;
+    return { flags: [], unreadable, isOutage: kind === 'unreachable' || kind === 'failed', note };
   }
   const read = deployments.safeParse(answer);
   const found = (read.success ? read.data.items : []).filter(
@@ -127,10 +131,10 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
   const [one, another] = found;
   if (another !== undefined) {
     const names = found.map(({ metadata }) => titleOf(metadata)).join(', ');
-    throw new Error(`there are several operators (${names}); select one with --release`);
+    throw new SetupError(`there are several operators (${names}); select one with --release`);
   }
   if (one === undefined) {
-    if (name !== '') throw new Error(`the cluster has no operator of the release ${release}; correct --release`);
+    if (name !== '') throw new SetupError(`the cluster has no operator of the release ${release}; correct --release`);
     return { flags: [], note: `the cluster has no operator, so ${defaults}` };
   }
   const { args } = one.spec.template.spec.containers.find((container) => container.name === 'operator') ?? { args: [] };

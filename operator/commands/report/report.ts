@@ -9,17 +9,17 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { build } from '#proxy/common/process/build.ts';
 import { flagOf, readSettings } from '#proxy/common/process/flags.ts';
-import { consoleSettings, type ConsoleSettings } from '../console.ts';
+import type { ConsoleSettings } from '../console.ts';
 import { statusCommand } from '../status/status.ts';
 import type { Terminal } from '../terminal.ts';
-import { openConsoleReader } from './console-reader.ts';
+import { ConsoleReader, readerSettings } from './console-reader.ts';
 import { readGatewayFlags } from './gateway-flags.ts';
 import { controlPlaneTrouble, troubleLines } from '../input/control-plane.ts';
 import { lines } from '../print.ts';
 
 export const reportSettings = z.strictObject({
   file: z.string().default('easegress-report.json').describe('file to write; - for standard output'),
-  ...consoleSettings.shape,
+  ...readerSettings.shape,
 });
 
 export async function reportCommand(argv: readonly string[], terminal: Terminal): Promise<number> {
@@ -28,9 +28,8 @@ export async function reportCommand(argv: readonly string[], terminal: Terminal)
     settings.debug === '' ? { debug: [], cluster: settings } : { debug: [settings.debug], cluster: null };
   const controlPlane = await controlPlaneTrouble(sourcesOfTrouble, terminal);
   terminal.err(lines(troubleLines(controlPlane)));
-  await using connections = new AsyncDisposableStack();
-  const reader = openConsoleReader(settings, terminal, connections);
-  const fromConsole = (path: string) => async () => (await reader)(path);
+  using reader = new ConsoleReader(settings, terminal);
+  const fromConsole = (path: string) => () => reader.read(path);
   const sources = {
     overview: fromConsole('/api/overview'),
     settings: () => readGatewayFlags(settings, terminal),

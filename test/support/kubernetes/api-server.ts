@@ -215,12 +215,15 @@ async function writeFiles(
   const authority = testAuthority('test cluster');
   const services = ['10.96.0.1', 'fd00:96::1', 'kubernetes.default.svc'];
   const server = authority.server(address, '127.0.0.1', 'localhost', ...services);
+  const client = authority.client('certificate-user');
   const accounts = generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
   const token = randomBytes(16).toString('hex');
   const contents: Readonly<Record<string, string>> = {
     'pki/ca.pem': authority.ca,
     'pki/server.pem': server.certificate,
     'pki/server.key': server.key,
+    'pki/client.pem': client.certificate,
+    'pki/client.key': client.key,
     'pki/accounts.key': accounts.export({ type: 'sec1', format: 'pem' }).toString(),
     'pki/tokens.csv': [`${token},admin,1,"system:masters"`, ...tokens, ''].join('\n'),
     'audit.yaml': auditPolicy,
