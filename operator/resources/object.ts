@@ -34,8 +34,8 @@ export interface RawObject extends ObjectKey {
   readonly writtenAs?: 'GRPCServer';
   /** The files that its kind's `readsFiles` names, by their path as written. Only compile adds them. */
   readonly files?: Readonly<Record<string, FileValue | undefined>>;
-  /** The field manager that last wrote the object, ignoring writes of its status. Only set in a cluster. */
-  readonly manager?: string;
+  /** The latest entry of `managedFields`, other than for the status. `time` is in RFC 3339 and UTC. Only in a cluster. */
+  readonly lastWrite?: { readonly manager: string; readonly time: string };
   /** It has `ownerReferences`. Only set for kinds that are selected by a label. */
   readonly owned?: true;
   /** A bug threw while the source read the object. Compile treats the object as if that had happened in compile. */

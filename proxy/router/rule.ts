@@ -1,6 +1,7 @@
 // A compiled rule. It depends only on its own unit and does not know its owner or position, so it can be rebuilt on its
 // own.
 
+import { routeKeyOf } from '#proxy/common/contract/reports/host-traffic.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import { anchoredLiteral, type Regexp, compile } from '#proxy/common/primitives/text/regexp.ts';
 import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contract/units/units.ts';
@@ -18,6 +19,8 @@ import type { PipelineSlot } from './pipeline-slot.ts';
 
 export interface CompiledPath<T = unknown> {
   readonly index: number;
+  /** Unlike `index`, this identifies the path across edits of its rule. */
+  readonly key: number;
   readonly exact: string;
   readonly prefix: string;
   /** Length of `prefix` in UTF-8. */
@@ -207,6 +210,7 @@ function compilePath<T>(
     accessLog: content.accessLog,
     rewriteTarget,
     index,
+    key: routeKeyOf(content),
     exact: path,
     prefix: pathPrefix,
     prefixBytes: Buffer.byteLength(pathPrefix, 'utf8'),

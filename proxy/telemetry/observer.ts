@@ -13,6 +13,7 @@ export function createObserver(
   others: readonly RequestObserver[] = [],
 ): RequestObserver {
   return {
+    openRequests: others.find(({ openRequests }) => openRequests !== undefined)?.openRequests,
     done(record) {
       countAll(record, series);
       for (const other of others) other.done(record);

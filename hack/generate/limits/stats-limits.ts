@@ -4,6 +4,7 @@ import { fleetAnswerMs, maxPerProxy, maxShared } from '#operator/fleet/publish/a
 import { keptMs, maxKept } from '#operator/fleet/publish/sessions/departures.ts';
 import { maxPerUnit, maxUnits } from '#operator/control/recent-changes.ts';
 import { changeLimits } from '#operator/control/changes/change.ts';
+import { maxRoutesPerHost } from '#operator/control/changes/effects.ts';
 import { historyLimits } from '#operator/control/changes/history.ts';
 import { maxCountedHosts, maxStatsBytes } from '#proxy/telemetry/traffic/open-stats.ts';
 import { maxStatusCodes } from '#proxy/telemetry/traffic/period.ts';
@@ -35,16 +36,22 @@ export function statsLimitRows(size: (bytes: number) => string): (readonly [stri
       'the oldest are forgotten',
     ],
     [
-      'hosts whose requests are counted for verdicts on changes, per data thread',
+      'routes of hosts whose requests are counted for verdicts on changes, per data thread',
       `${maxCountedHosts.toLocaleString('en')}, or fewer with little memory`,
       '`--memory-budget`',
-      'quiet hosts are dropped, and their changes cannot be judged; `easegress_figures_dropped_total`',
+      'quiet routes are dropped, and their changes cannot be judged; `easegress_figures_dropped_total`',
     ],
     [
-      'hosts that an operator watches after changes',
+      'hosts and edited routes that an operator watches after changes',
       `${historyLimits.watches.toLocaleString('en')}, and ${historyLimits.watchesPerNamespace} per namespace`,
       'none',
       'the verdict cannot be `good`, and says how many hosts were not watched',
+    ],
+    [
+      'edited routes of one host that a verdict judges apart',
+      String(maxRoutesPerHost),
+      'none',
+      'only the whole host is judged',
     ],
     [
       'changes that `easegress changes` lists',

@@ -26,6 +26,8 @@ export interface ChangeRow {
   readonly blamed: ObjectRef | null;
   /** The verdict is bad, less than 15 minutes old, and the errors have not stopped. */
   readonly isProblem: boolean;
+  /** The errors have lasted longer than the host's usual bursts, and have not stopped. Operators before 0.6 omit it. */
+  readonly isLasting?: boolean;
   /** The change touches a protection or removes a route. Refused requests may be intended, so never advise a rollback. */
   readonly isProtective: boolean;
 }
@@ -34,7 +36,7 @@ export interface ChangedObject extends ObjectRef {
   readonly action: 'created' | 'changed' | 'deleted';
   /** The first few changed fields, such as `spec.rules[0].host`. Values are never kept. */
   readonly fields: readonly string[];
-  /** The field manager that last wrote the object, such as `helm`. Empty for files and for deleted objects. */
+  /** The field manager that made the edit, such as `helm`. Empty if that is not known, as for files and deletions. */
   readonly manager: string;
 }
 

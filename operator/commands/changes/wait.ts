@@ -1,11 +1,12 @@
 // `easegress changes --wait`: turns the verdicts on recent changes into one exit code. Scripts roll back on code 1, so only
-// a bad verdict gives that code, and only if the rollback would undo no change of a protection.
+// a bad verdict whose errors last gives that code, and only if the rollback would undo no change of a protection.
 //
 // The command starts after `kubectl apply` has returned. By then the operator may not have seen the change yet, may have
 // judged it already, or may never see one because nothing changed.
 
 import type { ChangeListing, ChangeRow } from '#operator/admin/console/api.ts';
 import { type Clock, pause } from '#proxy/common/process/clock.ts';
+import { SettingsError } from '#proxy/common/process/flags.ts';
 
 export const exitCodes = { good: 0, bad: 1, unknown: 3, protective: 4 } as const;
 
@@ -34,7 +35,10 @@ const settleMs = 2_000;
 const repairMs = 10_000;
 /** The command gives up after this time, which is longer than the operator can take to collect and judge one change. */
 const timeoutMs = 180_000;
-const maxFailedReads = 5;
+/** A total failure is called bad at once. The operator needs up to this long to see whether its errors last. */
+const lastingMs = 60_000;
+/** How long reads may fail: before the first success, and after it, as during a rollout of the operator. */
+const patienceMs = { atFirst: 4_000, later: 60_000 } as const;
 
 const gaps = {
   restart: 'the operator has started too recently to know all changes',
@@ -42,13 +46,13 @@ const gaps = {
 } as const;
 
 export async function waitForVerdict({ read, clock, startedAt, sinceMs }: Waiting): Promise<Result> {
-  for (let failedReads = 0; ; await pause(clock, pollMs)) {
+  for (let giveUpAt = startedAt + patienceMs.atFirst; ; await pause(clock, pollMs)) {
     const listing = await read().catch((error: unknown) => {
-      if (++failedReads >= maxFailedReads) throw error;
+      if (error instanceof SettingsError || clock.now() >= giveUpAt) throw error;
       return null;
     });
     if (listing === null) continue;
-    failedReads = 0;
+    giveUpAt = clock.now() + patienceMs.later;
     const waitedMs = clock.now() - startedAt;
     // The start of the command on the operator's clock. A cached response is up to a second old, which only makes
     // slightly older changes count too.
@@ -80,7 +84,9 @@ function decide(rows: readonly ChangeRow[], { now, waitedMs, gap }: Moment): Omi
   const [newest] = rows;
   // A bad change whose errors stopped after a later edit has been repaired.
   const open = rows.filter((row) => row.verdict !== 'bad' || row.isProblem || row === newest);
-  if (open.some(({ verdict }) => verdict === 'bad')) {
+  const bad = open.filter(({ verdict }) => verdict === 'bad');
+  // Older operators do not send `isLasting`.
+  if (bad.some(({ isLasting }) => isLasting !== false)) {
     if (waitedMs < settleMs || (newest?.verdict === 'watching' && now - newest.lastEdit < repairMs)) return null;
     if (gap === null && !rows.some(({ isProtective }) => isProtective))
       return { code: exitCodes.bad, message: 'Errors rose after the change.' };
@@ -90,9 +96,10 @@ function decide(rows: readonly ChangeRow[], { now, waitedMs, gap }: Moment): Omi
         : 'It touches a protection or removes a route';
     return { code: exitCodes.protective, message: `Errors rose after the change. ${reason}, so a person must decide.` };
   }
-  if (waitedMs < arrivalMs) return null;
+  if (waitedMs < arrivalMs || bad.some((row) => row.isProblem && now - row.lastEdit < lastingMs)) return null;
   if (open.some(({ verdict }) => verdict === 'watching'))
     return waitedMs < timeoutMs ? null : unknown('the change is still being watched');
+  if (bad.length > 0) return unknown('errors rose after the change, but did not last');
   if (gap !== null) return unknown(gap);
   if (newest === undefined) return unknown('no change was seen that affects the gateway and that you may read');
   if (open.some(({ verdict }) => verdict === 'unknown')) return unknown('a change could not be judged');

@@ -165,8 +165,9 @@ operator. Exit code 1 if a proxy is missing from the statistics.`,
   changes: {
     usage: ['changes [flags]'],
     about: `Lists recent changes of the objects that you may get, each with a verdict on what it did to the traffic of its hosts.
-In a cluster it needs the console. With --wait, the exit code is 0 if errors did not rise, 1 if they rose, 3 if there is
-no verdict, and 4 if they rose after a change that touches a protection or removes a route. Roll back only on code 1.`,
+In a cluster it needs the console. With --wait, the exit code is 0 if errors did not rise, 1 if they rose and last, 2
+for a mistake in the setup, 3 if there is no verdict, and 4 if errors rose after a change that touches a protection or
+removes a route. Roll back only on code 1.`,
     examples: ['changes --local', 'changes -n shop --wait --since 2m'],
     flags: [local, ...flagLines(changesSettings)],
   },

@@ -4,6 +4,7 @@
 //
 //   changed units ─▶ rules and owners that lead to them ─▶ routes by host, before and after ─▶ hosts that differ
 
+import { routeKeyOf } from '#proxy/common/contract/reports/host-traffic.ts';
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { hostText } from '#proxy/common/contract/units/host-text.ts';
 import { pipelinesOfPath, unitReferences } from '#proxy/common/contract/units/references.ts';
@@ -11,6 +12,7 @@ import type { AnyUnit, HostMatch, PathContent, Unit } from '#proxy/common/contra
 import { addAll, getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { CompileDelta, CompiledUnit } from '#operator/compile/result.ts';
+import type { ObjectKey } from '#operator/resources/object.ts';
 
 export type UnitLookup = (name: string) => CompiledUnit | undefined;
 
@@ -40,6 +42,14 @@ export interface HostRoutes {
   readonly match: HostMatch | null;
   readonly before: Route[];
   readonly after: Route[];
+}
+
+export interface EditedRoute {
+  /** See `routeKeyOf`. */
+  readonly key: number;
+  /** The path or pattern as shown to users. */
+  readonly path: string;
+  readonly routedBy: readonly ObjectKey[];
 }
 
 type HostRule = Pick<HostRoutes, 'name' | 'match'> & Pick<Route, 'owner' | 'rule'>;
@@ -160,14 +170,32 @@ export function listenerPipelinesOf({ content }: Unit<'rule'>, lookup: UnitLooku
   return owner?.kind === 'owner' ? (owner.content.listenerFilters?.pipelines ?? null) : null;
 }
 
+/** The routes of a host that are new or do something else now. */
+export function editedRoutes({ before, after }: HostRoutes, changed: ReadonlySet<string>): EditedRoute[] {
+  const former = Map.groupBy(before, ({ path }) => routeKeyOf(path));
+  const edited = new Map<number, EditedRoute>();
+  for (const route of after) {
+    const { path, rule } = route;
+    const key = routeKeyOf(path);
+    if (former.get(key)?.some((old) => isSame(old, route, changed)) === true) continue;
+    const shown = (path.pathPrefix || path.path).replace(/\/$/, '') || path.pathRegexp || '/';
+    edited.set(key, { key, path: shown, routedBy: rule.origins });
+  }
+  return [...edited.values()];
+}
+
 function differs({ before, after }: HostRoutes, changed: ReadonlySet<string>): boolean {
-  const isSame = (old: Route | undefined, now: Route): boolean =>
+  return before.length !== after.length || !after.every((route, index) => isSame(before[index], route, changed));
+}
+
+function isSame(old: Route | undefined, now: Route, changed: ReadonlySet<string>): boolean {
+  return (
     old !== undefined &&
     sameValue(old.path, now.path) &&
     sameValue({ ...old.rule.content, hosts: [], paths: [] }, { ...now.rule.content, hosts: [], paths: [] }) &&
     sameSettings(old.owner, now.owner) &&
-    !now.units.some((name) => changed.has(name));
-  return before.length !== after.length || !after.every((route, index) => isSame(before[index], route));
+    !now.units.some((name) => changed.has(name))
+  );
 }
 
 function sameSettings(a: Unit<'owner'>, b: Unit<'owner'>): boolean {

@@ -1,14 +1,14 @@
 // A change groups the edits that were made in one namespace in quick succession. It watches the traffic of the affected
-// hosts, and derives a verdict from that traffic.
+// hosts and of the edited routes, and derives a verdict from that traffic.
 //
-//   watching ─┬─ errors rise on a host ─▶ bad, and a problem until the errors stop or 15 minutes have passed
+//   watching ─┬─ errors rise on a host or route ─▶ bad, and a problem until the errors stop or 15 minutes have passed
 //             └─ a minute has passed, or later changes have taken over all hosts ─▶ good or unknown
 
 import { randomUUID } from 'node:crypto';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
-import { type Edit, editOf, joinEdits, type Versions } from './edits.ts';
-import { type HostOutcome, HostWatch } from './host-watch.ts';
+import { bareEditOf, type Edit, editOf, joinEdits, type Versions } from './edits.ts';
+import { type HostOutcome, HostWatch, watchKey } from './host-watch.ts';
 import type { HostEffect } from './effects.ts';
 
 export type Verdict = 'watching' | 'good' | 'bad' | 'unknown';
@@ -36,10 +36,12 @@ export interface Blame {
 
 /** The evidence for the verdict `good` or `unknown`. */
 export interface Summary {
-  /** The outcome of the host that decides the verdict. */
+  /** The outcome of the host or route that decides the verdict. */
   readonly outcome: HostOutcome;
   readonly watch: HostWatch;
   readonly goodHosts: number;
+  /** The number of edited routes with too few requests. */
+  readonly quietRoutes: number;
 }
 
 export class Change {
@@ -50,7 +52,7 @@ export class Change {
   editedAt: number;
   readonly edits = new Map<string, Edit>();
   omittedEdits = 0;
-  /** By the name of the host. */
+  /** By `watchKey`. */
   readonly watches = new Map<string, HostWatch>();
   /** The watches whose traffic is still requested from the proxies. */
   readonly active = new Set<HostWatch>();
@@ -62,6 +64,8 @@ export class Change {
   unwatchedHosts = 0;
   /** Whether the change touches a protection or removes a route, so that refusals may be intended (protections.ts). */
   isProtective = false;
+  /** A bug kept the operator from finding what an edit affects. */
+  isUnexamined = false;
   verdict: Verdict = 'watching';
   blame: Blame | null = null;
   summary: Summary | null = null;
@@ -75,6 +79,11 @@ export class Change {
 
   get isProblem(): boolean {
     return this.verdict === 'bad' && this.active.size > 0;
+  }
+
+  /** Whether the errors of a bad verdict have lasted, and have not stopped. */
+  get isLasting(): boolean {
+    return [...this.watches.values()].some(({ isLasting, hasRecovered }) => isLasting && !hasRecovered);
   }
 
   /**
@@ -95,30 +104,39 @@ export class Change {
 
   addEdit(object: Versions, kinds: Kinds): void {
     const known = this.edits.get(keyOf(object));
-    if (known !== undefined) this.edits.set(keyOf(object), joinEdits(known, editOf(object, kinds)));
-    else if (this.edits.size < changeLimits.objects) this.edits.set(keyOf(object), editOf(object, kinds));
-    else this.omittedEdits++;
+    if (known !== undefined || this.edits.size < changeLimits.objects) {
+      const edit = this.isUnexamined ? bareEditOf(object) : editOf(object, kinds);
+      this.edits.set(keyOf(object), known === undefined ? edit : joinEdits(known, edit));
+    } else this.omittedEdits++;
   }
 
-  /** Starts or restarts the watch of a host. Returns the watch if it is new, and null otherwise. */
-  addHost(effect: HostEffect, hasRoom: boolean): HostWatch | null {
-    const known = this.watches.get(effect.name);
-    known?.restart(effect, this.editedAt);
-    if (known !== undefined) return null;
-    this.hostCount++;
-    if (!hasRoom) return null;
-    const watch = new HostWatch(effect, this.editedAt);
-    this.watches.set(effect.name, watch);
-    this.active.add(watch);
-    return watch;
+  /** Starts or restarts the watches of a host and its edited routes. Returns the new watches, which are at most `room`. */
+  addHost(effect: HostEffect, room: number): HostWatch[] {
+    if (this.watches.has(effect.name)) {
+      for (const watch of this.watches.values())
+        if (watch.effect.name === effect.name) watch.restart(effect, this.editedAt);
+    } else this.hostCount++;
+    const wanted = [null, ...effect.routes].filter((route) => !this.watches.has(watchKey(effect, route)));
+    // Without room for all edited routes, only the whole host is watched.
+    const started = wanted.length <= room ? wanted : wanted.filter((route) => route === null && room > 0);
+    return started.map((route) => {
+      const watch = new HostWatch(effect, route, this.editedAt);
+      watch.host = this.watches.get(effect.name) ?? null;
+      this.watches.set(watchKey(effect, route), watch);
+      this.active.add(watch);
+      return watch;
+    });
   }
 
   /** Updates the verdict, or the recovery after a bad one. Returns true if this call has decided the verdict. */
   judge(now: number, endpointsOf: (watch: HostWatch) => ObjectKey[]): boolean {
     const age = now - this.editedAt;
     if (this.verdict !== 'watching') {
-      if (age >= changeLimits.problemMs) this.active.clear();
-      for (const watch of this.active) if (watch.hasRecovered) this.active.delete(watch);
+      for (const watch of this.active) {
+        if (!watch.hasRecovered && age < changeLimits.problemMs) continue;
+        this.active.delete(watch);
+        watch.close();
+      }
       return false;
     }
     const blamed = [...this.active]
@@ -127,23 +145,25 @@ export class Change {
     const [watch] = blamed;
     if (watch === undefined && (this.active.size > 0 ? age < changeLimits.watchMs : this.accepts(now))) return false;
     if (watch === undefined) {
-      this.summary = summaryOf([...this.watches.values()]);
-      this.unwatchedHosts = this.hostCount - this.watches.size;
-      const isComplete = !this.lacksProxies && this.unwatchedHosts === 0;
+      const watches = [...this.watches.values()];
+      this.summary = summaryOf(watches);
+      this.unwatchedHosts = this.hostCount - countHosts(watches);
+      const isComplete = !this.lacksProxies && !this.isUnexamined && this.unwatchedHosts === 0;
       this.verdict = this.summary?.outcome === 'good' && isComplete ? 'good' : 'unknown';
     } else {
       this.blame = {
         watch,
         edit: this.blamedEdit(watch),
         endpointsOf: endpointsOf(watch),
-        moreHosts: blamed.length - 1,
+        moreHosts: countHosts(blamed) - 1,
       };
       this.verdict = 'bad';
     }
     const listed = [...new Set([...blamed, ...this.watches.values()])].slice(0, changeLimits.listedHosts);
+    for (const one of this.watches.values()) if (!one.isBlamed) one.close();
     this.watches.clear();
     this.active.clear();
-    for (const one of listed) this.watches.set(one.effect.name, one);
+    for (const one of listed) this.watches.set(watchKey(one.effect, one.route), one);
     for (const one of blamed.slice(0, changeLimits.listedHosts)) this.active.add(one);
     return true;
   }
@@ -159,15 +179,29 @@ export class Change {
 }
 
 /**
- * Chooses the host that decides the verdict. Hosts with too few requests do not prevent a good verdict, but any other
- * outcome than `good` does.
+ * Chooses the host or route that decides the verdict. Those with too few requests do not prevent a good verdict, but any
+ * other outcome than `good` does. If routes of a host are watched, the host's other traffic proves nothing.
  */
 function summaryOf(watches: readonly HostWatch[]): Summary | null {
-  const busiestFirst = watches.toSorted((a, b) => b.after.requests - a.after.requests);
-  const byOutcome = Map.groupBy(busiestFirst, (watch) => watch.outcome());
-  for (const outcome of ['unexplained', 'silent', 'failing', 'good', 'tooFew'] as const) {
+  const busiestFirst = watches.toSorted((a, b) => b.answered - a.answered);
+  const withRoutes = new Set(watches.map(({ host }) => host));
+  const byOutcome = Map.groupBy(busiestFirst, (watch) => {
+    const outcome = watch.outcome();
+    const isEvidence = !withRoutes.has(watch);
+    return isEvidence || (outcome !== 'good' && outcome !== 'tooFew') ? outcome : null;
+  });
+  // One path of an Ingress or HTTPRoute can become two routes, of which one often has no requests.
+  const namesOf = (outcome: HostOutcome): string[] =>
+    (byOutcome.get(outcome) ?? []).flatMap(({ effect, route }) => (route === null ? [] : effect.name + route.path));
+  const good = new Set(namesOf('good'));
+  const quietRoutes = new Set(namesOf('tooFew').filter((name) => !good.has(name))).size;
+  for (const outcome of ['unexplained', 'unanswered', 'silent', 'failing', 'good', 'tooFew'] as const) {
     const [watch] = byOutcome.get(outcome) ?? [];
-    if (watch !== undefined) return { outcome, watch, goodHosts: byOutcome.get('good')?.length ?? 0 };
+    if (watch !== undefined) return { outcome, watch, goodHosts: countHosts(byOutcome.get('good') ?? []), quietRoutes };
   }
   return null;
+}
+
+function countHosts(watches: readonly HostWatch[]): number {
+  return new Set(watches.map(({ effect }) => effect.name)).size;
 }

@@ -12,7 +12,7 @@ export interface Edit extends ObjectKey {
   readonly action: 'created' | 'changed' | 'deleted';
   /** The first few changed fields, such as `spec.rules[0].host`. */
   readonly fields: readonly string[];
-  /** The field manager that last wrote the object, such as `helm`. Empty for files and for deleted objects. */
+  /** The field manager that made the edit, such as `helm`. Empty if that is not known, as for files and deletions. */
   readonly manager: string;
 }
 
@@ -25,10 +25,16 @@ export interface Versions extends ObjectKey {
 const maxFields = 10;
 const maxPathLength = 200;
 
-export function editOf({ kind, namespace, name, before, after }: Versions, kinds: Kinds): Edit {
-  const edit = { kind, namespace, name, fields: [], manager: after?.manager ?? '' };
-  if (before === undefined || after === undefined)
-    return { ...edit, action: after === undefined ? 'deleted' : 'created' };
+/** An edit without its fields and its manager. */
+export function bareEditOf({ kind, namespace, name, before, after }: Versions): Edit {
+  const action = after === undefined ? 'deleted' : before === undefined ? 'created' : 'changed';
+  return { kind, namespace, name, action, fields: [], manager: '' };
+}
+
+export function editOf(versions: Versions, kinds: Kinds): Edit {
+  const { kind, before, after } = versions;
+  const edit = { ...bareEditOf(versions), manager: managerOf(versions) };
+  if (before === undefined || after === undefined) return edit;
   const fields: string[] = [];
   const compare = (path: string, old: unknown, now: unknown, shown: unknown): void => {
     if (fields.length >= maxFields || sameValue(old, now)) return;
@@ -49,15 +55,35 @@ export function editOf({ kind, namespace, name, before, after }: Versions, kinds
     );
   for (const part of ['annotations', 'labels'] as const)
     compare(`metadata.${part}`, before[part], after[part], { ...before[part], ...after[part] });
-  return { ...edit, action: 'changed', fields };
+  return { ...edit, fields };
+}
+
+/**
+ * A write that only removes fields leaves no trace in `managedFields`, whose latest entry is then that of an earlier
+ * writer. The time alone does not tell, because `before` lacks earlier writes that changed nothing for the gateway.
+ */
+function managerOf({ before, after }: Versions): string {
+  if (after?.lastWrite === undefined) return '';
+  const { manager, time } = after.lastWrite;
+  if (before === undefined) return manager;
+  const setsField = (['spec', 'annotations', 'labels'] as const).some((part) => setsValue(before[part], after[part]));
+  return setsField && time > (before.lastWrite?.time ?? '') ? manager : '';
+}
+
+function setsValue(old: unknown, now: unknown): boolean {
+  if (sameValue(old, now)) return false;
+  if (Array.isArray(old) && Array.isArray(now))
+    return old.length === now.length ? now.some((item, index) => setsValue(old[index], item)) : now.length > old.length;
+  return !isMapping(old) || !isMapping(now) || Object.keys(now).some((key) => setsValue(memberOf(old, key), now[key]));
 }
 
 /** Combines two edits of one object within the same change. */
 export function joinEdits(first: Edit, second: Edit): Edit {
   if (second.action === 'deleted') return second;
-  if (first.action === 'created') return { ...second, action: 'created', fields: [] };
+  const manager = first.manager === second.manager ? first.manager : '';
+  if (first.action === 'created') return { ...second, action: 'created', fields: [], manager: first.manager };
   const fields = [...new Set([...first.fields, ...second.fields])].slice(0, maxFields);
-  return { ...second, action: 'changed', fields };
+  return { ...second, action: 'changed', fields, manager };
 }
 
 /**

@@ -9,7 +9,14 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
-import type { AffectedHosts, HostRoutes, Route, UnitVersions } from './affected-hosts.ts';
+import {
+  type AffectedHosts,
+  type EditedRoute,
+  editedRoutes,
+  type HostRoutes,
+  type Route,
+  type UnitVersions,
+} from './affected-hosts.ts';
 import type { Versions } from './edits.ts';
 import { isProtective, mayProtect } from './protections.ts';
 
@@ -22,6 +29,8 @@ export interface HostEffect {
   readonly editedBy: ReadonlyMap<string, ObjectKey>;
   /** The names of the endpoints units behind the host. */
   readonly endpoints: readonly string[];
+  /** The edited routes, which are judged apart from the host. Empty if routes were only removed, or are too many. */
+  readonly routes: readonly EditedRoute[];
 }
 
 export interface Effect {
@@ -37,6 +46,8 @@ export interface Compiled {
   readonly delta: CompileDelta;
   readonly compiler: Pick<Compiler, 'units' | 'formerUnit' | 'diagnostics'>;
 }
+
+export const maxRoutesPerHost = 16;
 
 const backendFaults: ReadonlySet<string> = new Set(['ServiceNotFound', 'ServicePortNotFound', 'PipelineNotFound']);
 
@@ -80,6 +91,7 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
       return isPlain && errors.length > 0 && errors.every(isBackendFault);
     };
     const protects = omitted > 0 || isProtective(host, units, hasWrongBackend);
+    const editedOnes = editedRoutes(host, units.changed);
     for (const [effect, own] of Map.groupBy(blamed, ([, object]) => effectOf(object))) {
       for (const [, object] of own) effect.edited.add(object);
       effect.isProtective ||= protects;
@@ -88,6 +100,7 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
         name: host.name,
         target: targetOf(host, routes),
         routedBy,
+        routes: editedOnes.length > maxRoutesPerHost ? [] : editedOnes,
         editedBy: new Map(own.map(([unit, { kind, namespace, name }]) => [unit, { kind, namespace, name }])),
         endpoints: [...new Set(host.after.flatMap((route) => route.units))].filter((name) =>
           name.startsWith('endpoints/'),

@@ -24,7 +24,7 @@ import { AffectedHosts } from './affected-hosts.ts';
 import { Change, changeLimits } from './change.ts';
 import type { Versions } from './edits.ts';
 import { type Effect, effectsOf } from './effects.ts';
-import type { HostWatch } from './host-watch.ts';
+import { type HostWatch, watchKey } from './host-watch.ts';
 
 export interface HistoryDeps {
   readonly compiler: Compiler;
@@ -48,8 +48,8 @@ export const historyLimits = {
 const askMs = 1_000;
 /** Endpoints that changed up to this long before an edit count as having changed at the same time. */
 const endpointsSeconds = 15;
-/** The first minor version of the push protocol that has the question `hostTraffic`. */
-const questionSince = 22;
+/** The first minor version of the push protocol in which `hostTraffic` counts requests by when they began. */
+const questionSince = 23;
 
 export class ChangeHistory implements Disposable {
   readonly counts = { good: 0, bad: 0, unknown: 0 };
@@ -132,11 +132,12 @@ export class ChangeHistory implements Disposable {
       const added = [...effectsOf({ edited, delta, compiler }, this.hosts)].flatMap((entry) => this.record(...entry));
       // Ask at once, so that the proxies take the baseline of each host before the change affects its traffic.
       if (added.length > 0) void this.ask(added);
-      this.schedule();
     } catch (error) {
       // Verdicts are only advice, so a bug here must not stop the control loop, which serves all tenants.
-      log.error({ err: error }, 'cannot record a change; it gets no verdict');
+      log.error({ err: error }, 'cannot examine a change; its verdict is unknown');
+      this.recordUnexamined(edited);
     }
+    this.schedule();
   }
 
   [Symbol.dispose](): void {
@@ -147,9 +148,7 @@ export class ChangeHistory implements Disposable {
   /** Adds the effect to the namespace's current change, or to a new one. Returns the watches that were started. */
   private record(namespace: string, effect: Effect): [Change, HostWatch][] {
     const now = this.now();
-    const last = this.changes.findLast((one) => one.namespace === namespace);
-    const change = last?.accepts(now) === true ? last : this.open(namespace);
-    change.editedAt = now;
+    const change = this.current(namespace);
     change.hostCount += effect.omittedHosts;
     change.isProtective ||= effect.isProtective;
     for (const object of effect.edited) change.addEdit(object, this.deps.kinds);
@@ -166,17 +165,41 @@ export class ChangeHistory implements Disposable {
     const room = Math.min(historyLimits.watches - active.length, historyLimits.watchesPerNamespace - own.length);
     const added: [Change, HostWatch][] = [];
     const incidents = this.endedIncidents(now);
-    for (const host of effect.hosts) {
-      const fits = added.length < room && Buffer.byteLength(JSON.stringify(host.target)) <= historyLimits.watchBytes;
-      const watch = change.addHost(host, fits);
-      if (watch === null) continue;
-      watch.beforeIncident = incidents.get(host.name)?.before ?? null;
-      added.push([change, watch]);
+    for (const [index, host] of effect.hosts.entries()) {
+      const fits = Buffer.byteLength(JSON.stringify(host.target)) <= historyLimits.watchBytes;
+      // Routes leave room for the remaining hosts, and for the hosts of later changes.
+      const left = room - added.length;
+      const spare = Math.max(
+        Math.min(left, 1),
+        left - (effect.hosts.length - index - 1) - historyLimits.watchesPerNamespace / 2,
+      );
+      for (const watch of change.addHost(host, fits ? spare : 0)) {
+        watch.beforeIncident = incidents.get(watchKey(host, watch.route))?.before ?? null;
+        added.push([change, watch]);
+      }
     }
     return added;
   }
 
-  /** By the name of each host that has just recovered from a bad change: the watch of the latest such change. */
+  /** Lists edits whose effects are unknown. They may have touched a protection, so they never allow a rollback. */
+  private recordUnexamined(edited: readonly Versions[]): void {
+    for (const object of edited) {
+      const change = this.current(object.namespace);
+      change.isUnexamined = change.isProtective = true;
+      change.addEdit(object, this.deps.kinds);
+    }
+  }
+
+  /** Returns the change that an edit in this namespace belongs to, and notes the time of the edit. */
+  private current(namespace: string): Change {
+    const now = this.now();
+    const last = this.changes.findLast((one) => one.namespace === namespace);
+    const change = last?.accepts(now) === true ? last : this.open(namespace);
+    change.editedAt = now;
+    return change;
+  }
+
+  /** By the `watchKey` of each host or route that has just recovered from a bad change: the watch of the latest such change. */
   private endedIncidents(now: number): Map<string, HostWatch> {
     const watches = this.changes.flatMap((change) => (change.verdict === 'bad' ? [...change.watches] : []));
     return new Map(watches.filter(([, watch]) => watch.hasJustRecovered(now)));
@@ -226,12 +249,12 @@ export class ChangeHistory implements Disposable {
     // response.
     const input = { number: ++this.questions, watches: watches.map(([, watch]) => watch.question(now)) };
     const { answers, missing } = readAnswers(await this.deps.askFleet(hostTrafficQuestion, input), hostTrafficAnswer);
-    const sums = sumHostTraffic(answers.flatMap(({ value }) => value.hosts));
+    const sums = sumHostTraffic(answers.flatMap((answer) => (isOlder(answer) ? [] : answer.value.hosts)));
     for (const [change, watch] of watches) {
       if (change.active.has(watch)) watch.take(sums.get(watch.id) ?? noTraffic(watch.id), now, change.isProtective);
     }
-    const isIncomplete = missing.length > 0 || answers.some(({ value }) => value.isPartial);
-    const hasOlderProxy = missing.some(({ proxy }) => Number(proxy?.protocol.split('.')[1]) < questionSince);
+    const hasOlderProxy = answers.some(isOlder) || missing.some(({ proxy }) => isOlder(proxy));
+    const isIncomplete = hasOlderProxy || missing.length > 0 || answers.some(({ value }) => value.isPartial);
     for (const { questions } of new Set(watches.map(([change]) => change))) {
       questions.asked++;
       questions.incomplete += Number(isIncomplete);
@@ -253,4 +276,8 @@ export class ChangeHistory implements Disposable {
     const objects = new Map([edit, ...watch.effect.editedBy.values()].map((object) => [keyOf(object), object]));
     this.deps.onBad(change, [...objects.values()]);
   }
+}
+
+function isOlder(proxy: { readonly protocol: string } | null | undefined): boolean {
+  return Number(proxy?.protocol.split('.')[1]) < questionSince;
 }

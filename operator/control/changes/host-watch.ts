@@ -1,13 +1,13 @@
-// Judges the traffic of one host after a change, using the counts that the proxies report each second.
+// Judges the traffic of one host after a change, or of one edited route of that host, using the counts that the proxies
+// report each second.
 //
-// Errors have risen if there are at least five, if the error rate is five percentage points higher than before the
-// change, and if chance is an unlikely explanation. The change is blamed only if the rise began in the first seconds,
-// or if a changed filter refuses the requests. Backends also fail by themselves, which is the more likely cause of a
-// later rise.
+// The change is blamed if errors have risen from the first seconds on, and have lasted longer than the usual bursts. A
+// total failure is blamed at once. Backends also fail by themselves, which is the more likely cause of a later rise.
 
 import { randomUUID } from 'node:crypto';
 import {
   addCounts,
+  addSteps,
   type Counts,
   type ErrorCause,
   type HostTraffic,
@@ -15,77 +15,127 @@ import {
   noCounts,
   type WatchedHost,
 } from '#proxy/common/contract/reports/host-traffic.ts';
+import type { EditedRoute } from './affected-hosts.ts';
 import type { HostEffect } from './effects.ts';
+import {
+  calmSpanOf,
+  courseOf,
+  hasLostSuccesses,
+  hasRisen,
+  longestBurst,
+  minRise,
+  shareOf,
+  sumOf,
+  type Timeline,
+} from './timeline.ts';
 
 /**
- * `failing`: nearly all requests fail, as they did before. `unexplained`: errors rose, but too late or with too little
- * evidence to blame the change. `silent`: the requests stopped arriving.
+ * `failing`: nearly all requests fail, as they did before. `unexplained`: errors rose, but too late, too briefly or with
+ * too little evidence to blame the change. `unanswered`: requests hang, or their clients give up. `silent`: the requests
+ * stopped arriving.
  */
-export type HostOutcome = 'good' | 'tooFew' | 'failing' | 'unexplained' | 'silent';
+export type HostOutcome = 'good' | 'tooFew' | 'failing' | 'unexplained' | 'unanswered' | 'silent';
 
 export const thresholds = {
-  minErrors: 5,
-  minRise: 0.05,
-  minLogLikelihoodRatio: 9,
-  /** With fewer requests, a host is never called good. */
+  /** With fewer requests that were answered without a cache, a host or route is never called good. */
   minRequests: 20,
-  /** The time that the proxies get to apply an edit. Requests within this time are not counted. */
-  applyMs: 1_000,
+  /** From this error rate on, a failure is total. */
+  totalShare: 0.9,
+  /** The time that the proxies get to apply an edit. Requests that begin within this time are not counted. */
+  applySeconds: 1,
   /** Errors that begin later than this after an edit are only blamed on the edit if a changed filter causes them. */
-  onsetMs: 5_000,
+  onsetSeconds: 5,
+  /** Errors must last this much longer than the longest burst before the change, but at most `maxLastingSeconds`. */
+  lastingSeconds: 15,
+  maxLastingSeconds: 50,
   /** A host has recovered once its error rate has been back at the former level for this long. */
-  recoveryMs: 3_000,
+  recoverySeconds: 3,
   /** How far back the proxies count the traffic before a change. */
   baselineMs: 300_000,
+  /** The length of `shortlyBefore`. */
+  shortlySeconds: 4,
 } as const;
+
+export function watchKey({ name }: HostEffect, route: EditedRoute | null): string {
+  return route === null ? name : `${name} ${route.key}`;
+}
 
 export class HostWatch {
   readonly id = randomUUID();
   effect: HostEffect;
+  /** Null if the whole host is watched. */
+  readonly route: EditedRoute | null;
   /** The counts since the last edit. They stop changing once the change is blamed. */
   after = noCounts();
   causes: readonly ErrorCause[] = [];
   isBlamed = false;
+  isLasting = false;
   hasRecovered = false;
   /** The baseline of a recent bad change of this host, if the errors of that change have stopped. */
   beforeIncident: Counts | null = null;
+  /** For a route: the watch of its host, whose greater number of requests shows bursts more clearly. */
+  host: HostWatch | null = null;
   private readonly startedAt: number;
-  private editedAt: number;
   private askedAt: number;
   private readonly fiveMinutes = noCounts();
   private readonly shortlyBefore = noCounts();
-  /**
-   * Whether the errors began right after the edit. Null until `onsetMs` has passed and enough requests were counted.
-   */
-  private roseAtOnce: boolean | null = null;
-  private latest = { counts: noCounts(), since: 0 };
+  private steps: HostTraffic['steps'] = [];
+  private burstSeconds = 0;
+  /** By the second since `startedAt`. Only those from `firstSecond` on are judged. */
+  private seconds: Counts[] = [];
+  private firstSecond: number = thresholds.applySeconds;
 
   /** Times are monotonic milliseconds. */
-  constructor(effect: HostEffect, now: number) {
+  constructor(effect: HostEffect, route: EditedRoute | null, now: number) {
     this.effect = effect;
-    this.startedAt = this.editedAt = this.askedAt = now;
+    this.route = route;
+    this.startedAt = this.askedAt = now;
+  }
+
+  /** The baseline for blame. Errors that had begun in the last seconds before the change must not be blamed on it. */
+  get before(): Counts {
+    const { shortlyBefore, usual } = this;
+    return shortlyBefore.errors >= 3 && shareOf(shortlyBefore) >= shareOf(usual) + minRise ? shortlyBefore : usual;
   }
 
   /**
-   * The baseline, which is normally the five minutes before the change. Errors that had already begun must not be blamed
-   * on the change, and errors that had already ended must not hide new ones. In both cases the last seconds count instead.
-   * On a quiet host, those seconds cannot prove that errors have ended, but the recovery from an earlier change can.
+   * Normally the five minutes before the change. Errors that had already ended must not hide new ones, so the last seconds
+   * then count instead. On a quiet host, those seconds cannot prove that errors have ended, but the recovery from an
+   * earlier change can.
    */
-  get before(): Counts {
+  private get usual(): Counts {
     const { fiveMinutes, shortlyBefore, beforeIncident } = this;
     const usual = beforeIncident !== null && hasRisen(beforeIncident, fiveMinutes) ? beforeIncident : fiveMinutes;
-    const hadBegun = shortlyBefore.errors >= 3 && shareOf(shortlyBefore) >= shareOf(usual) + thresholds.minRise;
-    const hadEnded = hasRisen(shortlyBefore, usual);
-    return hadBegun || hadEnded ? shortlyBefore : usual;
+    return hasRisen(shortlyBefore, usual) ? shortlyBefore : usual;
   }
 
-  /** Whether the host has recovered from this change so recently that the errors are still in a new baseline. */
+  private get timeline(): Timeline {
+    return this.seconds.slice(this.firstSecond);
+  }
+
+  private get judgedSeconds(): number {
+    return (this.askedAt - this.startedAt) / 1000 - this.firstSecond;
+  }
+
+  /** False if the requests of the route are all the requests of its host. */
+  get isPartOfHost(): boolean {
+    return this.route !== null && this.after.requests !== this.host?.after.requests;
+  }
+
+  /** The number of requests that show how the backend responds. */
+  get answered(): number {
+    const { requests, cached, open, abandoned } = this.after;
+    return requests - cached - Math.max(0, open) - abandoned;
+  }
+
+  /** Whether the host has recovered from lasting errors of this change so recently that they are still in a new baseline. */
   hasJustRecovered(now: number): boolean {
-    return this.hasRecovered && now - this.askedAt < thresholds.baselineMs;
+    return this.isLasting && this.hasRecovered && now - this.askedAt < thresholds.baselineMs;
   }
 
   question(now: number): WatchedHost {
-    return { id: this.id, ageMs: now - this.startedAt, ...this.effect.target };
+    const route = this.route === null ? {} : { route: this.route.key };
+    return { id: this.id, ageMs: now - this.startedAt, ...this.effect.target, ...route };
   }
 
   /** Another edit of the same change has reached the host, so only the requests from now on count. */
@@ -93,10 +143,15 @@ export class HostWatch {
     // The new entries appear twice, so that they both come first and overwrite the old values.
     const editedBy = new Map([...effect.editedBy, ...this.effect.editedBy, ...effect.editedBy]);
     this.effect = { ...effect, editedBy };
-    this.editedAt = now;
+    this.firstSecond = Math.round((now - this.startedAt) / 1000) + thresholds.applySeconds;
     this.after = noCounts();
     this.causes = [];
-    this.roseAtOnce = null;
+  }
+
+  /** Frees what only an active watch needs. */
+  close(): void {
+    this.seconds = [];
+    this.steps = [];
   }
 
   /**
@@ -104,58 +159,79 @@ export class HostWatch {
    * a protection.
    */
   take(traffic: HostTraffic, askedAt: number, isProtective: boolean): void {
-    const isApplied = this.askedAt >= this.editedAt + thresholds.applyMs;
     this.askedAt = Math.max(this.askedAt, askedAt);
-    if (this.isBlamed) return this.checkRecovery(traffic.after);
-    addCounts(this.fiveMinutes, traffic.before);
-    addCounts(this.shortlyBefore, traffic.shortlyBefore);
-    if (!isApplied) return;
-    addCounts(this.after, traffic.after);
-    this.causes = mergeCauses(this.causes, traffic.causes);
-    const { before, after } = this;
+    for (const [second, counts] of traffic.seconds) {
+      while (this.seconds.length <= second) this.seconds.push(noCounts());
+      addCounts(this.seconds[second] as Counts, counts);
+    }
+    const { timeline } = this;
+    const after = sumOf(timeline);
+    if (!this.isBlamed) {
+      addCounts(this.fiveMinutes, traffic.before);
+      addCounts(this.shortlyBefore, traffic.shortlyBefore);
+      addSteps(this.steps, traffic.steps);
+      if (traffic.steps.length > 0) this.burstSeconds = longestBurst(this.steps);
+      this.after = after;
+      if (after.requests > 0) this.causes = mergeCauses(this.causes, traffic.causes);
+    }
+    if (!this.isLasting && hasRisen(this.before, after)) this.judgeRise(timeline, after, isProtective);
+    if (this.isBlamed) this.hasRecovered = this.isBackToNormal(timeline);
+  }
+
+  /** The result for a host or route that the change is not blamed for. */
+  outcome(): HostOutcome {
+    const { after, usual, shortlyBefore, timeline } = this;
+    // Clients that fail before sending a request, as with a wrong certificate, only show as a drop in traffic.
+    const expected = (shortlyBefore.requests * this.judgedSeconds) / thresholds.shortlySeconds;
+    const hasStopped = shortlyBefore.requests >= thresholds.minRequests && after.requests < expected / 10;
+    if (hasStopped && this.route === null) return 'silent';
+    const hasEnough = this.answered >= thresholds.minRequests;
+    if (hasEnough && Math.min(shareOf(after), shareOf(this.before)) >= thresholds.totalShare) return 'failing';
+    // A request that has waited for half of the watch is in doubt. Younger ones may be long polls.
+    const unanswered = after.abandoned + Math.max(0, sumOf(timeline.slice(0, this.judgedSeconds / 2)).open);
+    const [doubts, calls] = [after.errors + unanswered, after.requests - after.cached];
+    const usualShare = shareOf({ errors: usual.errors + usual.abandoned, requests: usual.requests - usual.cached });
+    const chance = 2 * Math.sqrt(calls * usualShare * (1 - usualShare));
+    if (doubts >= (hasEnough ? 1 : 3) && doubts - usualShare * calls >= Math.max(minRise * calls, chance))
+      return unanswered > after.errors ? 'unanswered' : 'unexplained';
+    if (!hasEnough) return 'tooFew';
+    return doubts >= thresholds.totalShare * calls ? 'failing' : 'good';
+  }
+
+  private judgeRise(timeline: Timeline, after: Counts, isProtective: boolean): void {
+    const { before } = this;
     const [cause] = this.causes;
     const isOwnRefusal = isProtective && Boolean(cause?.filter) && this.effect.editedBy.has(cause?.pipeline ?? '');
-    this.isBlamed = hasRisen(before, after) && (this.roseAtOnce !== false || isOwnRefusal);
-    this.latest.since = askedAt;
-    if (askedAt - this.editedAt >= thresholds.onsetMs && after.requests >= thresholds.minRequests)
-      this.roseAtOnce ??= after.errors > 1 && shareOf(after) >= shareOf(before) + thresholds.minRise / 2;
+    const { onset, lasted } = courseOf(timeline, shareOf(before));
+    const isLate = onset + thresholds.applySeconds > thresholds.onsetSeconds;
+    if (!isOwnRefusal && (isLate || (cause?.isRefusal === true && !this.replacesSuccesses(after)))) return;
+    // The errors of an earlier bad change are no usual burst.
+    const burst = this.beforeIncident === null ? Math.max(this.burstSeconds, this.host?.burstSeconds ?? 0) : 0;
+    this.isLasting = lasted >= Math.min(thresholds.lastingSeconds + burst, thresholds.maxLastingSeconds);
+    this.isBlamed ||= this.isLasting || shareOf(after) >= thresholds.totalShare;
   }
 
-  /** The result for a host that the change is not blamed for. */
-  outcome(): HostOutcome {
-    const { before, after, shortlyBefore } = this;
-    // Clients that fail before sending a request, as with a wrong certificate, only show as a drop in traffic.
-    // `shortlyBefore` spans four seconds.
-    const expected = (shortlyBefore.requests * (this.askedAt - this.editedAt - thresholds.applyMs)) / 4_000;
-    if (shortlyBefore.requests >= thresholds.minRequests && after.requests < expected / 10) return 'silent';
-    if (after.requests < thresholds.minRequests) return 'tooFew';
-    if (shareOf(after) >= shareOf(before) + thresholds.minRise) return 'unexplained';
-    return shareOf(after) >= 0.9 ? 'failing' : 'good';
+  /** Any client can add refused requests, so refusals only count if they take the place of successes. */
+  private replacesSuccesses(after: Counts): boolean {
+    const calm = calmSpanOf(this.steps);
+    const isUsable = calm.seconds > 0 && this.beforeIncident === null;
+    const before = isUsable ? calm : { ...this.shortlyBefore, seconds: thresholds.shortlySeconds };
+    if (!isUsable && before.requests === 0) return true;
+    const extraErrors = after.errors - shareOf(this.before) * after.requests;
+    return hasLostSuccesses(before, { ...after, seconds: this.judgedSeconds }, extraErrors);
   }
 
-  private checkRecovery(counts: Counts): void {
-    const { latest } = this;
-    addCounts(latest.counts, counts);
-    if (this.askedAt - latest.since < thresholds.recoveryMs || latest.counts.requests < thresholds.minRequests) return;
-    // Recovery uses half the threshold of a bad verdict. Otherwise an error rate just above that threshold could seem
-    // to recover by chance.
-    this.hasRecovered = shareOf(latest.counts) < shareOf(this.before) + thresholds.minRise / 2;
-    this.latest = { counts: noCounts(), since: this.askedAt };
+  /** Looks at the latest seconds in which nearly all requests have their response. */
+  private isBackToNormal(timeline: Timeline): boolean {
+    const latest = noCounts();
+    const decided = timeline.filter(({ open, requests }) => open <= requests * minRise).toReversed();
+    for (const [index, counts] of decided.entries()) {
+      addCounts(latest, counts);
+      if (index + 1 < thresholds.recoverySeconds || latest.requests < thresholds.minRequests) continue;
+      // Recovery uses half the threshold of a bad verdict. Otherwise an error rate just above that threshold could seem
+      // to recover by chance.
+      return shareOf(latest) < shareOf(this.before) + minRise / 2;
+    }
+    return false;
   }
-}
-
-export function shareOf({ requests, errors }: Counts): number {
-  return requests === 0 ? 0 : errors / requests;
-}
-
-function hasRisen(before: Counts, after: Counts): boolean {
-  if (after.errors < thresholds.minErrors || shareOf(after) < shareOf(before) + thresholds.minRise) return false;
-  const together = { requests: before.requests + after.requests, errors: before.errors + after.errors };
-  return logLikelihood(before) + logLikelihood(after) - logLikelihood(together) >= thresholds.minLogLikelihoodRatio;
-}
-
-/** The log-likelihood of the counts, assuming that requests fail independently at the observed error rate. */
-function logLikelihood({ requests, errors }: Counts): number {
-  const term = (count: number): number => (count > 0 ? count * Math.log(count / requests) : 0);
-  return term(errors) + term(requests - errors);
 }

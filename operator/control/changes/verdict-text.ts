@@ -1,21 +1,29 @@
 // Puts the verdict on a change into sentences. Events, the terminal, `top` and the console all use the same text.
 
 import type { Counts, ErrorCause } from '#proxy/common/contract/reports/host-traffic.ts';
-import { counted, someOf } from '#proxy/common/primitives/text/wording.ts';
+import { counted, someOf, truncated } from '#proxy/common/primitives/text/wording.ts';
 import { keyOf, type ObjectKey, titleOf } from '#operator/resources/object.ts';
 import type { Blame, Change, Summary } from './change.ts';
-import { type HostWatch, shareOf, thresholds } from './host-watch.ts';
+import { type HostWatch, thresholds } from './host-watch.ts';
+import { shareOf } from './timeline.ts';
+
+const maxPathLength = 100;
 
 /**
  * `mayRead` says whether the reader may see an object. The text names neither forbidden objects nor their hosts and
  * filters.
  */
 export function verdictText(change: Change, now: number, mayRead: (object: ObjectKey) => boolean = () => true): string {
-  const hostOf = ({ effect: { name, routedBy } }: HostWatch): string => {
+  const hostOf = ({ effect: { name, routedBy }, route, isPartOfHost }: HostWatch): string => {
     if (!routedBy.some(mayRead)) return 'the requests to a host';
-    return name.startsWith('*:') ? `the requests to port ${name.slice(2)}` : name;
+    const port = name.startsWith('*:') ? `port ${name.slice(2)}` : '';
+    if (route === null || !isPartOfHost) return port === '' ? name : `the requests to ${port}`;
+    const which = route.routedBy.every(mayRead) ? `the route ${truncated(route.path, maxPathLength)}` : 'a route';
+    return `the requests to ${which} of ${port || name}`;
   };
   if (change.blame !== null) return badText(change, change.blame, { now, mayRead, host: hostOf(change.blame.watch) });
+  if (change.isUnexamined)
+    return "The change could not be examined because of an internal error. The operator's log has the details.";
   if (change.hostCount === 0) return 'The change concerns no HTTP host, so there is no traffic to judge it by.';
   if (change.verdict === 'watching') return `The traffic of ${counted(change.hostCount, 'host')} is being watched.`;
   if (change.summary === null) return 'Too many hosts were being watched already, so the change was not judged.';
@@ -47,8 +55,13 @@ function badText(change: Change, { watch, edit, endpointsOf, moreHosts }: Blame,
   const verb = edit.action === 'changed' ? 'changed' : `was ${edit.action}`;
   const seconds = Math.round((now - change.editedAt) / 1000);
   const ago = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
-  const cause = causes.find(({ count }) => count * 2 > after.errors);
-  const share = `${percent({ ...after, errors: cause?.count ?? after.errors })} of ${host}`;
+  // The causes may include a few requests that began too early to be judged, so only their proportions count.
+  const explained = Math.max(
+    after.errors,
+    causes.reduce((sum, { count }) => sum + count, 0),
+  );
+  const cause = causes.find(({ count }) => count * 2 > explained);
+  const share = `${percent({ ...after, errors: (after.errors * (cause?.count ?? explained)) / explained })} of ${host}`;
   // A filter that the change has not touched may belong to another namespace.
   const editor = effect.editedBy.get(cause?.pipeline ?? '');
   const isOwn = editor !== undefined && keyOf(editor) === keyOf(edit) && mayRead(edit);
@@ -73,6 +86,8 @@ function symptomOf(cause: ErrorCause | undefined, words: { share: string; filter
   const { share, filter, isPast } = words;
   const get = isPast ? 'got' : 'get';
   if (cause === undefined) return `${share} ${get} errors`;
+  if (cause.isHidden === true)
+    return `a call to a backend ${isPast ? 'failed' : 'fails'} for ${share}, unnoticed by the clients`;
   const { status, error } = cause;
   if (cause.filter !== '' && status < 500) return `${filter} ${isPast ? 'refused' : 'refuses'} ${share}`;
   if (cause.filter !== '') return `${share} ${get} status ${status} from ${filter}`;
@@ -81,20 +96,28 @@ function symptomOf(cause: ErrorCause | undefined, words: { share: string; filter
   return `${share} ${get} ${status < 400 ? 'a gRPC error' : `status ${status}`} from the backend`;
 }
 
-function summaryText({ hostCount }: Change, { outcome, watch, goodHosts }: Summary, host: string): string {
+function summaryText({ hostCount }: Change, summary: Summary, host: string): string {
+  const { outcome, watch, goodHosts, quietRoutes } = summary;
   const { before, after } = watch;
   const past = before.requests === 0 ? 'it had no requests before' : `before, ${percent(before)}`;
   const figures = `${percent(after)} of ${host} got errors, in ${counted(after.requests, 'request')}; ${past}.`;
-  const skipped = hostCount - goodHosts;
+  const skipped = [
+    ...(hostCount === goodHosts ? [] : [counted(hostCount - goodHosts, 'other host')]),
+    ...(quietRoutes === 0 ? [] : [counted(quietRoutes, 'edited route')]),
+  ].join(' and ');
+  const busiest = `the busiest ${watch.route === null ? 'host' : 'edited route'}`;
+  const cached = after.cached === 0 ? '' : ' Responses from a cache do not count.';
   switch (outcome) {
     case 'good':
-      return `Errors did not rise: ${figures}${skipped === 0 ? '' : ` Not judged, for too few counted requests: ${counted(skipped, 'other host')}.`}`;
+      return `Errors did not rise: ${figures}${skipped === '' ? '' : ` Not judged, for too few counted requests: ${skipped}.`}`;
     case 'tooFew':
-      return `There were too few requests to judge the change: ${after.requests} on the busiest host, and ${thresholds.minRequests} are needed.`;
+      return `There were too few requests to judge the change: ${watch.answered} on ${busiest}, and ${thresholds.minRequests} are needed.${cached}`;
     case 'failing':
       return `The change cannot be judged, because the requests already failed: ${figures}`;
     case 'unexplained':
-      return `It is not certain that the change caused the errors: ${figures}`;
+      return `It is not certain that the change caused the errors: ${figures}${cached}`;
+    case 'unanswered':
+      return `The change cannot be judged, because ${percent({ ...after, errors: after.abandoned + after.open })} of ${host} got no response: the requests are still waiting, or their clients gave up.`;
     case 'silent':
       return `The change cannot be judged, because the traffic of ${host} nearly stopped. Check certificates and ports.`;
     default:

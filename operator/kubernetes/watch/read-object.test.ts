@@ -38,5 +38,7 @@ it('names the manager that wrote the object last, other than its status', () => 
     { manager: 'easegress/edge', time: '2026-03-02T10:05:01Z', subresource: 'status' },
   ];
   const metadata = { name: 'shop', namespace: 'default', resourceVersion: '7', managedFields };
-  expect(readKept(ingressKind, { metadata }).raw.manager).toBe('helm');
+  expect(readKept(ingressKind, { metadata }).raw.lastWrite).toEqual(managedFields[0]);
+  managedFields.push({ manager: 'argocd', time: '2026-03-02T10:05:00Z' });
+  expect(readKept(ingressKind, { metadata }).raw.lastWrite?.manager).toBe('');
 });

@@ -42,7 +42,7 @@ export function readKept(kind: ResourceKind, object: ApiObject): KeptObject {
       spec: bodyOf(kind, object),
       location: '',
       imported: false,
-      ...(kind.live !== true && lastManager(metadata['managedFields'])),
+      ...(kind.live !== true && lastWrite(metadata['managedFields'])),
       ...(kind.label !== undefined && metadata['ownerReferences'] !== undefined && { owned: true }),
     },
     observed:
@@ -119,17 +119,15 @@ function wholeBodyOf(kind: ResourceKind, object: ApiObject): Mapping {
   return kind.trim === undefined ? body : kind.trim(body);
 }
 
-/**
- * Finds the field manager that last wrote the object. Timestamps have whole seconds, so within one second the later
- * entry wins.
- */
-function lastManager(managedFields: unknown): Pick<RawObject, 'manager'> {
-  const last = listOf(managedFields)
+/** Timestamps have whole seconds, so the manager is unknown if two managers wrote within the same second. */
+function lastWrite(managedFields: unknown): Pick<RawObject, 'lastWrite'> {
+  const [last, previous] = listOf(managedFields)
     .filter(isMapping)
     .filter(({ subresource }) => subresource === undefined)
-    .toSorted((a, b) => compareText(textOf(a['time']), textOf(b['time'])))
-    .at(-1);
-  return last === undefined ? {} : { manager: textOf(last['manager']) };
+    .toSorted((a, b) => compareText(textOf(b['time']), textOf(a['time'])));
+  if (last === undefined) return {};
+  const isTie = previous !== undefined && previous['time'] === last['time'] && previous['manager'] !== last['manager'];
+  return { lastWrite: { manager: isTie ? '' : textOf(last['manager']), time: textOf(last['time']) } };
 }
 
 const noManagers: readonly string[] = Object.freeze([]);

@@ -18,10 +18,6 @@ export function isGrpc(headers: HeaderList): boolean {
 /** UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS, which correspond to 5xx. Clients cause the others. */
 export const grpcFailures: readonly number[] = [2, 4, 13, 14, 15];
 
-export function isGrpcFailure(status: number | string | undefined): boolean {
-  return status !== undefined && grpcFailures.includes(Number(status));
-}
-
 const unknown = 2;
 export const grpcNotFound = 5;
 /**

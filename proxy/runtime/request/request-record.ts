@@ -36,6 +36,7 @@ interface FinishedRequest {
   readonly ended: ProxyError | null;
   readonly grpcStatus: GrpcStatus | null;
   readonly translated: boolean;
+  readonly counted: RequestRecord['counted'];
 }
 
 const noTraces: readonly PipelineTrace[] = [];
@@ -86,6 +87,7 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     consumer: ctx?.consumerName,
     operationId: ctx?.operationId,
     operations: ctx?.shared.operations ?? null,
+    counted: run.counted,
     isLogged: ctx?.isLogged ?? true,
     upstreams: ctx?.upstreamNotes ?? noNotes,
   };

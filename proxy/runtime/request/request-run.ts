@@ -30,6 +30,7 @@ import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 import { decorate, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
 import { forwardedRequest } from './request-head.ts';
+import { OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
@@ -51,7 +52,7 @@ interface Fallthrough {
   readonly pipeline: boolean;
 }
 
-export class RequestRun {
+export class RequestRun extends OpenRequest {
   readonly realIp: string;
   /** `` if requests have no IDs. */
   requestId = '';
@@ -117,6 +118,7 @@ export class RequestRun {
   translated = false;
 
   constructor(listener: ListenerRuntime, exchange: Exchange, realIp: string) {
+    super(listener.observer.openRequests);
     const { head } = exchange;
     this.listener = listener;
     this.exchange = exchange;
@@ -483,6 +485,7 @@ export class RequestRun {
     if (this.ctx?.shared.workflow?.postpones(this.onDone.bind(this, outcome)) === true) return;
     const { listener } = this;
     listener.port.requests.remove();
+    this.unlink();
     this.deadline?.stop();
     this.over = true;
     this.ctx?.runDoneHooks();

@@ -9,6 +9,7 @@ import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { Operation } from '#proxy/pipeline/request-trace.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
+import type { Counted, OpenRequests } from './open-requests.ts';
 
 /** A path of a compiled rule. */
 export type RecordedPath = CompiledPath<{ readonly title: string }>;
@@ -79,6 +80,7 @@ export interface RequestRecord {
   operations?: readonly Operation[] | null;
   /** False if a filter has left the request out of the access log. */
   isLogged?: boolean;
+  counted?: Counted;
   upstreams: readonly UpstreamNote[];
 }
 
@@ -107,6 +109,8 @@ export function lateError({ operations }: RequestRecord): string | undefined {
 }
 
 export interface RequestObserver {
+  /** The request path adds each request that begins. */
+  readonly openRequests?: OpenRequests | undefined;
   done(record: RequestRecord): void;
   /** An MQTT packet has run through a pipeline. Only the statistics count such runs. */
   packetDone?(run: PipelineRun): void;

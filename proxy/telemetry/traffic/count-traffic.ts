@@ -4,7 +4,7 @@
 import { bucketOf } from '#proxy/common/contract/reports/histogram.ts';
 import { type StatsKind, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
-import { isGrpcFailure } from '#proxy/protocols/exchange/grpc.ts';
+import { httpStatusOf } from '#proxy/protocols/exchange/outcome.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import {
@@ -22,6 +22,7 @@ const maxResultLength = 64;
 const noSlots = [] as const;
 
 export class TrafficCounter implements RequestObserver {
+  readonly openRequests: RequestObserver['openRequests'];
   private readonly table: MeterTable;
   private readonly hosts: HostTrafficTable | null;
   /** Reused for every sample. */
@@ -39,6 +40,7 @@ export class TrafficCounter implements RequestObserver {
   constructor(table: MeterTable, hosts: HostTrafficTable | null = null) {
     this.table = table;
     this.hosts = hosts;
+    this.openRequests = hosts?.openRequests;
   }
 
   done(record: RequestRecord): void {
@@ -90,7 +92,8 @@ export class TrafficCounter implements RequestObserver {
 
   private setOutcome({ status, error, durationMs }: UpstreamNote | PipelineRun, grpcStatus: number | undefined): void {
     const { sample } = this;
-    const isFailure = status >= 500 || isGrpcFailure(grpcStatus) || (error !== null && isOurs(error, status));
+    const httpStatus = grpcStatus === undefined ? status : httpStatusOf({ status, grpcStatus });
+    const isFailure = httpStatus >= 500 || (error !== null && isOurs(error, status));
     sample.code = status;
     sample.failures = isFailure ? 1 : 0;
     sample.errors = isFailure || status >= 400 || status === 0 ? 1 : 0;
@@ -103,9 +106,7 @@ export class TrafficCounter implements RequestObserver {
   }
 
   private addToHost(record: RequestRecord, route: TrafficMeter | null, seconds: number): void {
-    const { errors } = this.sample;
-    if (route?.host?.tryAdd(record.authority, Math.floor(seconds), errors) === true) return;
-    const host = this.hosts?.add(record, seconds, errors) ?? null;
+    const host = this.hosts?.add(record, seconds, route?.host) ?? null;
     if (route !== null) route.host = host;
   }
 

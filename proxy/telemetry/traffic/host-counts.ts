@@ -1,19 +1,20 @@
-// The requests and errors of one host on one listener, in one data thread. Unlike the meters, which belong to units, these
-// counts survive an edit that replaces or deletes the host's routes.
+// The requests of one route of one host on one listener, in one data thread, by the time when they began. Unlike the
+// meters, which belong to units, these counts survive an edit that replaces or deletes the route.
 
-import type { Counts, HostTraffic } from '#proxy/common/contract/reports/host-traffic.ts';
+import { addCounts, type Counts, type HostTraffic, noCounts } from '#proxy/common/contract/reports/host-traffic.ts';
 import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 
 /** Each of the last eight seconds has a slot, and so does each step (`stepSeconds`) of the last five minutes. */
 const secondSlots = 8;
 const stepSlots = 300 / stepSeconds + 1;
-/** A slot holds the number of its second or step, the requests, and the errors. */
-const slotSize = 3;
+/** A slot holds the number of its second or step, and then these counts. */
+const columns = ['requests', 'errors', 'abandoned', 'cached'] as const;
+const slotSize = 1 + columns.length;
 
 /** The counts of an active watch since they were last sent to the operator. */
 export interface Tally {
   /** When the watched change was published. Like all times in this file, it is in seconds of the thread's clock. */
-  readonly changedAt: number;
+  changedAt: number;
   traffic: HostTraffic;
 }
 
@@ -21,83 +22,90 @@ export class HostCounts {
   /** The authority as the client sent it, so `a.test` and `a.test:443` are counted separately. */
   readonly authority: string;
   readonly listener: string;
-  /** The counts of the same authority on another listener. */
+  /** The `routeKeyOf` the route, or -1 for requests that matched none. */
+  readonly route: number;
+  /** The next counts of the same authority, for another route or listener. */
   sibling: HostCounts | null = null;
   /**
    * The owner that served the last request, and the host's previous owner. Each is empty if there was no such owner.
    */
   owner = '';
   formerOwner = '';
+  /** The last second in which these counts were looked up in the table. */
+  foundAt = -1;
   /** Null unless the host is watched. */
   tallies: Tally[] | null = null;
-  /** The counts of the current second, which are not in the slots yet. */
+  /** The counts of the latest second, which are not in the slots yet. */
   private second = 0;
-  private requests = 0;
-  private errors = 0;
+  private readonly latest = noCounts();
   private readonly slots = new Uint32Array((secondSlots + stepSlots) * slotSize);
 
-  constructor(authority: string, listener: string) {
+  constructor(authority: string, listener: string, route: number) {
     this.authority = authority;
     this.listener = listener;
+    this.route = route;
   }
 
-  /**
-   * The fast path, which needs no lookup in the table of hosts. Returns false, and counts nothing, unless the request
-   * is for this host, falls in the same second as the last request, and the host is not watched.
-   */
-  tryAdd(authority: string, second: number, errors: number): boolean {
-    if (second !== this.second || this.tallies !== null || authority !== this.authority) return false;
-    this.requests++;
-    this.errors += errors;
-    return true;
-  }
-
-  /** `errors` is 0 or 1. */
-  add(second: number, errors: number): void {
-    if (second !== this.second) {
-      this.flush();
-      this.second = second;
-    }
-    this.requests++;
-    this.errors += errors;
+  add(second: number, counts: Readonly<Counts>): void {
+    if (second < this.second) return this.store(second, counts);
+    if (second > this.second) this.flush(second);
+    addCounts(this.latest, counts);
   }
 
   /** Adds the counts of the seconds from `first` to `last`, as far as they are among the last eight. */
   sumSeconds(total: Counts, first: number, last: number): void {
-    this.sum(total, [0, secondSlots], first, last);
+    this.flush(this.second);
+    for (let second = Math.max(0, first); second <= last; second++) this.read(total, second % secondSlots, second);
   }
 
-  /** Adds the counts of the five minutes that end with the step of `second`. */
-  sumFiveMinutes(total: Counts, second: number): void {
-    const step = Math.floor(second / stepSeconds);
-    this.sum(total, [secondSlots, secondSlots + stepSlots], step - stepSlots + 1, step);
+  /** The counts of each step of the five minutes that end with the step of `second`, latest first. */
+  steps(second: number): Counts[] {
+    this.flush(this.second);
+    const last = Math.floor(second / stepSeconds);
+    return Array.from({ length: Math.min(stepSlots, last + 1) }, (_, age) => {
+      const counts = noCounts();
+      this.read(counts, secondSlots + ((last - age) % stepSlots), last - age);
+      return counts;
+    });
   }
 
-  private sum(total: Counts, [start, end]: readonly [number, number], first: number, last: number): void {
-    this.flush();
+  /** Allocates nothing, because the table asks all its entries when it sweeps. */
+  requestsOfFiveMinutes(second: number): number {
+    const first = Math.floor(second / stepSeconds) - stepSlots + 1;
     const { slots } = this;
-    for (let at = start * slotSize; at < end * slotSize; at += slotSize) {
-      const time = slots[at] as number;
-      if (time < first || time > last) continue;
-      total.requests += slots[at + 1] as number;
-      total.errors += slots[at + 2] as number;
-    }
+    let sum = this.second >= first * stepSeconds ? this.latest.requests : 0;
+    for (let at = secondSlots * slotSize; at < slots.length; at += slotSize)
+      if ((slots[at] as number) >= first) sum += slots[at + 1] as number;
+    return sum;
   }
 
-  private flush(): void {
-    if (this.requests === 0) return;
-    const step = Math.floor(this.second / stepSeconds);
-    this.addToSlot(this.second % secondSlots, this.second);
-    this.addToSlot(secondSlots + (step % stepSlots), step);
-    this.requests = this.errors = 0;
+  private read(total: Counts, slot: number, time: number): void {
+    let at = slot * slotSize;
+    if (this.slots[at] === time) for (const column of columns) total[column] += this.slots[++at] as number;
   }
 
-  private addToSlot(slot: number, time: number): void {
+  private flush(nextSecond: number): void {
+    const { latest } = this;
+    this.store(this.second, latest);
+    latest.requests = latest.errors = latest.abandoned = latest.cached = latest.open = 0;
+    this.second = nextSecond;
+  }
+
+  private store(second: number, counts: Readonly<Counts>): void {
+    const step = Math.floor(second / stepSeconds);
+    this.addToSlot(second % secondSlots, second, counts);
+    this.addToSlot(secondSlots + (step % stepSlots), step, counts);
+  }
+
+  private addToSlot(slot: number, time: number, { requests, errors, abandoned, cached }: Readonly<Counts>): void {
     const { slots } = this;
     const at = slot * slotSize;
-    const isCurrent = slots[at] === time;
-    slots[at] = time;
-    slots[at + 1] = (isCurrent ? (slots[at + 1] as number) : 0) + this.requests;
-    slots[at + 2] = (isCurrent ? (slots[at + 2] as number) : 0) + this.errors;
+    const stored = slots[at] as number;
+    if (stored > time) return;
+    if (stored < time) slots.fill(0, at, at + slotSize)[at] = time;
+    slots[at + 1] = (slots[at + 1] as number) + requests;
+    slots[at + 2] = (slots[at + 2] as number) + errors;
+    slots[at + 3] = (slots[at + 3] as number) + abandoned;
+    slots[at + 4] = (slots[at + 4] as number) + cached;
   }
 }

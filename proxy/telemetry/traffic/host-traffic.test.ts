@@ -6,7 +6,7 @@ import { HostTrafficTable } from './host-traffic.ts';
 
 function thread(maxHosts = 100) {
   const clock = new FakeClock();
-  const now = (): number => clock.now() / 1000;
+  const now = (ms = clock.now()): number => ms / 1000;
   const dropped: number[] = [];
   const table = new HostTrafficTable({ now, timer: clock.timer, maxHosts, dropped: (count) => dropped.push(count) });
   const target = {
@@ -18,7 +18,7 @@ function thread(maxHosts = 100) {
     clock,
     dropped,
     send: (name: string, more: Partial<RequestRecord> = {}) =>
-      table.add(requestTo(name, { durationMs: 0, ...more }), now(), Number((more.status ?? 200) >= 400)),
+      table.add(requestTo(name, { durationMs: 0, ...more }), now()),
     ask: (id = 'a', ageMs = 0) => table.answer({ watches: [{ id, ageMs, ...target }] })[0],
   };
 }
@@ -33,7 +33,7 @@ it('keeps about five minutes of a host, whatever its spelling, and not those of 
   expect(ask()).toMatchObject({ before: { requests: 602 }, shortlyBefore: { requests: 8 }, after: { requests: 0 } });
 });
 
-it('gives each replica its own counts once, without requests that began before the change', () => {
+it('gives each replica its own counts once, by when the requests began', () => {
   const { clock, send, ask } = thread();
   send('shop');
   for (const replica of ['a', 'b']) ask(replica);
@@ -42,7 +42,7 @@ it('gives each replica its own counts once, without requests that began before t
   send('shop', { status: 404, error: 'NoRoute', errorLayer: 'router', owner: '' });
   for (const replica of ['a', 'b']) {
     expect(ask(replica)).toMatchObject({
-      before: { requests: 0 },
+      before: { requests: 1, errors: 1 },
       after: { requests: 1, errors: 1 },
       causes: [{ error: 'NoRoute' }],
     });
@@ -56,7 +56,7 @@ it('does not take requests from after the change for the past, if the watch star
     send('shop', { status: second < 30 ? 200 : 500 });
     clock.advance(1_000);
   }
-  expect(ask('a', 10_000)?.before).toEqual({ requests: 29, errors: 0 });
+  expect(ask('a', 10_000)?.before).toMatchObject({ requests: 29, errors: 0 });
 });
 
 it('ends a watch that is no longer asked for', () => {

@@ -1,9 +1,13 @@
-// Counts a data thread's requests by host, for the operator's question `hostTraffic`. The counts of the last five
-// minutes are kept for every host that has an owner. While an operator watches a host, the host's errors are also
-// counted by cause.
+// Counts a data thread's requests by host and route, for the operator's question `hostTraffic`. The counts of the last
+// five minutes are kept for every host that has an owner. While an operator watches a host, the host's requests are also
+// counted by the second, and its errors by cause.
 
 import {
   addCause,
+  addCounts,
+  addSteps,
+  addToSecond,
+  type Counts,
   type ErrorCause,
   type HostTraffic,
   type HostTrafficQuery,
@@ -15,23 +19,30 @@ import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import { anyHost, type CompiledHost, compileHost, hostOf } from '#proxy/router/hosts/host.ts';
 import { HostIndex } from '#proxy/router/hosts/host-index.ts';
-import { answeringCall, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { OpenRequests } from '#proxy/telemetry/metrics/open-requests.ts';
+import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { HostCounts, type Tally } from './host-counts.ts';
+import { causeOf, requestOutcome } from './request-outcome.ts';
 
 export interface HostTrafficDeps {
-  /** Seconds on the clock of the meters. */
-  readonly now: () => number;
+  /** Seconds on the clock of the meters: now, or at a value of `performance.now()`. */
+  readonly now: (ms?: number) => number;
   readonly timer: (ms: number, run: () => void) => unknown;
+  /** Each route of a host counts as one. */
   readonly maxHosts: number;
   /** Called with the number of hosts whose counts were dropped for lack of room. */
   readonly dropped: (count: number) => void;
 }
 
-interface Watch extends Tally, Pick<WatchedHost, 'listeners' | 'owners'> {
+interface Watch extends Tally, Pick<WatchedHost, 'listeners' | 'owners' | 'route'> {
   readonly pattern: CompiledHost;
   askedAt: number;
 }
 
+type Place = Pick<RequestRecord, 'authority' | 'listener' | 'owner'>;
+
+const noRoute = -1;
+const maxDriftSeconds = 0.5;
 /** A watch ends if no operator has asked for it for this long. */
 const watchSeconds = 15;
 /**
@@ -47,8 +58,11 @@ const lagSeconds = 2;
 const shortlyBeforeSeconds = 4;
 
 export class HostTrafficTable {
+  readonly openRequests = new OpenRequests();
   private readonly deps: HostTrafficDeps;
-  /** The counts by authority. Counts of the same authority on other listeners are linked through `sibling`. */
+  /** Reused for every request. */
+  private readonly sample = noCounts();
+  /** The counts by authority. Counts of the same authority for other routes and listeners are linked through `sibling`. */
   private readonly hosts = new Map<string, HostCounts>();
   private size = 0;
   private sweptAt = 0;
@@ -59,40 +73,89 @@ export class HostTrafficTable {
     this.deps = deps;
   }
 
-  /** `errors` is 0 or 1. Returns null if the host is not counted. */
-  add(record: RequestRecord, now: number, errors: number): HostCounts | null {
-    let host = this.hosts.get(record.authority) ?? null;
-    while (host !== null && host.listener !== record.listener) host = host.sibling;
-    host ??= this.create(record, now);
+  /**
+   * Counts a request that has ended at the time `now`. Returns its counts, or null if its host is not counted. `likely` is
+   * the result for the last request of the same route, and mostly saves the lookup.
+   */
+  add(record: RequestRecord, now: number, likely: HostCounts | null = null): HostCounts | null {
+    const route = record.path?.key ?? noRoute;
+    const isSame =
+      likely?.foundAt === Math.floor(now) && likely.route === route && likely.authority === record.authority;
+    const host = isSame ? likely : this.find(record, route, now);
     if (host === null) return null;
-    if (host.owner !== record.owner) this.changeOwner(host, record.owner, now);
-    host.add(Math.floor(now), errors);
-    if (host.tallies !== null) for (const tally of host.tallies) addToTally(tally, record, now, errors);
+    const { sample } = this;
+    const outcome = requestOutcome(record);
+    const isError = outcome === 'failed' || outcome === 'refused';
+    sample.requests = record.counted === undefined ? 1 : 0;
+    sample.open = record.counted === 'open' ? -1 : 0;
+    sample.errors = isError ? 1 : 0;
+    sample.abandoned = outcome === 'abandoned' ? 1 : 0;
+    sample.cached = outcome === 'cached' ? 1 : 0;
+    const cause = isError && host.tallies !== null ? causeOf(record, outcome) : null;
+    count(host, now - record.durationMs / 1000, sample, cause);
     return host;
   }
 
   answer({ watches }: HostTrafficQuery): HostTraffic[] {
     const now = this.deps.now();
+    this.countOpenRequests(now);
     const added = watches.filter(({ id }) => !this.watches.has(id));
     for (const watch of added) this.start(watch, now);
     if (added.length > 0) for (const host of this.all()) this.attachWatches(host, now);
-    return watches.flatMap(({ id }) => {
+    return watches.flatMap(({ id, ageMs }) => {
       const watch = this.watches.get(id);
       if (watch === undefined) return [];
       const { traffic } = watch;
       watch.askedAt = now;
       watch.traffic = noTraffic(id);
-      return traffic.before.requests + traffic.after.requests === 0 ? [] : [traffic];
+      // The operator reads the seconds by its own clock, so the watch follows that clock if the two drift apart.
+      if (Math.abs(now - ageMs / 1000 - watch.changedAt) > maxDriftSeconds) watch.changedAt = now - ageMs / 1000;
+      return hasCounts(traffic) ? [traffic] : [];
     });
   }
 
-  private create({ authority, listener, owner }: RequestRecord, now: number): HostCounts | null {
-    if (owner === '') return null;
+  /** Counts each open request once. Only its outcome is added when it ends. */
+  private countOpenRequests(now: number): void {
+    for (const request of this.openRequests) {
+      const { authority, listener, owner, path, exchange, answered, counted } = request;
+      if (owner === '' || (counted === 'open' && !answered)) continue;
+      // A response that has begun needs no further look, so streams do not add to the cost of later questions.
+      if (answered) request.unlink();
+      const host = this.find({ authority, listener: listener.name, owner }, path?.key ?? noRoute, now);
+      if (host === null) continue;
+      const counts = counted === 'open' ? { requests: 0, open: -1 } : { requests: 1, open: answered ? 0 : 1 };
+      count(host, this.deps.now(exchange.startedAt), { ...noCounts(), ...counts }, null);
+      request.counted = answered ? 'answered' : 'open';
+    }
+  }
+
+  private find(place: Place, route: number, now: number): HostCounts | null {
+    let host = this.hosts.get(place.authority) ?? null;
+    let formerOwner = '';
+    for (; host !== null; host = host.sibling) {
+      if (host.listener !== place.listener) continue;
+      if (host.route === route) break;
+      formerOwner ||= host.owner || host.formerOwner;
+    }
+    if (host === null)
+      return place.owner === '' && formerOwner === '' ? null : this.create(place, route, formerOwner, now);
+    if (host.owner !== place.owner) this.setOwners(host, place.owner, host.owner, now);
+    host.foundAt = Math.floor(now);
+    return host;
+  }
+
+  private create(
+    { authority, listener, owner }: Place,
+    route: number,
+    formerOwner: string,
+    now: number,
+  ): HostCounts | null {
     if (now - this.sweptAt >= stepSeconds) this.sweep(now);
     if (this.size >= this.deps.maxHosts) return null;
     // The copy keeps the table from retaining the request's head, of which the authority is a slice.
-    const host = new HostCounts(Buffer.from(authority).toString(), listener);
+    const host = new HostCounts(Buffer.from(authority).toString(), listener, route);
     this.insert(host);
+    this.setOwners(host, owner, formerOwner, now);
     return host;
   }
 
@@ -110,9 +173,7 @@ export class HostTrafficTable {
     this.size = 0;
     this.hosts.clear();
     for (const host of all) {
-      const past = noCounts();
-      host.sumFiveMinutes(past, now);
-      if (past.requests >= (isFull ? quietRequests : 1)) this.insert(host);
+      if (host.requestsOfFiveMinutes(now) >= (isFull ? quietRequests : 1)) this.insert(host);
     }
     if (isFull) this.deps.dropped(Math.max(1, all.length - this.size));
   }
@@ -124,15 +185,23 @@ export class HostTrafficTable {
     return all;
   }
 
-  private changeOwner(host: HostCounts, owner: string, now: number): void {
-    host.formerOwner = host.owner;
+  private setOwners(host: HostCounts, owner: string, formerOwner: string, now: number): void {
+    host.formerOwner = formerOwner;
     host.owner = owner;
     if (this.watches.size > 0) this.attachWatches(host, now);
   }
 
-  private start({ id, ageMs, host, listeners, owners }: WatchedHost, now: number): void {
+  private start({ id, ageMs, host, listeners, owners, route }: WatchedHost, now: number): void {
     const pattern = host === null ? anyHost : compileHost(host);
-    const watch = { pattern, listeners, owners, changedAt: now - ageMs / 1000, askedAt: now, traffic: noTraffic(id) };
+    const watch = {
+      pattern,
+      listeners,
+      owners,
+      route,
+      changedAt: now - ageMs / 1000,
+      askedAt: now,
+      traffic: noTraffic(id),
+    };
     if (this.watches.size === 0) this.scheduleExpiry();
     this.watches.set(id, watch);
     this.patterns.add(pattern, watch);
@@ -143,15 +212,21 @@ export class HostTrafficTable {
     const found: Watch[] = [];
     this.patterns.collect(hostOf(host.authority) ?? '', found);
     for (const watch of found) {
-      const { pattern, listeners, owners, changedAt, traffic } = watch;
+      const { pattern, listeners, owners, route = host.route, changedAt, traffic } = watch;
       const isOwn = pattern.kind === 'exact' || owners.includes(host.owner) || owners.includes(host.formerOwner);
-      if (!isOwn || !listeners.includes(host.listener) || host.tallies?.includes(watch) === true) continue;
+      const isCovered = isOwn && route === host.route && listeners.includes(host.listener);
+      if (!isCovered || host.tallies?.includes(watch) === true) continue;
       (host.tallies ??= []).push(watch);
       // If a watch starts late, the step that contains the change already has many requests from after the change, and
       // is left out.
-      host.sumFiveMinutes(traffic.before, now - changedAt > lagSeconds ? changedAt - stepSeconds : changedAt);
-      const last = Math.floor(changedAt) - lagSeconds;
-      host.sumSeconds(traffic.shortlyBefore, last - shortlyBeforeSeconds + 1, last);
+      const isLate = now - changedAt > lagSeconds;
+      const steps = host.steps(changedAt);
+      for (const step of steps.slice(isLate ? 1 : 0)) addCounts(traffic.before, step);
+      addSteps(
+        traffic.steps,
+        steps.slice(1).map(({ requests, errors }) => [requests, errors]),
+      );
+      host.sumSeconds(traffic.shortlyBefore, ...shortlyBefore(changedAt));
     }
   }
 
@@ -172,20 +247,30 @@ export class HostTrafficTable {
   }
 }
 
-function addToTally({ changedAt, traffic }: Tally, record: RequestRecord, now: number, errors: number): void {
-  // A request that began before the change was served by the previous configuration.
-  if (now - record.durationMs / 1000 < changedAt) return;
-  traffic.after.requests++;
-  traffic.after.errors += errors;
-  if (errors > 0) addCause(traffic.causes, causeOf(record));
+function count(host: HostCounts, began: number, counts: Counts, cause: ErrorCause | null): void {
+  host.add(Math.max(0, Math.floor(began)), counts);
+  if (host.tallies !== null) for (const tally of host.tallies) addToTally(tally, began, counts, cause);
 }
 
-function causeOf(record: RequestRecord): ErrorCause {
-  const { status, error, errorLayer, rule, pipeline, traces } = record;
-  const cause = { status, error: error ?? '', rule, pipeline, filter: '', count: 1 };
-  if (error === null ? answeringCall(record) !== null : errorLayer !== 'pipeline') return cause;
-  // The filter that ended a flow with a result made the response. Filters may run after it, in other pipelines.
-  const trace = traces.find(({ steps }) => Boolean(steps.at(-1)?.result)) ?? traces.at(-1);
-  const step = trace?.steps.at(-1);
-  return trace === undefined || step === undefined ? cause : { ...cause, pipeline: trace.unit, filter: step.node };
+function addToTally({ changedAt, traffic }: Tally, began: number, counts: Counts, cause: ErrorCause | null): void {
+  if (began >= changedAt) {
+    addCounts(traffic.after, counts);
+    addToSecond(traffic, Math.floor(began - changedAt), counts);
+    if (cause !== null) addCause(traffic.causes, { ...cause });
+    return;
+  }
+  // A request that began before the change was served by the previous configuration.
+  const [first, last] = shortlyBefore(changedAt);
+  addCounts(traffic.before, counts);
+  if (began >= first && began < last + 1) addCounts(traffic.shortlyBefore, counts);
+}
+
+/** The first and the last second of the time shortly before a change. */
+function shortlyBefore(changedAt: number): [first: number, last: number] {
+  const last = Math.floor(changedAt) - lagSeconds;
+  return [last - shortlyBeforeSeconds + 1, last];
+}
+
+function hasCounts({ before, seconds }: HostTraffic): boolean {
+  return before.requests + before.errors + before.abandoned + before.cached > 0 || seconds.length > 0;
 }

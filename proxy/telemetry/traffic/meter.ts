@@ -55,7 +55,7 @@ export class TrafficMeter {
   /** The next meter of the same route, which has one for each owner and listener. */
   sibling: TrafficMeter | null = null;
   /**
-   * For a route: the counts of the host of its last request. Most requests have the same host, and so need no lookup.
+   * For a route: the counts by host of its last request. Most requests have the same host, and so need no lookup.
    */
   host: HostCounts | null = null;
   /** The step of the last request, and its columns. */

@@ -22,9 +22,9 @@ export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
 }
 
 export const maxStatsBytes = 64 * 1024 * 1024;
-/** The maximum number of hosts with counts. They may use a quarter as much memory as the stats, in addition to it. */
-export const maxCountedHosts = 20_000;
-const hostBytes = 800;
+/** The maximum number of routes of hosts with counts. They may use half as much memory as the stats, in addition to it. */
+export const maxCountedHosts = 30_000;
+const hostBytes = 1_100;
 
 export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now, timer }: StatsDeps): ThreadStats {
   const { cells, base } = series.thread;
@@ -40,9 +40,9 @@ export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now
     },
   });
   const hosts = new HostTrafficTable({
-    now: () => table.now() * stepSeconds,
+    now: (ms) => table.now(ms) * stepSeconds,
     timer,
-    maxHosts: Math.min(maxCountedHosts, budgetBytes / 4 / hostBytes),
+    maxHosts: Math.min(maxCountedHosts, budgetBytes / 2 / hostBytes),
     dropped: countDropped,
   });
   return {

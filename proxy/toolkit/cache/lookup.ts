@@ -8,6 +8,7 @@
 
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { cacheTags } from '#proxy/pipeline/cache-tags.ts';
 import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
 import { logsIn } from '#proxy/upstream/connections/logins.ts';
@@ -111,8 +112,13 @@ class Lookup implements Requester, UpstreamCall {
     if (this.cache.compresses && reply.body !== null && reply.status !== 206)
       noteHit(reply.body, this.cache.store, entry);
     const left = record.expiresAt - now;
-    this.report(left > 0 ? 'cache_hit' : 'cache_stale', reply.headers, `${parameters}; ttl=${Math.floor(left / 1000)}`);
+    this.report(
+      left > 0 ? cacheTags.hit : cacheTags.stale,
+      reply.headers,
+      `${parameters}; ttl=${Math.floor(left / 1000)}`,
+    );
     this.cache.upstream.keepSession?.(this.request, reply.headers, this.client.client);
+    if (left <= 0 && this.isOutage(this.flight(), now)) this.ctx.addTag(cacheTags.failing);
     this.client.respond(reply, reply.body);
   }
 

@@ -1,18 +1,10 @@
 // The history with a real compiler and the proxies' real counters, on a fake clock and without sockets.
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { describe, expect, it } from 'vitest';
-import { type CompileChange, createCompiler } from '#operator/compile/compile.ts';
+import { describe, expect, it, vi } from 'vitest';
 import { digest } from '#operator/compile/engine/emit.ts';
-import type { AskFleet, MissingAnswer } from '#operator/fleet/publish/ask-fleet.ts';
-import { keyOf, noMetadata } from '#operator/resources/object.ts';
-import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
-import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
-import { hostTrafficQuery } from '#proxy/common/contract/reports/host-traffic.ts';
-import { logTo } from '#proxy/common/process/log.ts';
+import { noMetadata } from '#operator/resources/object.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
-import { HostTrafficTable } from '#proxy/telemetry/traffic/host-traffic.ts';
-import { requestTo } from '#test/support/clients/traffic.ts';
 import { attaching, edge, edgeGateway, edgeRoute, globalFilter, keyCheck } from '#test/support/fixtures/attached.ts';
 import { hostRoute } from '#test/support/fixtures/envoy-manifests.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
@@ -20,83 +12,21 @@ import { manifest, object, pipeline, proxying, route, server } from '#test/suppo
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
-import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { BegunRequest, judgedGateway as gateway } from '#test/support/harness/judged-gateway.ts';
 import { fc } from '#test/support/property.ts';
 import type { Change } from '#operator/control/changes/change.ts';
-import { ChangeHistory, historyLimits } from '#operator/control/changes/history.ts';
-import { eventText, verdictText } from '#operator/control/changes/verdict-text.ts';
+import { historyLimits } from '#operator/control/changes/history.ts';
+import { eventText } from '#operator/control/changes/verdict-text.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const services = ['app', 'next'].flatMap((name, index) => service(name, 3000 + index));
 const site = (paths: Record<string, string> = { '/': 'app' }, meta = {}, host = 'shop.example') =>
   ingress('web', { rules: [hostRule(host, paths)] }, meta);
 const openListener = { name: 'one', port: 8080, protocol: 'HTTP', allowedRoutes: { namespaces: { from: 'All' } } };
 const swapped = site({ '/': 'next' });
 
-function gateway(...initial: Fields[]) {
-  const clock = new FakeClock();
-  const now = (): number => clock.now() / 1000;
-  const table = new HostTrafficTable({ now, timer: clock.timer, maxHosts: 100, dropped: () => {} });
-  const proxy = { proxy: 'a', session: 'a', replica: '', build: '', protocol: '1.22' };
-  const missing: MissingAnswer[] = [];
-  const askFleet: AskFleet = (_, input) => {
-    const value = { hosts: table.answer(hostTrafficQuery.parse(input)), isPartial: false };
-    return Promise.resolve({ answers: [{ ...proxy, value }], missing });
-  };
-  const compiling = compilerOptionsOf(readOperatorSettings(['--files=.', '--nginx-class=nginx', '--acme'], {}));
-  const compiler = createCompiler(compiling);
-  const log = logTo((_, { err }) => expect.unreachable(String(err)));
-  const history = new ChangeHistory({ compiler, kinds: compiling.kinds, askFleet, clock, log, onBad: () => {} });
-  const update = (changes: CompileChange[]) => {
-    history.compiling(changes);
-    const delta = compiler.update(changes);
-    history.published(delta);
-    return delta;
-  };
-  let keys: string[] = [];
-  const apply = (...objects: Fields[]): void => {
-    const all = objectsFromYaml(manifest(...objects, ...services));
-    const gone = keys.filter((key) => !all.some((object) => keyOf(object) === key));
-    const changes: CompileChange[] = [
-      ...all.map((object) => ({ type: 'upsert', object }) as const),
-      ...gone.map((key) => ({ type: 'delete', key }) as const),
-    ];
-    keys = all.map(keyOf);
-    update(changes);
-  };
-  apply(...initial);
-  history.start();
-  const latest = (): Change => history.list()[0] as Change;
-  const on = { listener: 'listener/default/*:8080', owner: 'owner/Ingress/http/shop.example', durationMs: 0 };
-  return {
-    history,
-    proxy,
-    missing,
-    apply,
-    update,
-    latest,
-    text: (change = latest()) => verdictText(change, clock.now()),
-    /** Sends `rate` requests a second to shop.example. `fails` gets the number of a request within its second. */
-    run: async (
-      seconds: number,
-      fails: (index: number) => boolean = () => false,
-      rate = 50,
-      more: Partial<RequestRecord> = {},
-    ) => {
-      const [good, bad] = [200, 500].map((status) => requestTo('shop', { ...on, ...more, status }));
-      for (let second = 0; second < seconds; second++) {
-        for (let index = 0; index < rate; index++) {
-          const isError = fails(index);
-          table.add((isError ? bad : good) as RequestRecord, now(), Number(isError));
-        }
-        clock.advance(1_000);
-        await nextTurn();
-      }
-    },
-  };
-}
-
+const hostsOf = (watches: Change['watches']): string[] =>
+  [...new Set(Array.from(watches.values(), ({ effect }) => effect.name))].toSorted();
 const all = (): boolean => true;
 
 describe('the decision', () => {
@@ -143,7 +73,7 @@ describe('the decision', () => {
   it.each([
     ['all of 50 requests a second', all, 50, 2],
     ['all of one request a second', all, 1, 6],
-    ['a tenth of 50 requests a second', (index: number) => index % 10 === 0, 50, 2],
+    ['a tenth of 50 requests a second', (index: number) => index % 10 === 0, 50, 20],
   ])('finds that %s fail', async (_, fails, rate, seconds) => {
     const { apply, run, latest } = gateway(site());
     await run(300, undefined, rate);
@@ -198,9 +128,9 @@ describe('the decision', () => {
   it('does not blame an earlier change for a later one', async () => {
     const { apply, run, history } = gateway(site());
     await run(300);
-    apply(site({ '/': 'app', '/docs': 'app' }));
+    apply(swapped);
     await run(6);
-    apply(site({ '/': 'next', '/docs': 'app' }));
+    apply(site());
     await run(3, all);
     expect(history.list().map(({ verdict }) => verdict)).toEqual(['bad', 'good']);
   });
@@ -261,7 +191,131 @@ describe('the decision', () => {
   });
 });
 
+describe('the evidence', () => {
+  const routes = (pay: string) => site({ '/': 'app', '/pay': pay });
+  /** Edits the route /pay, which gets two of the host's 82 requests a second. Returns after the verdict. */
+  async function editPay(after: Partial<RequestRecord> | null, before: Partial<RequestRecord> = {}, seconds = 0) {
+    const made = gateway(routes('app'));
+    const { apply, each, send, request, table, clock } = made;
+    const [page, usual, edited] = [request('/'), request('/pay', before), request('/pay', after ?? {})];
+    await each(120, () => [send(page, 80), send(usual, 2)]);
+    apply(routes('next'));
+    const open: BegunRequest[] = [];
+    await each(61, () => {
+      send(page, 80);
+      while ((open[0]?.exchange.startedAt ?? Infinity) <= clock.now() - seconds * 1000)
+        open.shift()?.end(table, clock.now());
+      if (seconds === 0) return send(edited, after === null ? 0 : 2);
+      open.push(...[1, 2].map(() => new BegunRequest(table, edited, clock.now(), edited.responseHeaders !== null)));
+    });
+    return made;
+  }
+  const call = (status: number, upstream = 'a') => ({
+    upstream,
+    title: '',
+    endpoint: '',
+    status,
+    durationMs: 1,
+    error: null,
+  });
+  const responseHeaders = new HeaderList();
+
+  it.each<[string, Partial<RequestRecord> | null, number, string, string]>([
+    ['succeeds', {}, 0, 'good', '0 % of the requests to the route /pay of shop.example'],
+    ['fails', { status: 500 }, 0, 'bad', '100 % of the requests to the route /pay of shop.example get status 500'],
+    ['gets no requests', null, 0, 'unknown', '0 on the busiest edited route'],
+    ['has long polls', {}, 25, 'good', 'did not rise'],
+    ['has WebSockets', { status: 101, responseHeaders }, 600, 'good', 'did not rise'],
+    ['has streams that end badly', { grpcStatus: 14, responseHeaders }, 10, 'good', 'did not rise'],
+    ['hangs', {}, 600, 'unknown', '100 % of the requests to the route /pay of shop.example got no response'],
+    ['hangs until clients leave', { status: 499, error: 'ClientAbort' }, 5, 'unknown', 'got no response'],
+    ['hangs until a timeout', { status: 504, error: 'UpstreamTimeout' }, 30, 'bad', 'status 504'],
+    ['lacks the gRPC method', { grpcStatus: 12 }, 0, 'bad', 'a gRPC error'],
+    ['has a failed optional call', { upstreams: [call(500), call(200, 'b')] }, 0, 'bad', 'unnoticed by the clients'],
+    ['succeeds after a retry', { upstreams: [call(503), call(200)] }, 0, 'good', 'did not rise'],
+    ['is served by a cache', { upstreams: [], tags: ['cache_hit'] }, 0, 'unknown', 'from a cache do not count'],
+  ])('of a small edited route that %s', async (_, after, seconds, ...[verdict, words]) => {
+    const { latest, text } = await editPay(after, {}, seconds);
+    expect([latest().verdict, text()]).toEqual([verdict, expect.stringContaining(words)]);
+    expect(latest()).toMatchObject({ isLasting: verdict === 'bad', hostCount: 1 });
+  });
+
+  it('of a small route counts apart from the routes that other objects give its host', async () => {
+    const objects = (backend: string) => {
+      const rules = [{ matches: [{ path: { value: '/pay' } }], backendRefs: [{ name: backend, port: 80 }] }];
+      const open = { ...edgeGateway(8080), spec: { gatewayClassName: 'easegress', listeners: [openListener] } };
+      return [open, hostRoute('shop.example'), hostRoute('shop.example', { rules }, { name: 'pay' })];
+    };
+    const { apply, each, send, request, text } = gateway(...objects('app'));
+    await each(60, () => [send(request('/'), 80), send(request('/pay'), 2)]);
+    apply(...objects('next'));
+    await each(6, () => [send(request('/'), 80), send(request('/pay', { status: 500 }), 2)]);
+    expect(text()).toContain('100 % of the requests to the route /pay of shop.example get status 500');
+  });
+
+  it('of a route is compared with the past of that route', async () => {
+    const { latest, text } = await editPay({ status: 402 }, { status: 402 });
+    expect([latest().verdict, text()]).toEqual(['unknown', expect.stringContaining('already failed')]);
+  });
+
+  it('of a scanner, whose requests come on top of the usual ones, blames nothing', async () => {
+    const { apply, run, each, send, request, latest } = gateway(site());
+    await run(120, undefined, 2);
+    apply(swapped);
+    await each(61, () => [send(request('/'), 2), send(request('/', { status: 404 }), 40)]);
+    expect(latest().verdict).toBe('unknown');
+  });
+
+  it.each([
+    [10, 0, false],
+    [20, 0, true],
+    [20, 20, false],
+    [60, 20, true],
+  ])('of errors for %i s, after an earlier burst of %i s, lasts: %s', async (seconds, burst, isLasting) => {
+    const { apply, run, latest } = gateway(site());
+    await run(100);
+    await run(burst, all);
+    await run(100);
+    apply(swapped);
+    await run(seconds, all);
+    expect(latest()).toMatchObject({ verdict: 'bad', isLasting });
+    await run(4);
+    expect(latest()).toMatchObject({ isProblem: false, isLasting: false });
+  });
+});
+
 describe('a change', () => {
+  it('that cannot be examined is unknown, and so is a harmless edit just before it', async () => {
+    const { apply, run, latest, text, log, compiler } = gateway(site());
+    await run(30);
+    apply(swapped);
+    await run(3);
+    log.error = vi.fn();
+    vi.spyOn(compiler, 'units').mockImplementationOnce(() => expect.unreachable('a bug'));
+    apply(swapped, ingress('blog', { rules: [hostRule('blog.example', { '/': 'app' })] }));
+    await run(61);
+    expect(log.error).toHaveBeenCalledOnce();
+    expect([latest().verdict, text()]).toEqual(['unknown', expect.stringContaining('could not be examined')]);
+    expect([...latest().edits.keys()]).toEqual(['Ingress/default/web', 'Ingress/default/blog']);
+  });
+
+  it.each([
+    ['sets a field', '10:00:05', { 'limit-rps': '9' }, 'helm'],
+    ['leaves the time as it was', '10:00:00', { 'limit-rps': '9' }, ''],
+    ['only removes a field', '10:00:05', {}, ''],
+  ])('names the manager of a write that %s', (_, time, keys, manager) => {
+    const { update, latest } = gateway();
+    const write = (at: string, annotations: Record<string, string>) => {
+      const [made] = objectsFromYaml(manifest(nginxIngress('web', annotations)));
+      const lastWrite = { manager: 'helm', time: `2026-03-02T${at}Z` };
+      update(made === undefined ? [] : [{ type: 'upsert', object: { ...made, lastWrite } }]);
+    };
+    write('10:00:00', { 'limit-rps': '5' });
+    latest().edits.clear();
+    write(time, keys);
+    expect([...latest().edits.values()]).toMatchObject([{ action: 'changed', manager }]);
+  });
+
   const login = (values: string[]) =>
     pipeline('login', [{ name: 'key', ...keyCheck, headers: { 'X-Key': { values } } }]);
   const guarded = (to: string) => site({ '/': to }, attaching('Pipeline/login'));
@@ -359,7 +413,7 @@ describe('a change', () => {
     const secret = { kind: 'Secret', namespace: '', name, ...noMetadata, spec };
     const { upserts } = update([{ type: 'upsert', object: secret }]);
     expect(upserts.map(({ unit }) => unit.kind)).toEqual(['certificate']);
-    expect(history.list().map(({ namespace, active }) => [namespace, active.size])).toEqual([['default', 1]]);
+    expect(history.list().map(({ namespace, active }) => [namespace, active.size])).toEqual([['default', 2]]);
   });
 
   it('has the edits of five seconds, and only those of its namespace', async () => {
@@ -374,9 +428,7 @@ describe('a change', () => {
     await run(6);
     apply(site(), ...other('b.example'));
     expect(
-      history
-        .list()
-        .map(({ namespace, edits, watches }) => [namespace, [...edits.keys()], [...watches.keys()].toSorted()]),
+      history.list().map(({ namespace, edits, watches }) => [namespace, [...edits.keys()], hostsOf(watches)]),
     ).toEqual([
       ['default', ['Ingress/default/web'], ['shop.example']],
       ['default', ['Ingress/default/web'], ['shop.example']],
@@ -389,7 +441,7 @@ describe('a change', () => {
       server('web', 10_080, [], { rules: names.map((host) => ({ host, paths: [route('/', 'app')] })) });
     const { apply, latest } = gateway(hosts('a.example', 'b.example'), app);
     apply(hosts('new.example', 'a.example', 'b.example'), app);
-    expect([...latest().watches.keys()]).toEqual(['new.example']);
+    expect(hostsOf(latest().watches)).toEqual(['new.example']);
   });
 
   it("includes a Service's new selector", () => {

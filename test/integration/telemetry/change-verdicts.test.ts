@@ -34,7 +34,21 @@ async function origin(status: number): Promise<number> {
   return (listening.address() as AddressInfo).port;
 }
 
-const origins = { app: await origin(200), assets: await origin(404), admin: await origin(403) };
+/** Sends a head for /events, and nothing for other paths. */
+const stalled = createServer(({ url }, response) => url === '/events' && response.flushHeaders()).listen(
+  0,
+  '127.0.0.1',
+);
+await once(stalled, 'listening');
+parts.defer(() => stalled.close().closeAllConnections());
+
+const origins = {
+  stalled: (stalled.address() as AddressInfo).port,
+  broken: await origin(500),
+  app: await origin(200),
+  assets: await origin(404),
+  admin: await origin(403),
+};
 const [http, https, own] = [await reservePort(2), await reservePort(2), await reservePort(2)];
 const clock = new FakeClock();
 const world = parts.use(
@@ -49,7 +63,7 @@ const world = parts.use(
 );
 const debug = ['--debug', `127.0.0.1:${world.debugPorts[0]}`];
 
-/** A namespace with three Services, whose host is `NAME.example`. */
+/** A namespace with a Service for each origin, whose host is `NAME.example`. */
 function tenant(namespace: string, port = http) {
   const host = `${namespace}.example`;
   const services = Object.entries(origins).flatMap(([name, at]) => service(name, at));
@@ -284,4 +298,56 @@ it('a change with too few requests is not called good', async () => {
     verdict: 'unknown',
     text: expect.stringContaining('too few requests'),
   });
+});
+
+it.each([
+  ['events', { verdict: 'good' }],
+  ['hang', { verdict: 'unknown', text: expect.stringContaining('100 % of hang.example got no response') }],
+])('open requests for /%s are counted', async (name, expected) => {
+  const { start, write, site, host } = tenant(name);
+  await start(site({ '/': 'app', [`/${name}`]: 'app' }));
+  await write(site({ '/': 'app', [`/${name}`]: 'stalled' }));
+  await pass(1_000);
+  using open = new DisposableStack();
+  for (let count = 0; count < 20; count++) {
+    const sent = request({ host: '127.0.0.1', port: http, path: `/${name}`, headers: { host }, agent: false }).end();
+    open.defer(() => sent.on('error', () => {}).destroy());
+    await Promise.all([once(stalled, 'request'), name === 'events' && once(sent, 'response')]);
+  }
+  for (let second = 0; second < 60; second++) await pass(1_000);
+  expect((await rowsOf(name))[0]).toMatchObject(expected);
+});
+
+it('blames a change whose failed calls a stale cache hides', async () => {
+  let status = 200;
+  const headers = { 'Cache-Control': 'max-age=1, stale-if-error=600', Age: 5 };
+  const aging = createServer((_, response) => response.writeHead(status, headers).end()).listen(0, '127.0.0.1');
+  await once(aging, 'listening');
+  parts.defer(() => aging.close().closeAllConnections());
+  const { start, write, verdict, site } = tenant('stale');
+  const [app, slice] = service('aging', (aging.address() as AddressInfo).port) as [Fields, Fields];
+  const selecting = (version: string) => ({ ...app, spec: { ...(app['spec'] as Fields), selector: { version } } });
+  const cache = pipeline('cache', [{ name: 'cache', kind: 'Cache', memoryCache: {} }]);
+  const objects = [site({ '/': 'aging' }, attaching('Pipeline/cache')), cache, slice];
+  await start(...objects, selecting('1'));
+  status = 503;
+  await write(...objects, selecting('2'));
+  expect((await verdict()).text).toContain('a call to a backend fails for 100 % of stale.example');
+});
+
+it('blames a change whose failed calls a fallback hides', async () => {
+  const { start, write, verdict } = tenant('hidden', own);
+  const web = server('web', own, [], { rules: [{ host: 'hidden.example', paths: [route('/', 'app')] }] });
+  const app = (port: number) =>
+    pipeline(
+      'app',
+      [
+        { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${port}` }] }] },
+        { name: 'instead', kind: 'Fallback', mockCode: 200 },
+      ],
+      { flow: [{ filter: 'proxy', jumpIf: { failureCode: 'instead' } }, { filter: 'END' }, { filter: 'instead' }] },
+    );
+  await start(web, app(origins.app));
+  await write(web, app(origins.broken));
+  expect((await verdict()).text).toContain('a call to a backend fails for 100 % of hidden.example');
 });

@@ -30,7 +30,7 @@ export function listChanges(context: ViewContext, query: z.infer<typeof changesQ
 
 /** `offset` turns the history's times into milliseconds since 1970. Null if the viewer may not see the change. */
 function rowOf(change: Change, { rights, control }: ViewContext, offset: number): ChangeRow | null {
-  const { id, namespace, verdict, isProblem, isProtective, blame } = change;
+  const { id, namespace, verdict, isProblem, isLasting, isProtective, blame } = change;
   const mayRead = (object: ObjectRef): boolean => rights.object(object);
   const objects = [...change.edits.values()].filter(mayRead);
   const hosts = [...change.watches.values()]
@@ -38,7 +38,7 @@ function rowOf(change: Change, { rights, control }: ViewContext, offset: number)
     .filter(({ routedBy }) => routedBy.some(mayRead));
   const hasRoute = hosts.some(({ routedBy }) => routedBy.some((one) => one.namespace === namespace && mayRead(one)));
   if (objects.length === 0 && !hasRoute) return null;
-  const listed = hosts.slice(0, changeLimits.listedHosts).map(({ name }) => name);
+  const listed = [...new Set(hosts.map(({ name }) => name))].slice(0, changeLimits.listedHosts);
   const blamed = blame !== null && mayRead(blame.edit) ? blame.edit : null;
   return {
     id,
@@ -53,6 +53,7 @@ function rowOf(change: Change, { rights, control }: ViewContext, offset: number)
     text: verdictText(change, control.history.now(), mayRead),
     blamed: blamed && { kind: blamed.kind, namespace: blamed.namespace, name: blamed.name },
     isProblem,
+    isLasting,
     isProtective,
   };
 }

@@ -3,7 +3,6 @@
 import { maxAnswerBytes } from '#proxy/common/contract/messages.ts';
 import {
   type HostTraffic,
-  type HostTrafficAnswer,
   hostTrafficQuery,
   hostTrafficQuestion,
   sumHostTraffic,
@@ -43,10 +42,20 @@ export async function trafficOf(threads: TrafficThreads, input: unknown): Promis
   return { rows, isCut: sum.isCut || rows.length < sum.rows.length, isPartial: sum.isPartial || isThreadMissing };
 }
 
-export async function hostTrafficOf(threads: TrafficThreads, input: unknown): Promise<HostTrafficAnswer> {
+/** Truncated to the maximum answer size. */
+export async function hostTrafficOf(threads: TrafficThreads, input: unknown): Promise<unknown> {
   const { serving } = threads;
   const answers = await threads.ask<HostTraffic[]>(hostTrafficQuestion, hostTrafficQuery.parse(input));
-  return { hosts: [...sumHostTraffic(answers.flat()).values()], isPartial: answers.length < serving };
+  const texts = Array.from(sumHostTraffic(answers.flat()).values(), (host) => JSON.stringify(host, withoutDefaults));
+  let bytes = 0;
+  const kept = texts.filter((text) => (bytes += Buffer.byteLength(text) + 1) <= maxRowBytes);
+  const hosts: unknown = JSON.parse(`[${kept.join()}]`);
+  return { hosts, isPartial: answers.length < serving || kept.length < texts.length };
+}
+
+/** These counts are mostly zero, and would take up a third of an answer. */
+function withoutDefaults(key: string, value: unknown): unknown {
+  return value === 0 && ['abandoned', 'cached', 'open'].includes(key) ? undefined : value;
 }
 
 /** Unrounded fractions would take up most of an answer. */
