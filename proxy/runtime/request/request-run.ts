@@ -22,6 +22,7 @@ import { reportUnexpected } from '#proxy/pipeline/unexpected-errors.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { anyPath, SharedState } from '#proxy/pipeline/shared-state.ts';
 import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
+import { contain } from '#proxy/common/process/contain.ts';
 import type { OwnerPolicy } from '#proxy/router/owner.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
@@ -331,7 +332,7 @@ export class RequestRun extends OpenRequest {
     const ms = this.main?.requestTimeout ?? 0;
     if (ms === 0) return;
     const expire = (): void => this.endEarly(new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
-    this.earlierTimer = setTimeout(expire, Math.min(ms, maxTimerMs));
+    this.earlierTimer = setTimeout(() => contain({ work: 'request' }, expire), Math.min(ms, maxTimerMs));
   }
 
   private readonly stageDone = (end: FlowEnd): void => {
@@ -469,9 +470,7 @@ export class RequestRun extends OpenRequest {
     this.listenerFilters?.pipelines.release();
     this.listenerFilters = null;
     this.attached = null;
-    this.before = null;
-    this.main = null;
-    this.after = null;
+    this.before = this.main = this.after = null;
   }
 
   /** The content type alone is not enough: a GET must not turn a 404 into a 200 that may be cached. */
