@@ -74,12 +74,15 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
       .replaceAll(/(?<=namespace: |-n )(?:shop|easegress-system)/g, name);
     token = shell(`{ ${script}\n} >/dev/null; printf %s "$EASEGRESS_CONSOLE_TOKEN"`);
     shell(`kubectl create clusterrolebinding ${name} --clusterrole=cluster-admin --user=certificate-user`);
-    run.defer(() => void shell(`kubectl delete clusterrolebinding/${name} deployment/edge-operator -n ${name}`));
+    run.defer(
+      () =>
+        void shell(`kubectl delete --ignore-not-found clusterrolebinding/${name} deployment/edge-operator -n ${name}`),
+    );
     await gateway.serve('one');
     await gateway.listen();
     operator = await gateway.fleet.startOperator();
     await gateway.fleet.startProxy(1);
-    await gateway.answers('one');
+    await gateway.answers('200 one');
   });
   afterAll(() => run.disposeAsync());
 
@@ -106,7 +109,7 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
 
   it('`changes --wait` connects again after the operator was replaced, and gives no verdict', async () => {
     await gateway.serve('two');
-    await gateway.answers('two');
+    await gateway.answers('200 two');
     expect((await command(changesCommand, [])).out).toMatch(/^WATCHING .*\n +Pipeline /);
     await writeFile(join(dir, 'forwards'), '');
     const waiting = command(changesCommand, ['--wait', '-n', name]);
