@@ -79,7 +79,10 @@ export const proxySettingsSchema = z.strictObject({
     ),
   memoryShare: numberField(1, 100)
     .prefault('25')
-    .describe('percentage of --memory-budget that one client address may use; above it its requests are refused'),
+    .describe('percentage of --memory-budget that one client address may use while memory is short'),
+  earlyRefusal: switchField
+    .prefault('true')
+    .describe('a data thread that stays behind refuses new requests and TLS handshakes; false: they wait'),
   cacheSize: numberField(0, 16_384)
     .prefault('0')
     .transform((mebibytes) => mebibytes * 1024 * 1024)

@@ -156,6 +156,27 @@ groups:
         annotations:
           summary: "A proxy refuses requests to protect its memory."
           description: "{{ or $labels.pod $labels.instance }} sheds load ({{ $labels.what }}). Add proxies, or raise their memory limit."
+      - alert: EasegressProxyRefusing
+        expr: sum by (namespace, pod, instance, resource) (rate(easegress_overload_refused_total[2m])) > 0.1 or sum by (namespace, pod, instance, reason) (rate(easegress_http_connections_turned_away_total{reason=~"port|descriptors|cpu"}[2m])) > 0.1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "A proxy is overloaded, and refuses requests or connections."
+          description: "{{ or $labels.pod $labels.instance }} has reached a limit ({{ or $labels.resource $labels.reason }}). easegress top names the host or backend that causes it, and what to do."
+      - alert: EasegressConnectionsNearLimit
+        expr: max by (namespace, pod, instance, listener) (easegress_http_connections / (easegress_http_connections_limit > 0)) > 0.88 or max by (namespace, pod, instance, listener) (easegress_http_connections_waiting) > 0 or max by (namespace, pod, instance, listener) (easegress_http_connections_unaccepted) > 100
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A port is nearly full of connections that are in use, or new clients wait for it."
+          description: "Listener {{ $labels.listener }} of {{ or $labels.pod $labels.instance }} cannot take many more clients. Add proxies, or raise maxConnections of the port."
+      - alert: EasegressProxyMemoryNearLimit
+        expr: max by (namespace, pod, instance) (easegress_proxy_memory_bytes / easegress_proxy_memory_limit_bytes) > 0.75
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A proxy uses more than 75 % of its memory limit. From 80 % on, it closes idle connections and refuses requests."
+          description: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or add proxies."
       - alert: EasegressThreadCrashed
         expr: max by (namespace, pod, instance) (increase(easegress_proxy_thread_restarts_total[15m])) > 0
         for: 0m

@@ -243,6 +243,37 @@ const alerts: readonly Alert[] = [
     description: `${aboutPod} sheds load ({{ $labels.what }}). Add proxies, or raise their memory limit.`,
   },
   {
+    alert: 'EasegressProxyRefusing',
+    expr:
+      `sum by (${pod}, resource) (rate(easegress_overload_refused_total{}[2m])) > 0.1 or ` +
+      `sum by (${pod}, reason) (rate(easegress_http_connections_turned_away_total{reason=~"port|descriptors|cpu"}[2m])) > 0.1`,
+    for: '2m',
+    severity: 'critical',
+    summary: 'A proxy is overloaded, and refuses requests or connections.',
+    description: `${aboutPod} has reached a limit ({{ or $labels.resource $labels.reason }}). easegress top names the host or backend that causes it, and what to do.`,
+  },
+  {
+    alert: 'EasegressConnectionsNearLimit',
+    // Idle connections are closed from 85 % on, so they alone stay below this share.
+    expr:
+      `max by (${pod}, listener) (easegress_http_connections{} / (easegress_http_connections_limit{} > 0)) > 0.88 or ` +
+      `max by (${pod}, listener) (easegress_http_connections_waiting{}) > 0 or ` +
+      `max by (${pod}, listener) (easegress_http_connections_unaccepted{}) > 100`,
+    for: '2m',
+    severity: 'warning',
+    summary: 'A port is nearly full of connections that are in use, or new clients wait for it.',
+    description: `Listener {{ $labels.listener }} of ${aboutPod} cannot take many more clients. Add proxies, or raise maxConnections of the port.`,
+  },
+  {
+    alert: 'EasegressProxyMemoryNearLimit',
+    expr: `max by (${pod}) (easegress_proxy_memory_bytes{} / easegress_proxy_memory_limit_bytes{}) > 0.75`,
+    for: '5m',
+    severity: 'warning',
+    summary:
+      'A proxy uses more than 75 % of its memory limit. From 80 % on, it closes idle connections and refuses requests.',
+    description: `${aboutPod} uses {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or add proxies.`,
+  },
+  {
     alert: 'EasegressThreadCrashed',
     expr: `max by (${pod}) (increase(easegress_proxy_thread_restarts_total{}[15m])) > 0`,
     for: '0m',

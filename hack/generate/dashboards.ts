@@ -200,6 +200,7 @@ const traffic: Dashboard = {
           queries: {
             'TLS: {{reason}}': `${rate('easegress_tls_handshake_failures_total', 'reason')} > 0`,
             'connection: {{reason}}': `${rate('easegress_http_connections_turned_away_total', 'reason')} > 0`,
+            'overload: {{resource}}': `${rate('easegress_overload_refused_total', 'resource')} > 0`,
             'shed: {{what}}': `${rate('easegress_shed_total', 'what')} > 0`,
           },
         },

@@ -28,6 +28,7 @@ import { freelyKept, maxIdleConnections } from '#proxy/upstream/connections/idle
 import { idleTimeoutMs } from '#proxy/upstream/connections/pool.ts';
 import { webhookBounds } from '#operator/control/admission/server.ts';
 import { defaultTimeout } from '#operator/dialects/ingress/compile/backends.ts';
+import { overloadRows } from './limits/overload-limits.ts';
 import { maxMembers } from '#operator/dialects/ingress/compile/hosts.ts';
 import { purgeLimits } from '#operator/features/purge/messages.ts';
 import { httpServerSchema, maxHosts, maxRules } from '#operator/resources/http-server/http-server.ts';
@@ -223,7 +224,7 @@ function connections(): Row[] {
       'connections of a port',
       count(server.maxConnections),
       '`maxConnections`',
-      `up to ${count(http.maxWaiting)} more per data thread wait; further ones are ${turnedAway('port')}`,
+      `idle ones close from 85 % on; up to ${count(http.maxWaiting)} more per data thread wait; further ones are ${turnedAway('port')}`,
     ],
     [
       'connections per client address, or per /64 of IPv6',
@@ -314,11 +315,12 @@ function processes(): Row[] {
       `the connections that use most are closed, and new requests get ${refused('Overloaded')}; \`easegress_shed_total\``,
     ],
     [
-      'share of it per client address, or per /64 of IPv6',
+      'share of it per client address, or per /64 of IPv6, while memory is short',
       `${flags.memoryShare} %`,
       '`--memory-share`',
       `requests of this address get ${refused('Overloaded')}; \`easegress_shed_total{what="address"}\``,
     ],
+    ...overloadRows,
     [
       'memory for the JSON and YAML that one run of a template or of HeaderToJSON parses',
       `${builtLimits.perByte} times the bodies as they were sent; at least ${size(builtLimits.least)}; at most ${size(builtLimits.maxSize)}, or three quarters of the memory for clients if that is more`,

@@ -17,6 +17,7 @@ import { AddressLimiter, type AddressLimiterOwner } from './address-limiter.ts';
 import { AddressSlots } from './address-slots.ts';
 import { ClientSlots } from './client-slots.ts';
 import { releaseSlot, takeSlot } from './connection-slots.ts';
+import { IdleCloser } from './overload/idle-closer.ts';
 import { statIndex, turnedAway, type TurnedAway } from './stats.ts';
 import { PendingConnection, type PendingConnectionOwner } from './pending-connection.ts';
 import type { ListenerOptions } from './listener-options.ts';
@@ -33,6 +34,7 @@ export interface ListenerCounters {
 
 export interface AdmissionOwner extends PendingConnectionOwner, Pick<AddressLimiterOwner, 'begin'> {
   readonly context: ServerContext;
+  readonly port: number;
   /** The connections that count against the limit of the port. */
   readonly open: Set<ServedConnection>;
 }
@@ -54,6 +56,7 @@ export class Admission implements AddressLimiterOwner {
   private readonly addresses: AddressLimiter;
   private readonly clients: ClientSlots;
   private readonly stats: Int32Array;
+  private readonly idle: IdleCloser;
 
   constructor(options: ListenerOptions, owner: AdmissionOwner) {
     const { content } = options;
@@ -67,6 +70,7 @@ export class Admission implements AddressLimiterOwner {
       this,
     );
     this.clients = options.clients ?? anyClients;
+    this.idle = new IdleCloser(owner.open, options, this.stats);
   }
 
   get hasRelays(): boolean {
@@ -85,6 +89,10 @@ export class Admission implements AddressLimiterOwner {
   /** Called when the listener has all that it needs to serve connections. */
   start(): void {
     this.ready = true;
+    if ((this.options.share ?? 1) === 1) {
+      this.stats[statIndex.port] = this.owner.port;
+      this.stats[statIndex.limit] = this.maxConnections;
+    }
     this.admitWaiting();
   }
 
@@ -93,6 +101,8 @@ export class Admission implements AddressLimiterOwner {
     // Other threads may have closed connections.
     if (this.ready && this.waiting.size > 0) this.admitWaiting();
     this.stats[statIndex.waiting] = this.counters.waiting;
+    // The UDP port with the same number may belong to another listener, and its flows are never idle connections.
+    if (this.options.content.streams !== 'udp') this.idle.sweep(now, this.owner.port, this.maxConnections);
   }
 
   /** Frees the slots of a closed connection. */
@@ -154,7 +164,7 @@ export class Admission implements AddressLimiterOwner {
     return hasDescriptor ? 'port' : 'descriptors';
   }
 
-  private refuse(socket: Socket, reason: TurnedAway): void {
+  refuse(socket: Socket, reason: TurnedAway): void {
     this.countRefused(reason);
     socket.destroy();
   }

@@ -1,8 +1,9 @@
 // A client that fills the memory of a thread is cut back, and no other client is affected.
 
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { clientsWithMemory } from '#proxy/protocols/exchange/client-memory.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { errorCode, frameType } from '#proxy/protocols/http2/frames.ts';
@@ -22,12 +23,27 @@ async function until(condition: () => boolean): Promise<void> {
 const isOver = ({ peer }: Exchange): boolean => peer.memory?.over === true;
 
 afterEach(async () => {
+  pressure.memory = null;
   memoryBudget.limit = Number.POSITIVE_INFINITY;
   memoryBudget.share = Number.POSITIVE_INFINITY;
   await until(() => clientsWithMemory() === 0 && memoryBudget.connections === 0);
 });
 
 describe('the memory share of an address', () => {
+  beforeEach(() => void (pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false }));
+
+  it('only applies while memory is short, because many visitors may have that address', async () => {
+    Object.assign(memoryBudget, { share: 10_000, limit: 60_000 });
+    pressure.memory = null;
+    await using harness = await startHttp1({ handler: silent });
+    const client = harness.http2(hostile).hello().headers(1, largeHead).headers(3, largeHead);
+    await harness.until(() => harness.exchanges.length === 2);
+    expect(harness.exchanges.map(isOver)).toEqual([false, false]);
+    client.headers(5, largeHead);
+    await harness.until(() => harness.exchanges.length === 3);
+    expect(harness.exchanges.map(isOver)).toEqual([true, true, true]);
+  });
+
   it('is exceeded as soon as a request crosses it, for all connections of that address and no others', async () => {
     memoryBudget.share = 100_000;
     await using harness = await startHttp1({ handler: silent });

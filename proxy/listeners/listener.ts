@@ -9,6 +9,7 @@ import type { ListenerContent, TlsContent } from '#proxy/common/contract/units/u
 import { nothingCut, type Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/clock.ts';
 import { copyClientAddress, type ServedConnection, type ServerContext } from '#proxy/protocols/http/server-context.ts';
 import { readCheaply } from '#proxy/protocols/http/socket-events.ts';
@@ -17,6 +18,7 @@ import { PendingConnection } from './pending-connection.ts';
 import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
 import { MemorySweep } from './memory-sweep.ts';
+import { queueHandshake } from './overload/queued-handshake.ts';
 import { StreamConnection, type StreamRoute } from './stream-connection.ts';
 import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
@@ -166,6 +168,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     const { handler, limits, onRefused = ignoreRefusal } = this.options;
     return {
       handler,
+      refusesEarly: this.options.refusesEarly,
       scheme: content.protocol,
       limits,
       keepAlive: content.keepAlive,
@@ -222,8 +225,15 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   }
 
   onTls(pending: PendingConnection, hello: Buffer): void {
+    this.beginHandshake(pending, () => this.mesh.accept(pending, hello));
+  }
+
+  private beginHandshake(pending: PendingConnection, begin: () => void): void {
     this.handshakes.set(pending.socket, pending);
-    this.mesh.accept(pending, hello);
+    queueHandshake(this.options.backlog, pending, {
+      begin,
+      refuse: () => this.admission.refuse(pending.socket, 'cpu'),
+    });
   }
 
   onSecure(raw: Socket, socket: TLSSocket): void {
@@ -308,8 +318,8 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
       if (rest !== null && rest.length > 0) pending.receive(rest);
       return;
     }
-    this.handshakes.set(pending.socket, pending);
-    acceptor.accept(pending, rest);
+    // A change of the port's policy closes the pending connections, so this acceptor cannot serve under an outdated one.
+    this.beginHandshake(pending, () => acceptor.accept(pending, rest));
   }
 
   private stopAccepting(): void {
@@ -323,6 +333,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   private stopClock(): void {
     if (this.counters.open > 0 || this.accepting) return;
     unwatchClock(this);
+    pressure.ports.delete(this.port);
     this.memory.keep(0);
     this.mesh.dispose();
     this.acceptor?.dispose();

@@ -2,7 +2,7 @@
 // and is passed on. Connections from load balancers with the PROXY protocol start with its header, before TLS.
 
 import type { Socket } from 'node:net';
-import { deadlineIn } from '#proxy/protocols/http/clock.ts';
+import { clock, deadlineIn } from '#proxy/protocols/http/clock.ts';
 import type { ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import { ownSocket, resetSocket, type SocketOwner } from '#proxy/protocols/http/socket-events.ts';
 import { preface } from '#proxy/protocols/http2/frames.ts';
@@ -31,6 +31,7 @@ export class PendingConnection implements ServedConnection, SocketOwner {
   private readonly owner: PendingConnectionOwner;
   private first: Buffer | null = null;
   private deadline = 0;
+  private admittedAt = Number.POSITIVE_INFINITY;
   private relaying = false;
   private secured = false;
   private onPeeked: ((data: Buffer) => void) | null = null;
@@ -45,6 +46,7 @@ export class PendingConnection implements ServedConnection, SocketOwner {
   /** The connection is admitted and has `timeout` milliseconds to send its first bytes. */
   admit(timeout: number): void {
     this.deadline = deadlineIn(timeout);
+    this.admittedAt = clock.now;
     this.socket.resume();
   }
 
@@ -96,6 +98,12 @@ export class PendingConnection implements ServedConnection, SocketOwner {
 
   get buffered(): number {
     return this.first === null ? 0 : this.first.length;
+  }
+
+  /** Browsers open connections in advance, and may never use them. */
+  get idleSince(): number {
+    const isIdle = this.first === null && this.onPeeked === null && !this.secured && !this.socket.isPaused();
+    return isIdle ? this.admittedAt : Number.POSITIVE_INFINITY;
   }
 
   dropHead(): number {

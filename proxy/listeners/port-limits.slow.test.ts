@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { flag, frameType } from '#proxy/protocols/http2/frames.ts';
 import { answer, type Http1Options, startHttp1 } from '#test/support/harness/http1-harness.ts';
@@ -300,11 +301,13 @@ describe('over the memory share of its address', () => {
     reader.socket.pause();
     await until(() => memoryBudget.connections > 16 * 1024 * 1024);
     memoryBudget.share = 1;
+    pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false };
     try {
       await until(() => dropped > 0);
       await until(() => memoryBudget.connections === 0);
     } finally {
       memoryBudget.share = Number.POSITIVE_INFINITY;
+      pressure.memory = null;
     }
     expect(dropped).toBe(1);
     expect(harness.outcomes[0]?.error?.message).toBe('the client stopped reading its response');

@@ -5,15 +5,26 @@
 //   word 0: connections of the port · 1 … n: of each thread · then for each thread the words of `statIndex`
 
 /** Why a connection was closed before a request was read. */
-export const turnedAway = ['port', 'address', 'header', 'descriptors'] as const;
+export const turnedAway = ['port', 'address', 'header', 'descriptors', 'cpu'] as const;
 /**
  * `port`: too many waiting connections. `address`: too many from one address. `header`: a missing PROXY header.
- * `descriptors`: too few file descriptors left for more clients.
+ * `descriptors`: too few file descriptors left for more clients. `cpu`: the thread had no time for the TLS handshake.
  */
 export type TurnedAway = (typeof turnedAway)[number];
 
-/** Each thread has its own CPU cache line, because some words change with every request. */
-export const statIndex = { waiting: 0, inFlight: 1, turnedAway: 2, perThread: 16 } as const;
+/**
+ * Each thread has its own CPU cache line, because some words change with every request. Only the first thread writes
+ * `port` and `limit`, which are the port's number and its `maxConnections`.
+ */
+export const statIndex = {
+  waiting: 0,
+  inFlight: 1,
+  turnedAway: 2,
+  closedIdle: 13,
+  port: 14,
+  limit: 15,
+  perThread: 16,
+} as const;
 
 export function wordsFor(threads: number): number {
   return 1 + threads * (1 + statIndex.perThread);

@@ -102,6 +102,10 @@ export class Context extends SharedStateAccessors implements RequestContext {
     this.defaultRequest = request;
   }
 
+  get isInBegunWorkflow(): boolean {
+    return this.shared.workflow?.isBegun === true;
+  }
+
   get traceContext(): TraceContext | null {
     return this.defaultRequest === null ? null : readTraceContext(this.defaultRequest.headers);
   }

@@ -174,6 +174,8 @@ export interface RequestContext {
   readonly startedAt: number;
   /** Milliseconds of the `requestTimeout` that earlier pipelines have used. */
   readonly waited: number;
+  /** A step has sent an unsafe request, so the calls that follow must not be refused because of overload. */
+  readonly isInBegunWorkflow: boolean;
   /** The trace context in the current headers of the client's request; null if there is none. */
   readonly traceContext: TraceContext | null;
   /** Null unless the gateway traces the request. */

@@ -74,6 +74,10 @@ export class MergedRoutes<T> {
     return this.byHost.specificity(host);
   }
 
+  patternOf(host: string): string {
+    return this.byHost.patternOf(host);
+  }
+
   /** Taken from the routes with the most specific pattern for the host; null if they set none. */
   certificateNamespaces(host: string): ReadonlyMap<string, unknown> | null {
     const namespaces = this.byHost.best(host)?.certificateNamespaces ?? null;

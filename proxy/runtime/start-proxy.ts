@@ -32,6 +32,7 @@ import { registerEasegressMetrics } from '#proxy/runtime/main/metrics/easegress-
 import { registerLimitMetrics } from '#proxy/runtime/main/fleet/fleet-limits.ts';
 import { shareBudgets } from '#proxy/runtime/main/fleet/fleet-budgets.ts';
 import { registerMetrics, registerStreamMetrics } from '#proxy/runtime/main/metrics/runtime-metrics.ts';
+import { watchOverload } from '#proxy/runtime/main/overload/watch-overload.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startServing } from '#proxy/runtime/main/serving.ts';
 import { handOverData, manageSharedData } from '#proxy/runtime/main/shared-data.ts';
@@ -156,6 +157,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   run.use(manageCache(serving, { log, metrics }));
   run.use(manageSharedData(serving, { metrics, admin }));
   run.use(watchDescriptors({ log, clients: serving.clients }));
+  run.use(watchOverload(serving, { log, metrics }));
   admin.debug('units', (query) => describeUnits(runtime, query));
   admin.debug('fleet', () => runtime.fleet.states());
   admin.debug('live', () => runtime.states.collect());

@@ -5,6 +5,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { BodyBuffer } from './buffering/body-space.ts';
 import type { PoolRate } from './resilience/pool-rate.ts';
+import { shedCall } from './resilience/shedding.ts';
 import { isSessionCookie } from './balancing/persistent-sessions.ts';
 import { isOwnCookie } from './balancing/sticky.ts';
 import {
@@ -92,8 +93,10 @@ export class UpstreamSlot implements Upstream {
   }
 
   forward(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited: number): UpstreamCall {
-    if (this.current !== null) return this.current.send(request, callbacks, waited);
-    callbacks.error(new ProxyError('NoEndpoint', `${this.name} does not exist`));
+    const { current } = this;
+    const refusal = current === null ? null : shedCall(current, callbacks);
+    if (current !== null && refusal === null) return current.send(request, callbacks, waited);
+    callbacks.error(refusal ?? new ProxyError('NoEndpoint', `${this.name} does not exist`));
     return noCall;
   }
 }

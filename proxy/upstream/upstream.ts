@@ -62,6 +62,8 @@ export interface UpstreamCallbacks {
   readonly server?: string | undefined;
   /** When the time limit over all attempts ends, on the upstream's clock; 0 or absent = never. */
   readonly dueAt?: number;
+  /** The call is not refused for lack of memory or connections, because earlier calls of its request have had effects. */
+  readonly isNeverShed?: boolean;
   /** There is a connection, and the request is being written to it. */
   sent?(): void;
   /** The call has ended, including its response body or tunnel. After a failure, this is called before error(). */

@@ -26,7 +26,7 @@ export const http2Rows = [
     'REFUSED_STREAM, `Overloaded`; a single request may exceed it',
   ],
   [
-    'HTTP/2: streams that are reset, refused or malformed',
+    'HTTP/2: streams that are refused, malformed, or reset within 500 ms',
     `${count(http2.resetBurst)} at once, then ${http2.resetsPerSecond}/s; for \`trustedPeers\` one more per response`,
     none,
     'GOAWAY, `BadRequest`',

@@ -115,6 +115,8 @@ export interface Overview {
   readonly proxies: number;
   /** Proxies that have disconnected in the last 15 minutes, and when the last one did. Null if there are none. */
   readonly gone: { readonly count: number; readonly time: number } | null;
+  /** What proxies are short of, in sentences. */
+  readonly overloads: readonly string[];
   readonly hasCertificates: boolean;
   readonly hasMesh: boolean;
   readonly hasBrokers: boolean;

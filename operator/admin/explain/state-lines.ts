@@ -1,16 +1,16 @@
 // Live states of proxies as sentences, for `status` and `explain`.
 
-import type { ReportedState, StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { overloadKind, type ReportedState, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 
-/** Degraded states come first. `now` is in milliseconds since 1970. */
+/** Overloaded proxies come first, and then the other degraded states. `now` is in milliseconds since 1970. */
 export function stateLines({ states, proxies, truncated }: StatesPage, now: number): string[] {
-  const sorted = (degraded: boolean): string[] =>
+  const sorted = (rank: number): string[] =>
     states
-      .filter((state) => state.degraded === degraded)
+      .filter(({ kind, degraded }) => rank === (kind === overloadKind ? 0 : degraded ? 1 : 2))
       .map((state) => lineOf(state, proxies, now))
       .toSorted();
   const more = truncated ? ['the list has reached its size limit; the metrics of the proxies show the rest'] : [];
-  return [...sorted(true), ...sorted(false), ...more];
+  return [...sorted(0), ...sorted(1), ...sorted(2), ...more];
 }
 
 function lineOf(live: ReportedState, total: number, now: number): string {

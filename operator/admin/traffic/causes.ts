@@ -2,6 +2,7 @@
 
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import type { TrafficStats } from './stats.ts';
+import type { ReportedState } from '#proxy/common/contract/reports/live-state.ts';
 import type { RateWindow } from '#proxy/common/contract/reports/traffic.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { amount, duration, percent } from './amounts.ts';
@@ -39,6 +40,13 @@ export function causeOf(kind: Problem['kind'], path: RoutePath): Cause {
   if (kind === 'refusing') return clientsLeave(path.route) ? null : (causeOfRefusals(own) ?? causeOfRefusals(all));
   const window = kind === 'recovered' ? 'm15' : failureWindow(path.route);
   return causeOfFailures(own, window) ?? causeOfFailures(all, window);
+}
+
+/** A saturated proxy delays and fails calls to healthy servers too, so it is named before the `cause` along the route. */
+export function afterOverload(kind: Problem['kind'], overload: ReportedState | undefined, cause: Cause): Cause {
+  if (overload === undefined || kind === 'recovered') return cause;
+  const further = cause === null ? '' : `; if that is not the reason: ${cause.text}`;
+  return { object: null, text: `a proxy is ${overload.state}${further}` };
 }
 
 function causeOfFailures(path: Examined, window: RateWindow): Cause {

@@ -13,7 +13,9 @@ import {
 } from '#proxy/common/contract/reports/seen-requests.ts';
 import { maxRows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
-import { causeOf } from './causes.ts';
+import { overloadKind } from '#proxy/common/contract/reports/live-state.ts';
+import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
+import { afterOverload, causeOf } from './causes.ts';
 import { nameOf, objectOf, pipelinesOfRoute, unitOf, type Units } from './names.ts';
 import { titleOf } from '#operator/resources/object.ts';
 import { problemKinds, sortNames, type Problem } from './page.ts';
@@ -52,10 +54,12 @@ export async function readProblems(sources: ProblemSources, scope: Scope | null)
   const groups = [...alike.values()].slice(0, maxProblems);
   const worst = groups.flatMap((group) => group.slice(0, 1));
   const anyFails = worst.some(({ kind }) => isFailure(kind));
-  const [below, failures] = await Promise.all([
+  const [below, failures, live] = await Promise.all([
     readBelow(sources, worst),
     anyFails ? readRequests(askFleet, 'error') : [],
+    worst.length > 0 ? askStates(askFleet) : null,
   ]);
+  const overload = live?.states.find(({ kind }) => kind === overloadKind);
   const problems = worst.map(({ kind, route, symptom, since, until }, index): Problem => ({
     id: route.id,
     kind,
@@ -65,7 +69,7 @@ export async function readProblems(sources: ProblemSources, scope: Scope | null)
     symptom,
     since,
     until,
-    cause: causeOf(kind, { ...sources, route, below }),
+    cause: afterOverload(kind, overload, causeOf(kind, { ...sources, route, below })),
     lastFailure: isFailure(kind) ? lastFailureOf(route, failures) : '',
     changes: changesAt(since, route, sources),
   }));

@@ -44,7 +44,7 @@ function filtered(status: number, result: string, durationMs = 1): RequestRecord
   return call(1, { status, durationMs, traces, upstreams: [] });
 }
 
-function gateway() {
+function gateway(states: object = {}) {
   const clock = new FakeClock();
   const table = new MeterTable({ now: clock.now, timer: () => undefined, budgetBytes: 1 << 24, counted: () => {} });
   const series = new SeriesPages(new SharedArrayBuffer(pageBytes));
@@ -55,7 +55,11 @@ function gateway() {
   changes.start();
   const askFleet: AskFleet = async (question, input) => {
     const value =
-      question === 'traffic' ? await answerTraffic({ table, series }, input as FullQuery) : { requests: [] };
+      question === 'traffic'
+        ? await answerTraffic({ table, series }, input as FullQuery)
+        : question === 'states'
+          ? states
+          : { requests: [] };
     return { answers: [{ proxy: 'a', session: 'a', replica: '', build: '', protocol: '', value }], missing: [] };
   };
   const readStates = () => Promise.resolve({ proxies: 1, states: [], truncated: false });
@@ -95,6 +99,16 @@ describe('top', () => {
     const { run, problems } = gateway();
     run(15, (to, count) => call(to, { durationMs: count % 97 === 0 ? 900 : 20, status: to === 1 ? 404 : 200 }));
     expect(await problems()).toEqual([]);
+  });
+
+  it('names a saturated proxy before the servers', async () => {
+    const overload = { kind: 'overload', subject: 'proxy', state: 'short of CPU', degraded: true, reason: '' };
+    const { run, problems } = gateway({
+      a: { ...overload, unit: '', object: '', pool: '', until: null, proxies: 1, hosts: [] },
+    });
+    run(10);
+    run(2, (to) => call(to, { status: 503 }));
+    expect((await problems())[0]?.cause?.text).toMatch(/^a proxy is short of CPU; if that is not the reason: /);
   });
 
   it('reports a server that hangs until clients give up as slow, not as refusing', async () => {

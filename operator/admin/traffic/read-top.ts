@@ -4,7 +4,7 @@ import { sumStats, type TrafficStats, type Rate } from './stats.ts';
 import type { AskFleet, MissingAnswer } from '#operator/fleet/publish/ask-fleet.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import type { Store } from '#operator/control/store.ts';
-import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { overloadKind, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { stepSeconds, trafficQuestion } from '#proxy/common/contract/reports/traffic.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
@@ -65,7 +65,7 @@ export async function readTop(sources: TopSources, input: unknown): Promise<TopP
   const inScope = scope === null ? null : new Set(Object.values(scope.under).flat());
   const isSelected = (unit: string): boolean =>
     inScope === null || inScope.has(unit) || units.get(unit)?.unit.origins.some((one) => matches?.(one)) === true;
-  const states = live.states.filter(({ unit }) => isSelected(unit));
+  const states = live.states.filter(({ unit, kind }) => kind === overloadKind || isSelected(unit));
   const missing = new Map([...listeners.missing, ...unanswered].map(({ who, reason }) => [who, { who, reason }]));
   const page: TopPage = {
     proxies: listeners.proxies,

@@ -2,7 +2,7 @@
 // with 1 if any object is not served as specified, or if the control plane is stale.
 
 import { intendedReasons } from '#operator/control/status/conditions.ts';
-import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
+import { overloadKind, type StatesPage } from '#proxy/common/contract/reports/live-state.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { commandFields, readArguments } from '../input/arguments.ts';
 import { checkInput, type CheckResult } from '../input/check-input.ts';
@@ -70,9 +70,11 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   const live = await readStates(debug, output === 'text' ? 'labels' : 'titles');
   terminal.err(lines(asNotes(uncheckedNotes(asked.files.length > 0, operators.length > 0 ? proxies : null, live))));
   const states = live === null ? [] : stateLines(live, terminal.now());
+  const overloads = states.splice(0, live?.states.filter(({ kind }) => kind === overloadKind).length ?? 0);
   const mesh = checked === null || asked.files.length > 0 ? [] : meshRows(checked.units);
   const text = (): string =>
     lines(troubleLines(controlPlane)) +
+    (overloads.length === 0 ? '' : `${lines(overloads)}\n`) +
     formatStatus(objects, operators.length > 0 ? proxies : null) +
     meshTable(mesh) +
     (states.length === 0 ? '' : `\n${lines(states)}`);

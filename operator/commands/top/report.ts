@@ -3,6 +3,7 @@
 import { amount, duration, percent } from '#operator/admin/traffic/amounts.ts';
 import { titleOf } from '#operator/resources/object.ts';
 import type { Problem, TopPage } from '#operator/admin/traffic/page.ts';
+import { overloadKind } from '#proxy/common/contract/reports/live-state.ts';
 import { rateWindows } from '#proxy/common/contract/reports/traffic.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
@@ -61,7 +62,11 @@ export function problemLines(page: TopPage, now: number): Line[] {
       `proxy ${proxy} disconnected at ${timeOf(now, secondsAgo)}; its requests are no longer in the statistics`,
   );
   const brokers = stateLines({ states: page.brokers, proxies: 1, truncated: false }, now);
-  const states = stateLines({ ...live, truncated: false }, now);
+  const linesOfStates = (isOverload: boolean): string[] => {
+    const some = live.states.filter(({ kind }) => (kind === overloadKind) === isOverload);
+    return stateLines({ ...live, states: some, truncated: false }, now);
+  };
+  const [overloads, states] = [linesOfStates(true), linesOfStates(false)];
   const unexplained = broken.objects.filter(
     ({ message }) => !problems.some(({ cause }) => cause?.text.endsWith(message)),
   );
@@ -69,8 +74,9 @@ export function problemLines(page: TopPage, now: number): Line[] {
   const objects = unexplained.map(({ object, message }) => `${titleOf(object)}: ${message}`);
   const rest = 'are listed by `easegress status`';
   const changes = page.badChanges.map(({ text }) => text);
-  const none = proxies === 0 || changes.length > 0 ? [] : [noProblemsLine(page)];
+  const none = proxies === 0 || changes.length + overloads.length > 0 ? [] : [noProblemsLine(page)];
   return [
+    ...overloads.slice(0, maxListed).map((text) => labelled('OVERLOAD', text, 'red')),
     ...shortened(changes, changes.length, 'are listed by `easegress changes`').map((text) =>
       labelled('CHANGE', text, 'red'),
     ),

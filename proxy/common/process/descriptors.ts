@@ -60,10 +60,15 @@ const fewestClients = 16;
 const maxOriginDescriptors = 4096;
 const fewDescriptors = 4096;
 
+/** The descriptors that remain for clients and origins together. */
+export function descriptorsForTraffic(descriptors: number, threads: number): number {
+  return descriptors - ownDescriptors - perThread * threads;
+}
+
 /** The client connection limit: half of the descriptors, or all except the origins' reserve; 0 = unlimited. */
 export function clientsFor(descriptors: number, threads: number, log: Log): number {
   if (!Number.isFinite(descriptors)) return 0;
-  const shared = descriptors - ownDescriptors - perThread * threads;
+  const shared = descriptorsForTraffic(descriptors, threads);
   const clients = Math.max(fewestClients, shared - Math.min(Math.ceil(shared / 2), maxOriginDescriptors));
   if (descriptors < fewDescriptors) {
     log.warn(

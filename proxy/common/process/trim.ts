@@ -118,3 +118,33 @@ export function trimAtRest(
   }, restMs).unref();
   return { [Symbol.dispose]: () => clearInterval(watch) };
 }
+
+/** From this share of the memory limit, freed memory is returned at each look, before anything is refused for lack of it. */
+const tightShare = 0.7;
+
+/**
+ * Returns the memory that a burst has left behind in the allocator. This needs no garbage collection, and when the main
+ * thread does it, the data threads keep serving.
+ */
+export class FreedMemory {
+  private readonly usedBytes: () => number;
+  private readonly limit: number;
+  private smallest = Number.POSITIVE_INFINITY;
+  private releasedAt = 0;
+
+  constructor(usedBytes: () => number, limit: number) {
+    this.usedBytes = usedBytes;
+    this.limit = limit;
+  }
+
+  /** Call about once a second. Returns the bytes in use afterwards. */
+  release(now: number, releaseAll = releaseFreedMemory): number {
+    const used = this.usedBytes();
+    this.smallest = Math.min(this.smallest, used);
+    const hasGrown = used - this.smallest > 4 * worthwhileBytes;
+    if (used < this.limit * tightShare && !(hasGrown && now - this.releasedAt >= restMs)) return used;
+    this.releasedAt = now;
+    releaseAll();
+    return this.usedBytes();
+  }
+}

@@ -11,6 +11,7 @@ import { connect, tlsContext, TlsTarget } from '#proxy/upstream/connections/conn
 import { relayHeader } from '#proxy/upstream/connections/relay-header.ts';
 import type { AwaitedCalls, AwaitingCall, Withdrawal } from '#proxy/upstream/health/awaited.ts';
 import { isUnanswered } from '#proxy/upstream/health/silent.ts';
+import { type CallHolder, shedCall } from '#proxy/upstream/resilience/shedding.ts';
 import { type Endpoint, maxAttempts, nameOf, Session } from './session.ts';
 
 /**
@@ -18,6 +19,13 @@ import { type Endpoint, maxAttempts, nameOf, Session } from './session.ts';
  * settings.
  */
 const secureContexts = new WeakMap<object, SecureContext>();
+
+/** The open connections of this thread to each backend that has any, by the name of its endpoints. */
+const loads = new Map<string, CallHolder & { active: number }>();
+
+function loadOf(name: string): CallHolder & { active: number } {
+  return loads.get(name) ?? { name, title: name, content: { endpoints: name }, active: 0 };
+}
 
 export class TcpRoute implements StreamRoute, AwaitingCall {
   earlier: AwaitingCall | null = null;
@@ -54,6 +62,11 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
     this.session.end = () => connection.leaveTunnel('route');
     const endpoints = this.session.admit(connection.peer.address);
     if (endpoints instanceof ProxyError) return connection.failed(endpoints);
+    const load = loadOf(this.session.backend);
+    const refusal = shedCall(load, {});
+    if (refusal !== null) return connection.failed(refusal);
+    load.active++;
+    loads.set(load.name, load);
     this.connection = connection;
     this.awaited = this.backends.streamsTo(this.session.backend);
     this.awaited.add(this);
@@ -63,6 +76,8 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
   close(peer: Peer, outcome: Omit<Outcome, 'status'>): void {
     this.cancel?.();
     this.awaited?.remove(this);
+    const load = loadOf(this.session.backend);
+    if (this.connection !== null && --load.active === 0) loads.delete(load.name);
     this.session.finish(peer, outcome);
   }
 

@@ -1,10 +1,10 @@
 // Per-client accounting of a thread's memory. Each connection has an account linked to that of its address, so an
-// update costs two additions and no lookup. When an address exceeds its share of the budget, only its own requests are
-// refused. When the whole budget is exceeded, the largest consumers are disconnected. The listener's sweep corrects the
-// accounts; memory that can grow a lot within one event loop turn is reported immediately.
+// update costs two additions and no lookup. When memory is short, the requests of an address above its share of the
+// budget are refused. When the whole budget is exceeded, the largest consumers are disconnected. The listener's sweep
+// corrects the accounts; memory that can grow a lot within one event loop turn is reported immediately.
 
 import { ProxyError } from './error.ts';
-import { keptBytes, memoryBudget } from './memory-budget.ts';
+import { isMemoryShort, keptBytes, memoryBudget } from './memory-budget.ts';
 
 /** The connection behind an account. */
 export interface MemoryHolder {
@@ -52,9 +52,9 @@ export class ConnectionMemory {
     return this.client === null;
   }
 
-  /** The client's address exceeds its memory share. */
+  /** The client's address exceeds its share while memory is short. With room to spare, it may stand for many visitors. */
   get over(): boolean {
-    return this.client !== null && this.client.bytes > memoryBudget.share;
+    return this.client !== null && this.client.bytes > memoryBudget.share && isMemoryShort();
   }
 
   get bytes(): number {

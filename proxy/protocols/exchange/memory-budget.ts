@@ -3,6 +3,8 @@
 // costs one comparison; buffered bodies are counted as they grow. Call overBudget() before accepting new work.
 // client-memory.ts tracks the usage of each client.
 
+import { pressure } from './pressure.ts';
+
 /** Approximate overhead of an in-flight request, excluding its head and bodies. */
 export const bytesOfRequest = 2048;
 
@@ -10,7 +12,7 @@ export const bytesOfRequest = 2048;
 export const memoryBudget = {
   /** Bytes; Infinity = unlimited. */
   limit: Number.POSITIVE_INFINITY,
-  /** The bytes of that limit that one client address may use (client-memory.ts). */
+  /** The bytes of that limit that one client address may use while memory is short (client-memory.ts). */
   share: Number.POSITIVE_INFINITY,
   /** Measured by the last sweep. */
   connections: 0,
@@ -26,8 +28,13 @@ export function overBudget(): boolean {
   return keptBytes() > memoryBudget.limit;
 }
 
+/** Three quarters of the budget are in use, or the container is near its memory limit. */
+export function isMemoryShort(): boolean {
+  return keptBytes() > memoryBudget.limit * 0.75 || pressure.memory !== null;
+}
+
 export interface BodyAccount {
-  /** The client's address exceeds its memory share. */
+  /** The client's address exceeds its share while memory is short. */
   readonly over: boolean;
   addBody(bytes: number): void;
 }

@@ -27,6 +27,10 @@ export interface ServedConnection {
   sweep(now: number, hurried: number): boolean;
   /** Start time, by the connection clock. */
   readonly madeAt: number;
+  /** Since when the connection has had no request, by the connection clock. Infinite or absent if it is in use or closing. */
+  readonly idleSince?: number;
+  /** Closes an idle connection sooner than close() would. */
+  closeIdle?(): void;
   /** The listener is closing: closes the connection if it is idle, otherwise after the next response. */
   close(): void;
   /** Adds the number of requests and tunnels that destroy() would abort. */
@@ -39,6 +43,8 @@ export interface ServedConnection {
 /** Read for each request, so that changes apply immediately. */
 export interface ServerContext {
   handler: ExchangeHandler;
+  /** Whether a request for this authority is refused for lack of CPU. HTTP/2 asks, to save the cost of an exchange. */
+  readonly refusesEarly?: ((authority: string) => boolean) | undefined;
   readonly scheme: Scheme;
   limits: ConnectionLimits;
   keepAlive: boolean;

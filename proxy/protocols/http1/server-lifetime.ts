@@ -44,6 +44,7 @@ export abstract class ServerLifetime {
   /** When the current wait for the client times out; 0 if there is none. */
   protected deadline: number;
   readonly madeAt: number = clock.now;
+  private answeredAt: number = clock.now;
   /** The connection closes after the next response. */
   protected last = false;
   protected pace: BodyPace | null = null;
@@ -103,6 +104,17 @@ export abstract class ServerLifetime {
     if (this.mode === mode.open && this.exchange === null && this.parser.idle) this.awaitRequest();
   }
 
+  get idleSince(): number {
+    const isIdle = this.mode === mode.open && this.exchange === null && this.parser.idle && this.writer.buffered === 0;
+    return isIdle ? this.answeredAt : Number.POSITIVE_INFINITY;
+  }
+
+  /** Sends FIN and frees the descriptor, without waiting for the client to close its side. */
+  closeIdle(): void {
+    this.linger();
+    this.socket.destroySoon();
+  }
+
   countCut(cut: Cut): void {
     if (this.mode === mode.tunnel) cut.tunnels++;
     else if (this.exchange !== null || this.writer.buffered > 0) cut.requests++;
@@ -114,6 +126,7 @@ export abstract class ServerLifetime {
 
   protected awaitRequest(): void {
     const { closing, keepAliveTimeout } = this.context;
+    this.answeredAt = clock.now;
     this.deadline = deadlineIn(closing || this.last ? Math.min(idleWhenClosing, keepAliveTimeout) : keepAliveTimeout);
   }
 

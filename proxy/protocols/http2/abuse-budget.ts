@@ -5,6 +5,14 @@
 import { tickMs } from '#proxy/protocols/http/clock.ts';
 import type { Http2Limits } from './limits.ts';
 
+/** A client can cancel only 200 streams of this age a second on one connection, which is less work than it may ask for. */
+const timeoutMs = 500;
+
+/** Whether a stream that its client cancels now is so old that the client has simply stopped waiting. */
+export function isTimeout(startedAt: number | undefined): boolean {
+  return startedAt !== undefined && performance.now() - startedAt >= timeoutMs;
+}
+
 export class AbuseBudget {
   private readonly limits: Http2Limits;
   private resets = 0;

@@ -72,6 +72,16 @@ describe('abuse', () => {
     await othersAreServed();
   });
 
+  it('streams that are cancelled after a long wait are timeouts, and do not count as resets', async () => {
+    const client = (await start({ handler: silent, http2: { resetBurst: 5, resetsPerSecond: 0 } })).hello();
+    client.raw(repeat(50, (i) => head(2 * i + 1)));
+    await harness.until(() => harness.exchanges.length === 50);
+    await new Promise((resolve) => setTimeout(resolve, 510));
+    for (let i = 0; i < 50; i++) client.reset(2 * i + 1);
+    await client.headers(101, [...get, ['x-other', '1']]).untilDone(101);
+    expect([client.status(101), client.goaway]).toEqual([200, -1]);
+  });
+
   const faults: [string, (stream: number) => Buffer][] = [
     ['WINDOW_UPDATE of 0', (stream) => frame(frameType.windowUpdate, 0, stream, number(0))],
     ['DATA after the end', (stream) => frame(frameType.data, 0, stream, 'x')],

@@ -3,6 +3,7 @@
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { tooManyBytesMessage } from '#proxy/protocols/http/limits.ts';
+import { isTimeout } from './abuse-budget.ts';
 import type { Connection } from './connection.ts';
 import { blockOf, FieldBlock } from './fields/field-block.ts';
 import { frameEvent, FrameReader, uint31, uint32 } from './frame-reader.ts';
@@ -339,14 +340,13 @@ class Receiver {
     const code = uint32(data, start);
     this.connection.remove(stream);
     // A server that has responded early resets the stream with NO_ERROR (RFC 9113 8.1).
-    if (this.connection.role.server && !this.connection.abuseBudget.reset())
+    if (this.connection.role.server && !isTimeout(stream.startedAt) && !this.connection.abuseBudget.reset())
       this.connection.calm('too many streams were reset');
     stream.onGone(this.resetCause(code));
   }
 
   private resetCause(code: number): ProxyError {
-    if (this.connection.role.server)
-      return new ProxyError('ClientAbort', `the client reset the stream: ${codeName(code)}`);
+    if (this.connection.role.server) return code === errorCode.cancel ? cancelled : clientReset(code);
     return new ProxyError(code === errorCode.cancel ? 'UpstreamCancelled' : 'UpstreamReset', codeName(code), {
       retry: code === errorCode.refusedStream ? 'unsent' : 'idempotent',
     });
@@ -444,3 +444,10 @@ class Receiver {
     return own ? id > this.connection.lastOwn : id > this.connection.lastPeer;
   }
 }
+
+function clientReset(code: number): ProxyError {
+  return new ProxyError('ClientAbort', `the client reset the stream: ${codeName(code)}`);
+}
+
+/** Shared, because clients cancel most when the thread can least afford a stack trace for each stream. */
+const cancelled = clientReset(errorCode.cancel);

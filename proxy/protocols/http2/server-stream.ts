@@ -59,7 +59,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
   readonly tunnel: null = null;
   readonly peer: Peer;
   readonly version: string;
-  readonly startedAt: number;
+  override readonly startedAt: number;
   onAbort: ((cause: ProxyError) => void) | null = null;
   onDone: ((outcome: Outcome) => void) | null = null;
   failure: ProxyError | null = null;

@@ -29,6 +29,8 @@ const fewPieces = 4;
 
 export abstract class Stream {
   readonly id: number;
+  /** Server: when the request arrived, by `performance.now()`. */
+  declare readonly startedAt?: number;
   sendWindow: number;
   receiveWindow: number;
   /** Delivered bytes that were not yet added to the peer's window. */

@@ -132,6 +132,19 @@ export class HostIndex<V extends object> {
     return this.any === null ? -1 : 0;
   }
 
+  /** The pattern that best() chooses, as text: `a.io`, `*.a.io`, `a.*`, `~expression` or `*`. Empty if there is none. */
+  patternOf(host: string): string {
+    if (this.exact.has(host)) return host;
+    if (this.bestWildcard(host) !== null) {
+      const suffix = host.slice(-this.wildcardLength);
+      const isOdd = ({ host: { kind, value } }: Pattern<V>): boolean => kind === 'suffix' && value === suffix;
+      const isSuffix = this.suffixes.has(suffix) || this.labels.has(suffix) || this.odd.some(isOdd);
+      return isSuffix ? `*${suffix}` : `${host.slice(0, this.wildcardLength)}*`;
+    }
+    const regexp = [...this.regexps.values()].find((pattern) => expressionMatches(pattern.host, host));
+    return regexp === undefined ? (this.any === null ? '' : '*') : `~${regexp.host.value}`;
+  }
+
   private bestWildcard(host: string): V | null {
     let best: V | null = null;
     let length = 0;

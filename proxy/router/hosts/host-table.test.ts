@@ -21,6 +21,21 @@ function tableOf(...owners: OwnerRouter<string>[]): HostTable<string> {
   return table;
 }
 
+it.each([
+  ['A.test:443', 'a.test'],
+  ['chosen.by.client.b.test', '*.b.test'],
+  ['c.chosen', 'c.*'],
+  ['route.b.test', 'route.b.test'],
+  ['unknown.test', ''],
+])('names %s by the pattern of the configuration, never by what a client chose', (authority, pattern) => {
+  const route = owner(
+    [rule({ hosts: hosts('route.b.test'), paths: [path()] })],
+    { semantics: 'longest', merged: true },
+    'route',
+  );
+  expect(tableOf(claiming('all', [['a.test', '*.b.test', 'c.*']]), route).patternOf(authority)).toBe(pattern);
+});
+
 describe('a host that only routes have', () => {
   const route = (keepsHosts: true | undefined): OwnerRouter<string> =>
     owner(

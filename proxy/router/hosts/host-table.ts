@@ -101,6 +101,14 @@ export class HostTable<T = unknown> {
     return host === null ? null : this.owners.best(host);
   }
 
+  /** The most specific host pattern of the configuration that covers the authority. Empty if there is none. */
+  patternOf(authority: string): string {
+    const host = hostOf(authority);
+    if (host === null) return '';
+    const isMerged = !this.merged.isEmpty && this.merged.specificity(host) > this.owners.specificity(host);
+    return (isMerged ? this.merged : this.owners).patternOf(host);
+  }
+
   /** The TCP, UDP or TLS route for a server name. An HTTP route with an equally specific host takes precedence. */
   chooseStream(servername: string): OwnerRouter<T> | null {
     const owner = this.choose(servername);

@@ -15,7 +15,7 @@ import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts'
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { newTicketSecret, TicketSecrets } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import { createResolver } from '#proxy/common/primitives/net/resolver.ts';
-import { clientsFor, descriptorLimit } from '#proxy/common/process/descriptors.ts';
+import { clientsFor, descriptorLimit, descriptorsForTraffic } from '#proxy/common/process/descriptors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { memoryFor, memoryLimit } from '#proxy/common/process/memory-room.ts';
 import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
@@ -32,6 +32,7 @@ import {
   followFreeSpace,
   type SharedBodyBuffer,
 } from '#proxy/runtime/threads/body-buffer.ts';
+import { createThreadLoads, ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
 import { localPort, workerPort } from '#proxy/runtime/threads/thread-port.ts';
 import { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
 import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
@@ -113,6 +114,12 @@ export async function startServing(
   const { memoryBudget: configured } = settings;
   const budget = configured === undefined ? {} : { memoryBudget: memoryFor(configured, memoryLimit(), count, log) };
   const maxClients = clientsFor(descriptorLimit(), count, log);
+  const room = {
+    memoryLimit: memoryLimit(),
+    descriptors: Math.max(maxClients, descriptorsForTraffic(descriptorLimit(), count)),
+    loads: createThreadLoads(Math.max(1, count)),
+  };
+  const loads = new ThreadLoads(room.loads);
   const cache = new CacheManager(cacheBytesFor(settings.cacheSize ?? 0));
   const bodyBuffer = createBodyBuffer(settings, Math.max(1, count));
   const sharedData = await openSharedData(settings, log);
@@ -149,6 +156,7 @@ export async function startServing(
         addresses: memory.addresses,
         clients: memory.clients,
         maxClients,
+        room,
         ticketSecret: tickets.at(Date.now()),
         selfMade,
         meshCredentials: mesh.client.credentials,
@@ -161,6 +169,7 @@ export async function startServing(
             : workerPort(startOf(index)),
         full,
         building: (index) => series.threadValue(index, threadCell.building),
+        ticks: (index) => loads.ticks(index),
         log,
         now,
         timer: runLater,

@@ -3,6 +3,7 @@
 
 import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { Body, Peer, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import type { RequestCount } from '#proxy/listeners/stats.ts';
 import type { Transport } from '#proxy/listeners/transport.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
@@ -45,6 +46,7 @@ export interface ListenerRuntime {
     | 'errorPagesOf'
     | 'listenerFiltersOf'
     | 'named'
+    | 'patternOf'
   >;
   /** Pipelines that owners refer to in `before`, `after`, `errorPages` and `listenerFilters`. */
   slot(name: string): PipelineSlot<PipelineInstance> | undefined;
@@ -54,6 +56,8 @@ export interface ListenerRuntime {
   readonly challengeOf?: (host: string, target: string) => string | null;
   readonly observer: RequestObserver;
   readonly tracing?: Pick<Tracing, 'begin' | 'end'> | undefined;
+  /** Without it, every request begins at once. */
+  readonly backlog?: Backlog | undefined;
   readonly onShed?: (what: ShedRequest) => void;
   /** Only for sidecars. The gateway's own responses are empty. */
   readonly describeFailure?: DescribeFailure | undefined;

@@ -7,6 +7,7 @@
 //
 // On a Gateway's listener with filters, the filters run once a route is found, and the request is then routed again.
 // So is a request that Envoy's rules have changed (envoy-edge.ts), or that a filter has handed over (rerouting.ts).
+// On a busy thread, a request first waits in the backlog (queued-request.ts), which may refuse it with 503.
 //
 // Responses created here have an empty body and reveal nothing about the gateway; the record has the details. The only state
 // between requests is the runtime of the listener. It is read once per request, so a request sees a single generation.
@@ -17,6 +18,7 @@ import type { Exchange, ExchangeHandler, RequestHead } from '#proxy/protocols/ex
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { type Edge, prevailingEdge } from '#proxy/pipeline/edge.ts';
+import { requestMs } from '#proxy/listeners/overload/backlog.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -33,6 +35,7 @@ import { AttachedPipelines } from './attached-pipelines.ts';
 import { enterEdge } from './envoy-edge.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
 import { emptyResponse, internalError } from './own-response.ts';
+import { QueuedRequest, type RequestOutcomes } from './queued-request.ts';
 import { RequestRun } from './request-run.ts';
 import { forwardedRequest, prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
@@ -46,18 +49,41 @@ type Before = PipelineInstance | null | undefined;
 export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler {
   // Reused by all requests of the listener, because looking up a route and reading the result is synchronous.
   const match = new RouteMatch<PipelineInstance>();
-  const { port } = listener;
+  const { backlog } = listener;
+  const outcomes: RequestOutcomes = {
+    serve: (exchange) => guarded(serve, startRun(listener, exchange), match),
+    refuse: (exchange) => guarded(refuseForCpu, startRun(listener, exchange), match),
+    // Like refusals, these requests would cost an overloaded thread too much if each had a record.
+    abandon: (exchange) => void (backlog?.isRefusing === true || startRun(listener, exchange)),
+  };
+  if (backlog === undefined) return outcomes.serve;
   return (exchange) => {
     const { head, peer } = exchange;
-    if (peer.tls?.meshId !== undefined) head.caller = peer.tls.meshId;
-    const address = realIp(head, peer.address, port.trustedPeers);
-    const run = new RequestRun(listener, exchange, address);
-    if (listener.requestIds) {
-      const trusted = port.trustedPeers.size > 0 && port.trustedPeers.has(peer.address);
-      run.requestId = trusted ? requestIdOf(head.headers) : newRequestId();
+    // A request that shedLoad() refuses for lack of memory must not hold memory in the backlog first.
+    if (backlog.admits(exchange.startedAt, requestMs) || overBudget() || peer.memory?.over === true) {
+      outcomes.serve(exchange);
+    } else {
+      backlog.add(listener.hosts.patternOf(head.destination ?? head.authority), new QueuedRequest(exchange, outcomes));
     }
-    guarded(serve, run, match);
   };
+}
+
+/** From here on, the request gets a record when its exchange ends. */
+function startRun(listener: ListenerRuntime, exchange: Exchange): RequestRun {
+  const { port } = listener;
+  const { head, peer } = exchange;
+  if (peer.tls?.meshId !== undefined) head.caller = peer.tls.meshId;
+  const run = new RequestRun(listener, exchange, realIp(head, peer.address, port.trustedPeers));
+  if (listener.requestIds) {
+    const trusted = port.trustedPeers.size > 0 && port.trustedPeers.has(peer.address);
+    run.requestId = trusted ? requestIdOf(head.headers) : newRequestId();
+  }
+  return run;
+}
+
+function refuseForCpu(run: RequestRun): void {
+  const detail = 'the proxy is short of CPU; only one such refusal is logged per host, thread and second';
+  run.refuse('Overloaded', HeaderList.of(['Retry-After', '1']), detail);
 }
 
 function guarded(steps: (run: RequestRun, match: Match) => void, run: RequestRun, match: Match): void {

@@ -65,6 +65,7 @@ class World {
   fatal: Error | null = null;
   /** The unit that all threads are currently building. */
   building = 0;
+  ticks = 0;
   table = 'table-0';
   /** Called for each thread before it starts. */
   onStart: (thread: ScriptedThread) => void = () => undefined;
@@ -81,6 +82,7 @@ class World {
         return thread.port;
       },
       building: () => this.building,
+      ticks: () => this.ticks,
       full: () => ({ ...empty, change: { ...empty.change, version: this.table } }),
       log: logTo((level, fields, message) => void this.lines.push({ level, fields, message })),
       now: this.clock.now,
@@ -210,6 +212,18 @@ describe('a group of threads', () => {
     await settle();
     world.clock.advance(60_000);
     expect(await hangs).toBe('died');
+  });
+
+  it('waits for a late change for as long as the event loop of the thread turns', async () => {
+    const world = await World.start(1);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    world.thread(0).onPrepare = () => promise;
+    const applied = world.apply('1');
+    await settle();
+    for (world.ticks = 1; world.ticks < 10; world.ticks++) world.clock.advance(30_000);
+    resolve();
+    expect([await applied, world.group.serving]).toEqual(['', 1]);
+    expect(world.lines[0]?.message).toBe('data thread is late, but still serves');
   });
 
   it('terminates a thread that does not respond', async () => {

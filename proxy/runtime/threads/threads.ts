@@ -28,6 +28,8 @@ export interface ThreadGroupOptions {
   readonly full: (index: number) => PrepareStep;
   /** 1 + the index, in its change, of the unit that the thread is building or crashed on; 0 = none. */
   readonly building?: (index: number) => number;
+  /** A number that changes for as long as the thread's event loop turns. */
+  readonly ticks?: (index: number) => number;
   readonly log: Log;
   /** Monotonic milliseconds. */
   readonly now: () => number;
@@ -44,7 +46,7 @@ export interface ThreadGroupOptions {
   readonly openTable?: (request: TableRequest) => SharedArrayBuffer | string;
   /** Called when too many threads have exited. The process should exit too. */
   readonly fatal: (error: Error) => void;
-  /** A thread that stays on one unit for this long without responding is terminated. */
+  /** A thread that stays on one unit for this long without responding, and whose event loop is stuck, is terminated. */
   readonly answerTimeoutMs?: number;
 }
 
@@ -373,16 +375,23 @@ export class ThreadGroup implements AsyncDisposable {
         return;
       }
       let cancel = (): void => undefined;
-      const look = (before: number): void => {
+      const { building, ticks, log } = this.options;
+      const progress = () => ({ unit: building?.(thread.index), ticks: ticks?.(thread.index) });
+      const look = (before: ReturnType<typeof progress>): void => {
         if (timeoutMs === null) return;
         cancel = this.options.timer(timeoutMs, () => {
-          const building = this.options.building?.(thread.index) ?? 0;
-          if (building !== before) return look(building);
-          this.options.log.error({ thread: thread.index, answer }, 'data thread does not respond');
+          const now = progress();
+          if (now.unit !== before.unit) return look(now);
+          // Ending a thread that is only busy would lose its connections, and add their load to the other threads.
+          if (now.ticks !== before.ticks && !this.closing) {
+            log.warn({ thread: thread.index, answer }, 'data thread is late, but still serves');
+            return look(now);
+          }
+          log.error({ thread: thread.index, answer }, 'data thread does not respond');
           void thread.port.terminate();
         });
       };
-      look(this.options.building?.(thread.index) ?? 0);
+      look(progress());
       thread.waiting.set(answer, (message) => {
         cancel();
         thread.waiting.delete(answer);

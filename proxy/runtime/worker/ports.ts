@@ -17,6 +17,7 @@ import type { AddressSlots } from '#proxy/listeners/address-slots.ts';
 import type { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { statsOf, RequestCount } from '#proxy/listeners/stats.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
+import type { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { HostTlsSource } from '#proxy/listeners/tls/tls-dispatcher.ts';
 import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
@@ -63,6 +64,7 @@ export interface PortDeps {
   readonly relays?: CidrSet;
   readonly addressSlots?: AddressSlots;
   readonly clients?: ClientSlots;
+  readonly backlog?: Backlog;
   /** Called when load is shed. */
   readonly onShed?: (what: Shed) => void;
   readonly graceMs: number;
@@ -122,6 +124,7 @@ export class Ports {
         ...(addressSlots === undefined || content.streams === 'udp' ? {} : { addressSlots }),
         ...(clients === undefined ? {} : { clients }),
         ...(this.deps.http2 === undefined ? {} : { http2: this.deps.http2 }),
+        backlog: this.deps.backlog,
         onHeadDropped: () => onShed?.('head'),
         onTunnelEnded: (reason) => this.deps.onTunnelEnded?.(reason),
         onReaderDropped: () => onShed?.('reader'),
@@ -129,6 +132,7 @@ export class Ports {
         trustedPeers: this.deps.trustedPeers,
         content: { ...content, address: address.host, port: address.port },
         handler: port.handle,
+        refusesEarly: this.earlyRefusalOf(name),
         intercept: this.deps.interceptOf?.(name),
         limits: { ...connectionLimits, ...this.deps.limits },
         reusePort: this.deps.reusePort,
@@ -194,6 +198,14 @@ export class Ports {
     this.closing.add(tracked);
   }
 
+  /** A sidecar's handler routes by other things than the authority, so its requests are refused a little later. */
+  private earlyRefusalOf(name: string): ListenerOptions['refusesEarly'] {
+    const { backlog, around } = this.deps;
+    if (backlog === undefined || around !== undefined) return undefined;
+    const hosts = this.scope.hosts(name);
+    return (authority) => backlog.limitsQueues && backlog.refusesUnlogged(hosts.patternOf(authority));
+  }
+
   private hostTlsOf(port: Port): HostTlsSource {
     const { challenges } = this.scope;
     const hosts = this.scope.hosts(port.name);
@@ -219,6 +231,7 @@ export class Ports {
       slot: (pipeline) => this.scope.pipeline(pipeline),
       observer: this.deps.observer,
       tracing: this.deps.tracing,
+      backlog: this.deps.backlog,
       onShed: (what) => this.deps.onShed?.(what),
       describeFailure: this.deps.failuresOf?.(name),
       now: () => performance.now(),

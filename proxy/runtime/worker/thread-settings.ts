@@ -31,6 +31,8 @@ export interface ThreadSettings extends AccessLogStart, Locality {
   readonly maxConnectionsPerAddress?: number;
   /** Share of the budget per client address, in percent. */
   readonly memoryShare?: number;
+  /** Whether a thread that stays behind refuses new work. Default: true. */
+  readonly earlyRefusal?: boolean;
   /** Idle timeout while streaming a response, in milliseconds; 0 disables it. */
   readonly upstreamIdle?: number;
   /** Idle timeout before the response head once the endpoint is withdrawn, in milliseconds; 0 disables it. */
@@ -76,6 +78,8 @@ export interface ThreadStart extends ThreadSettings {
   readonly clients: SharedArrayBuffer;
   /** The maximum number of client connections; 0 means unlimited. */
   readonly maxClients: number;
+  /** The limits of the whole process, and the memory of thread-load.ts. Absent during the warm-up. */
+  readonly room?: { readonly memoryLimit: number; readonly descriptors: number; readonly loads: SharedArrayBuffer };
   /** Secret for session tickets, which all threads accept. */
   readonly ticketSecret: TicketSecret;
   /** Certificate for ports without one, the same in all threads. */

@@ -10,6 +10,7 @@ import { openStats } from '#proxy/telemetry/traffic/open-stats.ts';
 import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
 import { AddressSlots } from '#proxy/listeners/address-slots.ts';
 import { ClientSlots } from '#proxy/listeners/client-slots.ts';
+import { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -37,6 +38,7 @@ import { type SentMessage, unpackedMessage } from '#proxy/runtime/threads/packed
 import { openBodySpace } from '#proxy/runtime/threads/body-buffer.ts';
 import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { TableRequests } from '#proxy/runtime/threads/table-requests.ts';
+import { ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
 import { hostDataPlane, type DataPlane, type ServingPlane } from '#proxy/runtime/threads/thread-host.ts';
 import type { FromThread } from '#proxy/runtime/threads/thread-messages.ts';
 import { warmUp, type WarmUpRequest } from '#proxy/runtime/warm-up/warm-up.ts';
@@ -47,6 +49,7 @@ import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
 import { createDataPlane } from './data-plane.ts';
 import { openAccessLog } from './open-access-log.ts';
 import { PortTls } from './port-tls.ts';
+import { overloadNotice, PressureWatch } from './pressure-watch.ts';
 import type { ThreadFeature } from './thread-feature.ts';
 import type { ThreadStart } from './thread-settings.ts';
 
@@ -121,6 +124,9 @@ function assemblePlane(
     report: (topic, values) => answer({ type: 'part', topic, values }),
     sendToMain: (subject, value) => answer({ type: 'notice', subject, value }),
   });
+  const idle = countedIdle(series.thread);
+  const backlog = new Backlog(start.earlyRefusal ?? true);
+  const watch = watchPressure(start, { idle, backlog }, answer);
   const plane = createDataPlane({
     log,
     series,
@@ -146,7 +152,7 @@ function assemblePlane(
           else log.warn({ upstream, reason }, 'circuit breaker is open');
         },
       },
-      idle: countedIdle(series.thread),
+      idle,
       bodySpace: openBodySpace(start.bodyBuffer, start.index, { ...clock, log }),
       bodyIdleMs: start.upstreamIdle ?? 0,
       ...(start.withdrawnIdle === undefined ? {} : { withdrawnMs: start.withdrawnIdle }),
@@ -192,6 +198,7 @@ function assemblePlane(
       relays: new CidrSet(start.proxyProtocolFrom ?? []),
       addressSlots: new AddressSlots(start.maxConnectionsPerAddress ?? 0, start.addresses, start.index),
       clients: new ClientSlots(start.maxClients, start.clients, start.index),
+      backlog,
       onShed: (what) => addToCell(series.thread, shedCells[what]),
       graceMs: start.graceMs,
       ...(start.deadline === undefined ? {} : { drainMs: start.deadline }),
@@ -223,10 +230,28 @@ function assemblePlane(
     reopenLog: () => accessLog.reopen(),
     async drain(graceMs, deadlineMs) {
       const cut = await plane.drain(graceMs, deadlineMs);
+      watch?.[Symbol.dispose]();
       await Promise.all([accessLog.close(), tracing.close()]);
       return cut;
     },
   };
+}
+
+function watchPressure(
+  { room, index, count = 1, maxClients, clients }: ThreadStart,
+  parts: { readonly idle: IdleConnections; readonly backlog: Backlog },
+  answer: (message: FromThread) => void,
+): PressureWatch | null {
+  if (room === undefined) return null;
+  return new PressureWatch({
+    ...room,
+    ...parts,
+    index,
+    threads: count,
+    clients: new ClientSlots(maxClients, clients),
+    loads: new ThreadLoads(room.loads),
+    report: (value) => answer({ type: 'notice', subject: overloadNotice, value }),
+  });
 }
 
 /** Resets the counter, which may still hold the value from a thread that crashed. */

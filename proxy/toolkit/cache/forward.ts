@@ -64,6 +64,10 @@ export abstract class CacheForward
     return this.lookup.client.client;
   }
 
+  get isNeverShed(): boolean {
+    return this.receiver?.isNeverShed === true;
+  }
+
   get account(): BodyAccount | null {
     return this.receiver?.account ?? null;
   }

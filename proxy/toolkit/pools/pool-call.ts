@@ -123,6 +123,10 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
     return memory === undefined || memory.shared ? null : memory;
   }
 
+  get isNeverShed(): boolean {
+    return this.ctx.isInBegunWorkflow;
+  }
+
   get account(): BodyAccount | null {
     return this.ctx.peer.memory ?? null;
   }
@@ -224,6 +228,7 @@ export function failCall(ctx: RequestContext, error: ProxyError): PoolFailure {
     earlier.reason = '';
   }
   ctx.fail(error);
+  if (error.code === 'Overloaded') ctx.response?.headers.set('Retry-After', '1');
   if (error instanceof RateLimitError && ctx.response !== null) {
     error.addHeaders(ctx.response.headers);
     return 'shortCircuited';

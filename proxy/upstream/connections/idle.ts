@@ -54,6 +54,16 @@ export class IdleConnections {
     }
   }
 
+  /** For a shortage of descriptors or memory. Closes up to `count` connections that have been idle for a second. */
+  closeOldest(count: number): void {
+    for (let closed = 0; closed < count; closed++) {
+      const { first } = this;
+      const oldest = first?.oldest ?? null;
+      if (first === null || oldest === null || first.idleMsOf(oldest) < restMs) return;
+      oldest.expire();
+    }
+  }
+
   removed(budget: IdleBudget): void {
     this.total--;
     this.counted(-1);
@@ -109,6 +119,10 @@ export class IdleBudget {
 
   now(): number {
     return this.queue.now();
+  }
+
+  idleMsOf({ due }: IdleEntry): number {
+    return this.now() - (due - this.queue.ms);
   }
 
   /** At the limit, evicts the oldest connection of all pools. */

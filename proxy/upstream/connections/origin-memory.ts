@@ -20,6 +20,11 @@ const adder: Swept = {
   },
 };
 
+/** The number of the thread's connections to upstream servers. */
+export function originSockets(): number {
+  return holders.size;
+}
+
 export function watchMemory(holder: MemoryHolder): void {
   if (holders.size === 0) watchClock(adder);
   holders.add(holder);

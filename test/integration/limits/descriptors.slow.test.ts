@@ -7,6 +7,7 @@ import { cli } from '#test/support/command.ts';
 import { get } from '#test/support/clients/answers.ts';
 import { get as request, Http2Peer } from '#test/support/clients/http2-peer.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/fixtures/manifests.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
@@ -27,6 +28,7 @@ afterEach(() => rest.disposeAsync());
 
 describe('a proxy with few file descriptors', () => {
   it('serves as many clients as it can, still serves its own pages, and logs each shortage once', async () => {
+    allowLoggedError(reported);
     const origin = rest.use(
       await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('ok')))),
     );
@@ -54,7 +56,9 @@ describe('a proxy with few file descriptors', () => {
 
     const early = rest.use(new RawClient(port));
     await early.send(get('/good', 'a.test')).untilReceived('200 OK');
-    const crowd = Array.from({ length: 2 * limit }, () => new RawClient(port));
+    // Each has begun a request, because idle connections would be closed to make room.
+    early.send('GET');
+    const crowd = Array.from({ length: 2 * limit }, () => new RawClient(port).send('GET'));
     const kept = (): RawClient[] => crowd.filter(({ closed, ended }) => !closed && !ended);
     await until(() => kept().length < maxClients);
     expect(kept().length).toBeGreaterThan(maxClients / 2);
@@ -67,6 +71,8 @@ describe('a proxy with few file descriptors', () => {
     await until(() => lines(over) === 1);
 
     // A few clients whose requests need many connections to the origin.
+    const late = rest.use(new RawClient(port).send('GET'));
+    await ask(late, '/good', '200 OK');
     const peers = [Http2Peer.client(port).hello(), Http2Peer.client(port).hello()];
     for (const peer of peers) {
       for (let n = 0; n < 100; n++) peer.headers(1 + 2 * n, [...request.slice(0, 2), [':path', '/silent'], authority]);
@@ -75,7 +81,7 @@ describe('a proxy with few file descriptors', () => {
     await Promise.race(
       peers.map((peer) => peer.until(() => [...peer.heads.keys()].some((id) => peer.status(id) === 503))),
     );
-    for (let n = 0; n < 20; n++) await ask(early, '/good', '200 OK');
+    for (let n = 0; n < 20; n++) await ask(late, '/good', '200 OK');
     await until(() => lines(reported) === 2);
     for (const peer of peers) await peer[Symbol.asyncDispose]();
     await until(() => lines(over) === 2);
@@ -86,9 +92,10 @@ describe('a proxy with few file descriptors', () => {
   });
 });
 
+/** Completes the request that the client has begun, and begins the next one. */
 async function ask(client: RawClient, target: string, expected: string): Promise<void> {
   client.received = '';
-  await client.send(get(target, 'a.test')).untilReceived(expected);
+  await client.send(`${get(target, 'a.test').slice('GET'.length)}GET`).untilReceived(expected);
 }
 
 async function metrics(admin: number): Promise<string> {

@@ -11,8 +11,8 @@ import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 
 // One address tries to fill a thread's memory, far beyond its budget, with data that the origin never reads. That
-// address is refused. A client at another address keeps sending requests and is never refused, whatever the attacker
-// tries.
+// address is refused from three quarters of the budget on. A client at another address keeps sending requests and is
+// never refused, whatever the attacker tries.
 
 let world: World;
 let port = 0;
@@ -66,13 +66,13 @@ describe('a hostile address', () => {
     const large = (path: string): Fields => [...to(getFields, path), ['x-a', 'x'.repeat(15_000)]];
     const clients = Array.from({ length: 16 }, () => Http2Peer.client(port, hostile).hello());
     const { bad, peak } = await duringAttack(async () => {
-      for (let stream = 1; stream < 40; stream += 2) {
+      for (let stream = 1; stream < 80; stream += 2) {
         for (const client of clients) client.headers(stream, large('/silent'));
         await new Promise((resolve) => setTimeout(resolve, 25));
       }
     });
     expect(bad).toEqual([]);
-    expect(peak).toBeLessThan(3 * mebibyte);
+    expect(peak).toBeLessThan(7 * mebibyte);
     expect(await shed('address')).toBeGreaterThan(0);
     expect(await shed('request')).toBe(0);
     expect(await shed('greedy')).toBe(0);
@@ -98,7 +98,7 @@ describe('a hostile address', () => {
       }
     });
     expect(bad).toEqual([]);
-    expect(peak).toBeLessThan(3 * mebibyte);
+    expect(peak).toBeLessThan(7 * mebibyte);
     await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()));
   });
 

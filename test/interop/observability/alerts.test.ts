@@ -100,6 +100,20 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   },
   EasegressProxyBusy: { 'easegress_proxy_thread_busy_seconds_total{thread="0"}': ['0+57', '0+50'] },
   EasegressProxyShedding: { 'easegress_shed_total{what="request"}': ['0+10', '5+0'] },
+  EasegressProxyRefusing: {
+    'easegress_overload_refused_total{resource="cpu"}': ['0+60', '500+0'],
+    'easegress_http_connections_turned_away_total{listener="a",reason="address"}': '0+60',
+  },
+  EasegressConnectionsNearLimit: {
+    'easegress_http_connections{listener="a"}': ['90+0', '85+0'],
+    'easegress_http_connections_limit{listener="a"}': '100+0',
+    'easegress_http_connections_waiting{listener="a"}': '0+0',
+    'easegress_http_connections_unaccepted{listener="a"}': '3+0',
+  },
+  EasegressProxyMemoryNearLimit: {
+    easegress_proxy_memory_bytes: ['76+0', '74+0'],
+    easegress_proxy_memory_limit_bytes: '100+0',
+  },
   EasegressThreadCrashed: { easegress_proxy_thread_restarts_total: ['0+0x24 1+0x5', '1+0'] },
   EasegressAccessLogDropping: { easegress_access_log_lines_dropped_total: ['0+1', '9+0'] },
   EasegressSpansDropping: { easegress_spans_dropped_total: ['0+1', '9+0'] },

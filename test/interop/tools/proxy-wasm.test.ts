@@ -146,7 +146,7 @@ describe.each(['rust', 'go'])('a module in %s', (language) => {
     await using tight = await startWorld({
       manifests: { 'web.yaml': site({}, tightPort), 'a.wasm': moduleOf(`${language}-everything`) },
       threads: 1,
-      flags: { 'memory-budget': '100', 'memory-share': '1' },
+      flags: { 'memory-budget': '3', 'memory-share': '1' },
     });
     const post = async (task: string, size: number) => {
       const init = { method: 'POST', headers: { 'x-do': task }, body: 'x'.repeat(size) };

@@ -20,6 +20,7 @@ import { distinct, findingOf, matcher, pageOf, type listQuery } from './listing.
 import { visibleRoutes } from './nodes.ts';
 import { objectRows } from './object-views.ts';
 import { visibleBrokers } from './service-views.ts';
+import { readOverloads } from './troubles.ts';
 import type { ViewContext } from './view-context.ts';
 
 const dayMs = 86_400_000;
@@ -45,6 +46,7 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
     routes: visibleRoutes(context).length,
     proxies,
     gone: gone[0] === undefined ? null : { count: gone.length, time: gone[0].time },
+    overloads: await readOverloads(context),
     hasCertificates: certificates.length > 0,
     hasMesh: context.catalogue.objects.some(
       (object) => ['ServiceMesh', 'SidecarPod'].includes(object.kind) && context.rights.object(object),

@@ -1,6 +1,7 @@
 // Degraded live states, such as an ejected server or a firewall that skips requests. Traffic statistics do not show these
 // states, so a view must read them before it reports an object or a route as healthy.
 
+import { overloadKind } from '#proxy/common/contract/reports/live-state.ts';
 import { askStates } from '#operator/fleet/replicas/fleet-states.ts';
 import type { Listing, Trouble } from '../api.ts';
 import { maySee, objectOf } from './catalogue.ts';
@@ -22,6 +23,14 @@ export async function readTroubles({ catalogue, control, now, rights }: ViewCont
     const text = catalogue.withLabels([state.unit], stateText({ rights, now }, state, page.proxies));
     return { text, object: objectOf(unit), unit: state.unit, kind: state.kind };
   });
+}
+
+/** An overloaded proxy concerns every viewer. The reason may name the hosts of other tenants, so it needs the right to see proxies. */
+export async function readOverloads({ control, now, rights }: ViewContext): Promise<string[]> {
+  const { states, proxies } = await askStates(control.askFleet);
+  return states
+    .filter(({ kind }) => kind === overloadKind)
+    .map((state) => stateText({ rights, now }, rights.proxies ? state : { ...state, reason: '' }, proxies));
 }
 
 const maxShown = 5;

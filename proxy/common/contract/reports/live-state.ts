@@ -31,6 +31,9 @@ export interface UnitState extends LiveState {
   readonly unit: string;
 }
 
+/** The kind of the states that say what a proxy is short of. They have no unit, and are shown before all others. */
+export const overloadKind = 'overload';
+
 export const maxStates = 200;
 export const maxStateText = 240;
 const maxNamedProxies = 3;

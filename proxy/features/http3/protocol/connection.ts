@@ -49,6 +49,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   private state: 'open' | 'draining' | 'final' | 'over' | 'reported' = 'open';
   /** Idle timeout, or the time of the final GOAWAY. */
   private deadline: number;
+  private answeredAt: number = clock.now;
   private pingAt = 0;
   private nextStream = 0;
   /** Total size of the heads of open streams, in bytes. */
@@ -206,6 +207,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
       return;
     if (this.memory.shared && request.outgoing.last) this.abuseBudget.served();
     if (this.requests.size > 0) return;
+    this.answeredAt = clock.now;
     if (this.state === 'open') this.deadline = deadlineIn(this.context.keepAliveTimeout);
     else if (this.state === 'final') this.end(errorCode.noError, null);
   }
@@ -225,6 +227,10 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     let bytes = this.quic.memory;
     for (const request of this.requests.values()) bytes += request.buffered;
     return bytes;
+  }
+
+  get idleSince(): number {
+    return this.state === 'open' && this.requests.size === 0 ? this.answeredAt : Number.POSITIVE_INFINITY;
   }
 
   sweep(now: number, hurried: number): boolean {

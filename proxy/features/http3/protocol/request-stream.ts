@@ -11,6 +11,7 @@ import { type ConnectionLimits, tooManyBytesMessage } from '#proxy/protocols/htt
 import type { ServerContext } from '#proxy/protocols/http/server-context.ts';
 import type { AbuseBudget } from '#proxy/protocols/http2/abuse-budget.ts';
 import { blockOf, FieldBlock } from '#proxy/protocols/http2/fields/field-block.ts';
+import { isTimeout } from '#proxy/protocols/http2/abuse-budget.ts';
 import { validateRequest } from '#proxy/protocols/http2/fields/request-rules.ts';
 import { type BlockSender, sendRefusal, sendTrailers } from '#proxy/protocols/http2/fields/response-block.ts';
 import { errorCode as http2Code } from '#proxy/protocols/http2/frames.ts';
@@ -341,9 +342,9 @@ export class RequestStream implements FrameSink, ServerStreamOwner, BlockSender 
   }
 
   onStopped(): void {
-    const wasOpen = !this.outgoing.last;
+    const isEarly = !this.outgoing.last && !isTimeout(this.exchange?.startedAt);
     this.abort(errorCode.requestCancelled, cancelled);
-    if (wasOpen) this.connection.countReset();
+    if (isEarly) this.connection.countReset();
   }
 
   /** Ends the stream for an error of the client. The exchange logs it; without one, it is logged here. */

@@ -117,6 +117,7 @@ const proxyFlags = {
   logLevel: shape.logLevel,
   logFormat: shape.logFormat,
   memoryBudget: shape.memoryBudget,
+  earlyRefusal: shape.earlyRefusal,
   upstreamIdle: shape.upstreamIdle,
   withdrawnIdle: shape.withdrawnIdle,
   tunnelIdle: shape.tunnelIdle,

@@ -209,7 +209,7 @@ export function registerMetrics(metrics: Metrics, { runtime, series, repaired, b
   );
 }
 
-function ofListeners({ memory }: Runtime, index: number): [labels: { listener: string }, value: number][] {
+export function ofListeners({ memory }: Runtime, index: number): [labels: { listener: string }, value: number][] {
   return [...memory.stats(index)].map(([name, value]) => [{ listener: labelOf({ kind: 'listener', name }) }, value]);
 }
 

@@ -28,6 +28,7 @@ export function Problems({
   const isNew = ({ object }: Trouble): boolean => object === null || !causes.has(objectLink(object));
   const entry = (row: ProblemRow) => <Problem key={`${row.kind} ${row.id}`} problem={row} isOpen={isOpen} />;
   const entries = [
+    ...(overview?.overloads ?? []).map((text) => <Overload key={text} text={text} />),
     ...changes.filter(({ isProblem }) => isProblem).map((change) => <BadChange key={change.id} change={change} />),
     ...current.map(entry),
     ...states.filter((state) => isOpen || isNew(state)).map((state) => <State {...state} />),
@@ -75,6 +76,17 @@ function warningsOf({ gone, objects: { error }, fileFindings: { length } }: Over
     },
     length > 0 && { link: linkTo('objects'), text: `The files have ${plural(length, 'problem')}` },
   ].filter((warning) => warning !== false);
+}
+
+function Overload({ text }: { readonly text: string }) {
+  return (
+    <li>
+      <Badge tone="error">overload</Badge>
+      <p>
+        <Prose text={text} />.
+      </p>
+    </li>
+  );
 }
 
 function BadChange({ change: { id, text } }: { readonly change: ChangeRow }) {

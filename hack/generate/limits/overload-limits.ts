@@ -1,0 +1,21 @@
+// The rows of docs/reference/limits.md about overload. docs/operations/overload.md explains them.
+
+import { maxWaitMs } from '#proxy/listeners/overload/lateness.ts';
+import { shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
+
+const counted = '503 `Overloaded` with `Retry-After`; `easegress_overload_refused_total`';
+
+export const overloadRows = [
+  [
+    'wait of a new request or TLS handshake on [an overloaded thread](../operations/overload.md#cpu)',
+    `${maxWaitMs} ms`,
+    '`--early-refusal`',
+    counted,
+  ],
+  [
+    'memory of the container, without the pages of files',
+    `${100 * shortMemoryShare} % of its limit`,
+    'the memory limit',
+    `idle connections close, and [the backends that hold most](../operations/overload.md#connections-and-memory) get ${counted}`,
+  ],
+] as const;

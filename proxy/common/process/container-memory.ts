@@ -1,0 +1,52 @@
+// The memory that counts towards the limit of the process's container, read from its cgroup (version 1 or 2). Pages of
+// files are left out, because the kernel reclaims them before it kills a process. Files in tmpfs do count.
+
+import { existsSync, readFileSync } from 'node:fs';
+
+const layouts = [
+  { line: /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m, root: '/memory', usage: 'memory.usage_in_bytes', prefix: 'total_' },
+  { line: /^0::(.*)$/m, root: '', usage: 'memory.current', prefix: '' },
+] as const;
+
+/** Returns a function that reads the bytes in use. Without a cgroup, it reads the resident size of the process. */
+export function openContainerMemory(mount = '/sys/fs/cgroup', membership = '/proc/self/cgroup'): () => number {
+  const groups = textOf(membership);
+  for (const { line, root, usage, prefix } of layouts) {
+    const path = line.exec(groups)?.[1];
+    if (path === undefined) continue;
+    // A container without a cgroup namespace sees its path on the host, but has its own cgroup mounted as the root.
+    const folder = [mount + root + path, mount + root].find((each) => existsSync(`${each}/${usage}`));
+    if (folder === undefined) continue;
+    const filePages = new RegExp(`^${prefix}(?:in)?active_file (\\d+)$`, 'gm');
+    let bytes = 0;
+    return () => {
+      const [total, stat] = [textOf(`${folder}/${usage}`), textOf(`${folder}/memory.stat`)];
+      // Reading fails while the process is out of file descriptors. The last value then stands.
+      if (total === '' || stat === '') return bytes;
+      bytes = [...stat.matchAll(filePages)].reduce((rest, [, size]) => rest - Number(size), Number(total));
+      return bytes;
+    };
+  }
+  return residentBytes;
+}
+
+let resident = 0;
+
+/** The resident size of the process. */
+export function residentBytes(): number {
+  try {
+    resident = process.memoryUsage.rss();
+  } catch {
+    // The process is out of file descriptors, so the last value stands.
+  }
+  return resident;
+}
+
+/** Empty if the file cannot be read. */
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,199 @@
+// A thread is simulated on its own clock: each turn reads what has arrived, and beginning a request takes its whole cost.
+
+import { describe, expect, it } from 'vitest';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { fc } from '#test/support/property.ts';
+import { Backlog, handshakeMs, handshakeQueue, requestMs, unroutedQueue } from './backlog.ts';
+
+interface Source {
+  readonly host: string;
+  /** The share of the thread's capacity that its requests would take. */
+  load: number;
+  readonly costMs?: number;
+  readonly timeoutMs?: number;
+}
+
+class Thread {
+  now = 1000;
+  /** The CPU time in each 100 ms. */
+  quotaMs = 100;
+  readonly served = new Map<string, number[]>();
+  readonly refused = new Map<string, number>();
+  readonly backlog: Backlog;
+  private readonly owed = new Map<Source, number>();
+  private endTurn: (() => void) | null = null;
+  private readAt = this.now;
+  private usedMs = 0;
+
+  constructor(mayRefuse = true) {
+    this.backlog = new Backlog(
+      mayRefuse,
+      () => this.now,
+      (turn) => (this.endTurn = turn),
+    );
+  }
+
+  run(ms: number, ...sources: Source[]): this {
+    for (const end = this.now + ms; this.now < end;) {
+      const passedMs = this.now - this.readAt;
+      this.readAt = this.now;
+      for (const source of sources) {
+        let owed =
+          (this.owed.get(source) ?? 0) + (passedMs * source.load * this.quotaMs) / 100 / (source.costMs ?? 0.1);
+        for (; owed >= 1; owed--) this.arrive(source);
+        this.owed.set(source, owed);
+      }
+      this.finishTurn();
+    }
+    return this;
+  }
+
+  finishTurn(): void {
+    const { endTurn } = this;
+    this.endTurn = null;
+    endTurn?.();
+    if (this.endTurn === null) this.now += 1;
+    else this.spend(0.01);
+  }
+
+  arrive({ host, costMs = 0.1, timeoutMs = Infinity }: Omit<Source, 'load'>, onEnd = () => {}): void {
+    this.spend(0.002);
+    const since = this.now;
+    const begin = () => {
+      this.spend(costMs);
+      getOrInsert(this.served, host, () => []).push(this.now - since);
+      onEnd();
+    };
+    const refuse = () => void this.refused.set(host, (this.refused.get(host) ?? 0) + 1);
+    if (this.backlog.admits(since, host === handshakeQueue ? handshakeMs : requestMs)) return begin();
+    const isGone = () => this.now - since > timeoutMs;
+    this.backlog.add(host, {
+      since,
+      begin,
+      refuse,
+      abort() {},
+      get isGone() {
+        return isGone();
+      },
+    });
+  }
+
+  forget(): this {
+    this.served.clear();
+    this.refused.clear();
+    return this;
+  }
+
+  longestWait(host: string): number {
+    return (this.served.get(host) ?? [Infinity]).reduce((a, b) => Math.max(a, b));
+  }
+
+  private spend(ms: number): void {
+    this.now += ms;
+    this.usedMs += ms;
+    if (this.usedMs < this.quotaMs) return;
+    this.usedMs -= this.quotaMs;
+    this.now += 100 - this.quotaMs;
+  }
+}
+
+const shop = (load: number, more: Partial<Source> = {}): Source => ({ host: 'shop', load, ...more });
+/** A thread that has had enough requests to count as compiled. */
+const warm = (thread = new Thread()): Thread => thread.run(5500, shop(0.4)).forget();
+
+describe('a thread below its capacity', () => {
+  it('refuses nothing, whatever its pauses and its quota', () => {
+    const pause = fc.record({ ms: fc.integer({ min: 1, max: 3000 }), runMs: fc.integer({ min: 1, max: 1500 }) });
+    fc.assert(
+      fc.property(fc.array(pause, { maxLength: 4 }), fc.constantFrom(10, 20, 100), (pauses, quotaMs) => {
+        const [thread, half] = [Object.assign(warm(), { quotaMs }), shop(0.5, { costMs: quotaMs / 100 })];
+        for (const { ms, runMs } of pauses) {
+          thread.now += ms;
+          thread.run(runMs, half);
+        }
+        expect(thread.run(15_000, half).refused).toEqual(new Map());
+      }),
+      { numRuns: 15 },
+    );
+  });
+
+  it('refuses nothing while its code is not compiled yet', () => {
+    const thread = new Thread().run(2500, shop(1.5, { costMs: 0.3 })).run(5000, shop(0.5));
+    expect(thread.refused).toEqual(new Map());
+  });
+
+  it('refuses nothing while it is slower for some seconds', () => {
+    const thread = warm()
+      .run(2000, shop(1.6, { costMs: 0.4 }))
+      .run(8000, shop(0.4));
+    expect(thread.refused).toEqual(new Map());
+  });
+
+  it('serves a burst that takes seconds to work off', () => {
+    const thread = warm();
+    for (let count = 0; count < 30_000; count++) thread.arrive(shop(0));
+    expect([thread.run(5000).served.get('shop')?.length, thread.refused.size]).toEqual([30_000, 0]);
+  });
+
+  it('serves 3,000 clients that keep it busy, because each waits for its response', () => {
+    const thread = warm();
+    let ready = 3000;
+    for (const end = thread.now + 5000; thread.now < end; thread.finishTurn()) {
+      for (let count = ready; count > 0; count--, ready--) thread.arrive(shop(0), () => ready++);
+    }
+    expect(thread.refused.size).toBe(0);
+  });
+});
+
+describe('a thread in a rush', () => {
+  it.each([
+    { quotaMs: 100, timeoutMs: 1000 },
+    { quotaMs: 20, timeoutMs: 1000 },
+    { quotaMs: 100, timeoutMs: 400 },
+  ])('serves its capacity in time, and everything afterwards: %o', ({ quotaMs, timeoutMs }) => {
+    const [thread, source] = [Object.assign(warm(), { quotaMs }), shop(3, { timeoutMs })];
+    thread.run(2500, shop(0.4)).run(1500, source).forget().run(2000, source);
+    expect(thread.served.get('shop')?.length).toBeGreaterThan(0.9 * 200 * quotaMs);
+    expect(thread.longestWait('shop')).toBeLessThan(400);
+    source.load = 0.5;
+    expect(thread.run(500, source).forget().run(2000, source).refused.size).toBe(0);
+  });
+
+  it.each([0.1, 5])('refuses only the host that takes most of its time, whose requests cost %d ms', (costMs) => {
+    // With expensive requests, the quiet host sends most.
+    const thread = warm().run(8000, shop(3, { costMs }), { host: 'quiet', load: 0.2 });
+    expect([...thread.refused.keys()]).toEqual(['shop']);
+    expect(thread.longestWait('quiet')).toBeLessThan(200);
+  });
+
+  it('refuses requests without a route before all others', () => {
+    const sources = [shop(3), { host: unroutedQueue, load: 0.01 }];
+    const thread = warm()
+      .run(1500, ...sources)
+      .forget()
+      .run(1000, ...sources);
+    expect([thread.served.has(unroutedQueue), thread.refused.has(unroutedQueue)]).toEqual([false, true]);
+  });
+
+  it('finishes some handshakes of a storm, and keeps serving its clients', () => {
+    const sources = [shop(0.2), { host: handshakeQueue, load: 3, costMs: 2.5, timeoutMs: 1000 }];
+    const thread = warm()
+      .run(3000, ...sources)
+      .forget()
+      .run(2000, ...sources);
+    expect([...thread.refused.keys()]).toEqual([handshakeQueue]);
+    expect(thread.served.get(handshakeQueue)?.length).toBeGreaterThan(0.7 * 800);
+    expect(thread.longestWait(handshakeQueue)).toBeLessThan(300);
+  });
+
+  it('reports each refusal once, by host', () => {
+    const thread = warm().run(2000, shop(3));
+    expect(thread.backlog.takeReport().refused).toEqual([...thread.refused]);
+    expect(thread.backlog.takeReport()).toEqual({ waitMs: 0, refused: [] });
+  });
+
+  it('lets everything wait if early refusal is off', () => {
+    const thread = warm(new Thread(false)).run(3000, shop(3));
+    expect([thread.refused.size, thread.longestWait('shop') > 1000]).toEqual([0, true]);
+  });
+});

@@ -1,0 +1,300 @@
+// Limits how much new work, that is requests and TLS handshakes, a data thread begins in one turn of its event loop. The
+// rest waits here, in one queue for each host, and the hosts take turns by their estimated cost (deficit round robin).
+// Turns therefore stay short under any load: begun work finishes, changes apply, and a quiet host hardly waits.
+//
+//   admits()? ── yes ─▶ begins at once
+//       └── no ─▶ add() ─▶ queue of its host ─┬─ its turn comes ─▶ begin()
+//                                             └─ has waited too long, and the thread is overloaded ─▶ refuse()
+//
+// Only the busiest hosts wait long, so only they are refused. From then on their queues are kept short, and further work
+// is refused on arrival, which costs less. lateness.ts decides when the thread is overloaded.
+
+import { containBug } from '#proxy/common/process/contain.ts';
+import { Lateness, maxWaitMs } from './lateness.ts';
+
+/** A request or a handshake that has not begun. Either begin() or refuse() is called, unless it is gone. */
+export interface Work {
+  /** When it arrived, by `performance.now()`. */
+  readonly since: number;
+  /** The client has left. */
+  readonly isGone: boolean;
+  begin(queue: HostQueue): void;
+  refuse(queue: HostQueue): void;
+  /** Called if one of those has thrown. */
+  abort(): void;
+}
+
+export interface BacklogReport {
+  /** The longest wait. */
+  readonly waitMs: number;
+  readonly refused: readonly (readonly [host: string, count: number])[];
+}
+
+/** The queue of requests for hosts that have no route. */
+export const unroutedQueue = '';
+/** The queue of TLS handshakes. No host pattern has this name. */
+export const handshakeQueue = '(TLS handshakes)';
+
+/** The estimated CPU time of the work that one turn may begin. */
+const sliceMs = 10;
+/** An overloaded thread takes longer turns, because each turn costs a read and a write for every busy connection. */
+const overloadedSliceMs = 20;
+/** A host counts as one of the busiest for this long after a refusal. */
+const busyMs = 1000;
+/** Estimates of CPU time, from the benchmarks. Only their proportions matter. */
+export const requestMs = 0.08;
+export const handshakeMs = 2.5;
+const msPerByte = 2e-6;
+/** How long the estimates of a host are kept at least. */
+const keepMs = 60_000;
+
+export class HostQueue {
+  readonly host: string;
+  /** Counts that only grow until the next report. */
+  begun = 0;
+  refused = 0;
+  /** CPU time that the host may still use in this round. */
+  creditMs = 0;
+  refusedAt = Number.NEGATIVE_INFINITY;
+  /** The length from which new work is refused on arrival. */
+  maxLength = Number.POSITIVE_INFINITY;
+  private beginMs = requestMs / 4;
+  private bodyMs = 0;
+  private items: (Work | undefined)[] = [];
+  private head = 0;
+
+  constructor(host: string) {
+    this.host = host;
+  }
+
+  get costMs(): number {
+    return this.host === handshakeQueue ? handshakeMs : Math.max(requestMs, this.beginMs + this.bodyMs);
+  }
+
+  get isFull(): boolean {
+    return this.items.length - this.head >= this.maxLength;
+  }
+
+  get oldest(): Work | undefined {
+    return this.items[this.head];
+  }
+
+  push(work: Work): void {
+    this.items.push(work);
+  }
+
+  shift(): void {
+    this.items[this.head++] = undefined;
+    if (this.head * 2 < this.items.length) return;
+    this.items = this.items.slice(this.head);
+    this.head = 0;
+  }
+
+  /** One measurement has little weight, because it may include a pause of the thread. */
+  noteBegin(ms: number): void {
+    this.begun++;
+    this.beginMs += (Math.min(ms, 4 * this.beginMs, 4 * sliceMs) - this.beginMs) / 8;
+  }
+
+  /** `bytes` is the size of a finished request and its response. */
+  noteSize(bytes: number): void {
+    this.bodyMs += (Math.min(bytes * msPerByte, sliceMs) - this.bodyMs) / 4;
+  }
+}
+
+export class Backlog {
+  private readonly mayRefuse: boolean;
+  private readonly now: () => number;
+  private readonly later: (turn: () => void) => void;
+  private readonly lateness = new Lateness();
+  private readonly queues = new Map<string, HostQueue>();
+  /** The queues that have work, in the order of their turns. */
+  private readonly round = new Set<HostQueue>();
+  /** The queues whose length is limited. */
+  private readonly limited = new Set<HostQueue>();
+  private size = 0;
+  /** When the last turn with a backlog ended. */
+  private workedAt = 0;
+  private isScheduled = false;
+  private turnBeganAt = 0;
+  private admittedMs = 0;
+  private hasLostClient = false;
+  private longestWaitMs = 0;
+  private prunedAt = 0;
+
+  /** `later` runs its argument at the end of the current turn of the event loop. */
+  constructor(mayRefuse: boolean, now = () => performance.now(), later: (turn: () => void) => void = setImmediate) {
+    this.mayRefuse = mayRefuse;
+    this.now = now;
+    this.later = later;
+  }
+
+  /** Whether work that arrives `now` may begin at once. Otherwise the caller must add() it. */
+  admits(now: number, costMs: number): boolean {
+    if (!this.isScheduled) {
+      this.schedule();
+      this.turnBeganAt = now;
+      this.admittedMs = 0;
+      this.lateness.keptUp(now);
+      if (this.limited.size > 0) this.limitQueues((this.workedAt = now));
+    }
+    this.lateness.arrivals++;
+    this.admittedMs += costMs;
+    return this.size === 0 && this.admittedMs <= sliceMs && now - this.turnBeganAt <= sliceMs;
+  }
+
+  get isRefusing(): boolean {
+    return this.mayRefuse && this.lateness.isOverloaded(this.now());
+  }
+
+  /** `host` must come from the configuration, so that clients cannot create queues. */
+  add(host: string, work: Work): void {
+    let queue = this.queues.get(host);
+    if (queue === undefined) this.queues.set(host, (queue = new HostQueue(host)));
+    if (queue.isFull) {
+      this.countRefusal(queue);
+      return run(work, 'refuse', queue);
+    }
+    if (queue.oldest === undefined) this.round.add(queue);
+    queue.push(work);
+    this.size++;
+  }
+
+  get limitsQueues(): boolean {
+    return this.limited.size > 0;
+  }
+
+  /** Counts a refusal and returns true if add() would refuse work for the host, unless that refusal would be logged. */
+  refusesUnlogged(host: string): boolean {
+    const queue = this.queues.get(host);
+    if (queue?.isFull !== true || queue.refused === 0) return false;
+    this.lateness.arrivals++;
+    this.countRefusal(queue);
+    return true;
+  }
+
+  /** Returns what has happened since the last call. */
+  takeReport(): BacklogReport {
+    const now = this.now();
+    const refused: [string, number][] = [];
+    const prunes = now - this.prunedAt > keepMs;
+    if (prunes) this.prunedAt = now;
+    for (const queue of this.queues.values()) {
+      if (queue.refused > 0) refused.push([queue.host, queue.refused]);
+      if (prunes && queue.begun === 0 && queue.oldest === undefined) this.queues.delete(queue.host);
+      queue.begun = queue.refused = 0;
+    }
+    const waitMs = this.longestWaitMs;
+    this.longestWaitMs = 0;
+    return { waitMs, refused };
+  }
+
+  private schedule(): void {
+    this.isScheduled = true;
+    this.later(this.endTurn);
+  }
+
+  private readonly endTurn = (): void => {
+    if (this.size > 0) this.work();
+    if (this.size > 0) this.schedule();
+    else this.isScheduled = false;
+  };
+
+  private work(): void {
+    const from = this.now();
+    const refuses = this.isRefusing;
+    const unrouted = this.queues.get(unroutedQueue);
+    if (refuses && unrouted !== undefined) this.refuseOlder(unrouted, from);
+    const now = this.beginSlice(from, refuses ? overloadedSliceMs : sliceMs);
+    this.workedAt = now;
+    let oldest = now;
+    for (const queue of this.round) {
+      // A pause of the thread during this slice must not count against work that was about to begin.
+      if (refuses && this.refuseOlder(queue, from - maxWaitMs)) {
+        this.lateness.refused((queue.refusedAt = now));
+        this.limited.add(queue);
+      }
+      oldest = Math.min(oldest, this.oldestIn(queue)?.since ?? now);
+    }
+    this.limitQueues(now);
+    this.longestWaitMs = Math.max(this.longestWaitMs, now - oldest);
+    this.lateness.observe(now, { size: this.size, waitMs: now - oldest, hasLostClient: this.hasLostClient });
+    this.hasLostClient = false;
+  }
+
+  private countRefusal(queue: HostQueue): void {
+    queue.refused++;
+    this.lateness.refused((queue.refusedAt = this.workedAt));
+  }
+
+  /** The busiest hosts share room for the work of two turns. */
+  private limitQueues(now: number): void {
+    for (const queue of this.limited) {
+      const isBusy = now - queue.refusedAt < busyMs;
+      queue.maxLength = isBusy ? (2 * overloadedSliceMs) / queue.costMs / this.limited.size : Number.POSITIVE_INFINITY;
+      if (!isBusy) this.limited.delete(queue);
+    }
+  }
+
+  /** Begins the work of one turn, and returns the time afterwards. */
+  private beginSlice(from: number, maxMs: number): number {
+    let now = from;
+    let spentMs = 0;
+    // A queue that is added again comes up again in this loop.
+    for (const queue of this.round) {
+      if (spentMs >= maxMs || now - from >= maxMs) break;
+      const work = this.oldestIn(queue);
+      if (work === undefined) continue;
+      this.round.delete(queue);
+      this.round.add(queue);
+      queue.creditMs += requestMs;
+      if (queue.creditMs <= 0) continue;
+      queue.creditMs -= queue.costMs;
+      // A listening socket accepts one connection per turn. In a storm of handshakes, turns must be so short that the
+      // thread accepts faster than clients connect. Otherwise it only gets the clients that have given up in the kernel.
+      const isStorm = queue.host === handshakeQueue && this.limited.has(queue);
+      spentMs += isStorm ? maxMs : queue.costMs;
+      this.take(queue);
+      run(work, 'begin', queue);
+      const before = now;
+      now = this.now();
+      queue.noteBegin(now - before);
+    }
+    return now;
+  }
+
+  /** Refuses the work that arrived before `time`. Returns false if there was none. */
+  private refuseOlder(queue: HostQueue, time: number): boolean {
+    const before = queue.refused;
+    for (let work = this.oldestIn(queue); work !== undefined && work.since <= time; work = this.oldestIn(queue)) {
+      this.take(queue);
+      queue.refused++;
+      run(work, 'refuse', queue);
+    }
+    return queue.refused > before;
+  }
+
+  /** Discards work whose client has left. */
+  private oldestIn(queue: HostQueue): Work | undefined {
+    while (queue.oldest?.isGone === true) {
+      this.hasLostClient = true;
+      this.take(queue);
+    }
+    return queue.oldest;
+  }
+
+  private take(queue: HostQueue): void {
+    queue.shift();
+    this.size--;
+    if (queue.oldest === undefined) this.round.delete(queue);
+  }
+}
+
+function run(work: Work, step: 'begin' | 'refuse', queue: HostQueue): void {
+  try {
+    work[step](queue);
+  } catch (error) {
+    containBug({ work: queue.host === handshakeQueue ? 'connection' : 'request' }, error);
+    work.abort();
+  }
+}

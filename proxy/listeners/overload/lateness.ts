@@ -1,0 +1,100 @@
+// Tells a thread that stays behind from one that is catching up. After a pause, such as a garbage collection or a large
+// change, requests wait for a long time too, but their number shrinks. So an interval only counts as late if work waits
+// long, the backlog does not shrink, and the interval had no pause.
+//
+// Two late intervals in a row make the thread overloaded if far more work arrives than before, or if clients give up.
+// Otherwise the thread itself has become slower, which usually passes, as when V8 compiles. It then gets five seconds.
+
+const intervalMs = 250;
+/** Fewer turns of the event loop are too few to show a trend. */
+const leastTurns = 4;
+const lateIntervals = { urgent: 2, patient: 20 } as const;
+/** Outside a rush, such as for clients that each wait for their response, work may wait this long. */
+const lateMs = 500;
+/** The longest wait while the thread is overloaded. It exceeds the 100 ms for which a CPU quota may stop a thread. */
+export const maxWaitMs = 200;
+/** At this rate the backlog is gone within ten seconds. */
+const shrinkingShare = 0.975;
+/** The factor by which a rush exceeds the rate that the thread last kept up with. */
+const rushFactor = 1.5;
+/** Until this much work has arrived, the thread's code is not fully compiled, and any load would look like a rush. */
+const coldArrivals = 20_000;
+/** The thread stays overloaded for this long after its last refusal. */
+const calmMs = 2000;
+
+export interface BacklogState {
+  /** The number of requests and handshakes that wait. */
+  readonly size: number;
+  /** For how long the oldest of them has waited. */
+  readonly waitMs: number;
+  /** Whether a client has given up since the previous turn. */
+  readonly hasLostClient: boolean;
+}
+
+interface Interval {
+  readonly since: number;
+  readonly size: number;
+  readonly arrivals: number;
+  turns: number;
+  longestTurnMs: number;
+  hasLostClient: boolean;
+}
+
+export class Lateness {
+  /** The caller counts every request and handshake here. */
+  arrivals = 0;
+  private usual = { since: 0, arrivals: 0, perMs: 0 };
+  private overloadedUntil = 0;
+  /** How many intervals in a row were late, and how many in a row were urgent too. */
+  private late = 0;
+  private urgent = 0;
+  private lastTurnAt = 0;
+  /** Null while there is no backlog. */
+  private interval: Interval | null = null;
+
+  isOverloaded(now: number): boolean {
+    return now < this.overloadedUntil;
+  }
+
+  /** Called when work was refused because its host had too much waiting. */
+  refused(now: number): void {
+    this.overloadedUntil = now + calmMs;
+  }
+
+  /** Called in each turn of the event loop that gets work and begins without a backlog. */
+  keptUp(now: number): void {
+    const { since, arrivals } = this.usual;
+    if (now - since < 1000) return;
+    this.usual = { since: now, arrivals: this.arrivals, perMs: (this.arrivals - arrivals) / (now - since) };
+  }
+
+  /** Called at the end of each turn that had a backlog. */
+  observe(now: number, state: BacklogState): void {
+    const { interval, arrivals } = this;
+    const turnMs = now - this.lastTurnAt;
+    this.lastTurnAt = now;
+    if (state.size === 0) {
+      this.late = this.urgent = 0;
+      this.interval = null;
+      return;
+    }
+    if (interval !== null) {
+      interval.longestTurnMs = Math.max(interval.longestTurnMs, turnMs);
+      interval.hasLostClient ||= state.hasLostClient;
+      if (++interval.turns < leastTurns || now - interval.since < intervalMs) return;
+      this.judge(interval, now, state);
+    }
+    this.interval = { since: now, size: state.size, arrivals, turns: 0, longestTurnMs: 0, hasLostClient: false };
+  }
+
+  private judge(interval: Interval, now: number, { size, waitMs }: BacklogState): void {
+    const ms = now - interval.since;
+    const hadPause = interval.longestTurnMs > Math.max(intervalMs, ms / 2);
+    const isBehind = !hadPause && size > interval.size * shrinkingShare;
+    const perMs = (this.arrivals - interval.arrivals) / ms;
+    const isRush = size > interval.size * 1.1 && perMs > this.usual.perMs * rushFactor && this.arrivals > coldArrivals;
+    this.late = isBehind && waitMs > lateMs ? this.late + 1 : 0;
+    this.urgent = isBehind && waitMs > maxWaitMs && (isRush || interval.hasLostClient) ? this.urgent + 1 : 0;
+    if (this.urgent >= lateIntervals.urgent || this.late >= lateIntervals.patient) this.refused(now);
+  }
+}

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { ClientSlots } from '#proxy/listeners/client-slots.ts';
+import { Backlog } from '#proxy/listeners/overload/backlog.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
+import { createThreadLoads, ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
+import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
+import { PressureWatch } from './pressure-watch.ts';
+
+const mebibyte = 1024 * 1024;
+const none = { memory: null, other: null, excessDescriptors: 0 };
+
+it.each([
+  ['nothing while there is room', { used: 250, clients: 850, origins: 850 }, none],
+  ['memory from 80 % of its limit', { used: 260 }, { memory: { resource: 'memory', isCritical: false } }],
+  ['critical memory from 90 %', { used: 290 }, { memory: { isCritical: true } }],
+  ['only idle connections to close at first', { clients: 890 }, { other: null, excessDescriptors: 40 }],
+  ['descriptors that clients hold', { clients: 910 }, { other: { resource: 'descriptors' } }],
+  [
+    "descriptors that another thread's backends hold",
+    { clients: 5, origins: 1900 },
+    { other: { resource: 'descriptors' } },
+  ],
+])('finds %s', (_, given: { used?: number; clients?: number; origins?: number }, expected) => {
+  const [clients, loads] = [new ClientSlots(1000), new ThreadLoads(createThreadLoads(2))];
+  for (let open = 0; open < (given.clients ?? 0); open++) clients.take();
+  loads.publish(1, given.origins ?? 0);
+  using watch = new PressureWatch({
+    index: 0,
+    threads: 2,
+    memoryLimit: 320 * mebibyte,
+    usedMemory: () => (given.used ?? 100) * mebibyte,
+    descriptors: 2000,
+    clients,
+    loads,
+    backlog: new Backlog(true),
+    idle: new IdleConnections(() => {}),
+    report() {},
+  });
+  watch.sweep(0);
+  expect(pressure).toMatchObject({
+    ...none,
+    ...expected,
+    ...('other' in expected && expected.other !== null && { excessDescriptors: expect.any(Number) }),
+  });
+  expect(loads.ticks(0)).toBe(1);
+});

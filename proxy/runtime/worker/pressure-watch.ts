@@ -1,0 +1,99 @@
+// Measures what a data thread is short of: the container's memory, file descriptors, and its budget for clients. The
+// result goes into `pressure`, on which listeners and pools act. Once a second, the main thread is told what was refused.
+
+import { openContainerMemory } from '#proxy/common/process/container-memory.ts';
+import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
+import type { ClientSlots } from '#proxy/listeners/client-slots.ts';
+import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { excessOf, ordinaryCalls, pressure, type Shortage, shortageOf } from '#proxy/protocols/exchange/pressure.ts';
+import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
+import type { ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
+import type { IdleConnections } from '#proxy/upstream/connections/idle.ts';
+import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
+import { type PoolRefusals, takePoolRefusals } from '#proxy/upstream/resilience/shedding.ts';
+
+/** The subject of a data thread's notices to the main thread. */
+export const overloadNotice = 'overload';
+
+export interface OverloadReport extends BacklogReport {
+  readonly pools: readonly PoolRefusals[];
+}
+
+export interface PressureDeps {
+  readonly index: number;
+  readonly threads: number;
+  /** In bytes. Both limits are infinite if there is none. */
+  readonly memoryLimit: number;
+  /** The file descriptors for clients and upstream servers together. */
+  readonly descriptors: number;
+  readonly clients: ClientSlots;
+  readonly loads: ThreadLoads;
+  readonly backlog: Backlog;
+  readonly idle: IdleConnections;
+  readonly report: (report: OverloadReport) => void;
+  /** Default: reads the container's cgroup. */
+  readonly usedMemory?: () => number;
+}
+
+/** Shares of the memory limit. The rest is for the growth between two garbage collections, and for the pages of code. */
+export const shortMemoryShare = 0.8;
+const criticalMemoryShare = 0.9;
+/** Measured for an HTTPS request that waits for its backend, with both of its connections. */
+const bytesOfCall = 52 * 1024;
+/** Addresses above their share give way at three quarters of the budget, and all requests above the whole budget. */
+const shortBudgetShare = 7 / 8;
+const reportMs = 1000;
+/** Shorter waits are ordinary under a CPU quota. */
+const notableWaitMs = 100;
+
+export class PressureWatch implements Swept, Disposable {
+  private readonly deps: PressureDeps;
+  private readonly usedMemory: (() => number) | null;
+  private reportedAt = 0;
+
+  constructor(deps: PressureDeps) {
+    this.deps = deps;
+    this.usedMemory = Number.isFinite(deps.memoryLimit) ? (deps.usedMemory ?? openContainerMemory()) : null;
+    watchClock(this);
+  }
+
+  sweep(now: number): void {
+    const { index, threads, clients, descriptors, loads, idle } = this.deps;
+    loads.publish(index, originSockets());
+    const maxClients = clients.max || Number.POSITIVE_INFINITY;
+    const sockets = clients.open + loads.originSockets;
+    pressure.excessDescriptors = Math.max(excessOf(clients.open, maxClients), excessOf(sockets, descriptors));
+    pressure.memory = this.memoryShortage();
+    pressure.other =
+      shortageOf('descriptors', clients.open, maxClients, threads) ??
+      shortageOf('descriptors', sockets, descriptors, threads) ??
+      budgetShortage();
+    idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
+    if (now - this.reportedAt >= reportMs) this.report(now);
+  }
+
+  [Symbol.dispose](): void {
+    unwatchClock(this);
+    Object.assign(pressure, { memory: null, other: null, excessDescriptors: 0 });
+  }
+
+  private memoryShortage(): Shortage | null {
+    const { memoryLimit, threads } = this.deps;
+    const share = (this.usedMemory?.() ?? 0) / memoryLimit;
+    if (share <= shortMemoryShare) return null;
+    // Calls that hold less than a twentieth of the memory are not the reason for the shortage.
+    const leastCalls = Math.max(ordinaryCalls, memoryLimit / 20 / bytesOfCall / threads);
+    return { resource: 'memory', leastCalls, isCritical: share > criticalMemoryShare };
+  }
+
+  private report(now: number): void {
+    this.reportedAt = now;
+    const report = { ...this.deps.backlog.takeReport(), pools: takePoolRefusals() };
+    if (report.waitMs > notableWaitMs || report.refused.length + report.pools.length > 0) this.deps.report(report);
+  }
+}
+
+function budgetShortage(): Shortage | null {
+  const isShort = keptBytes() > memoryBudget.limit * shortBudgetShare;
+  return isShort ? { resource: 'budget', leastCalls: ordinaryCalls, isCritical: false } : null;
+}
