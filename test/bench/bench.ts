@@ -46,12 +46,16 @@ const settings: Omit<Settings, 'dir'> = {
 const { comparedRows, plainCost } = await import('./compare/compare.ts');
 const { versions } = await import('./compare/versions.ts');
 
+const overloadRows = () => import('./overload/overload.ts');
 const podNetwork = path.join(root, 'hack/cluster/pod-network.sh');
 const gatewayApiRows = ['listener-sets', 'attached-routes', 'route-changes', 'failing-pod', 'policy-edit'];
 
 const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Figure[]>>> = {
   ...comparedRows(flags.peers?.split(',')),
   'first-seconds': async (own) => (await import('./compare/first-seconds.ts')).measureFirstSeconds(own),
+  overload: async (own) => (await overloadRows()).measureOverload(own, flags.peers?.split(',')),
+  'hanging-backend': async (own) => (await overloadRows()).measureHangingBackend(own, flags.peers?.split(',')),
+  'below-capacity': async (own) => (await overloadRows()).measureBelowCapacity(own),
   instructions: async (own) => (await import('./instructions/instructions.ts')).measureInstructions(own),
   distance: async (own) => (await import('./distance.ts')).measureDistance(own),
   memory: async (own) => (await import('./compare/memory.ts')).measureMemory(own),

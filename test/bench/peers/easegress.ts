@@ -10,6 +10,7 @@ import {
   annotatedPath,
   functionCode,
   functionPath,
+  secondHost,
   tenAnnotations,
   type Peer,
   type PeerArgs,
@@ -72,10 +73,16 @@ spec:
   port: ${port}
   keepAliveTimeout: 60s
 ${task.large ? '  clientMaxBodySize: -1\n' : ''}${tls(task)}  rules:
-  - paths:
+${secondRule(task)}  - paths:
     - pathPrefix: /
       backend: origin
 `;
+}
+
+function secondRule({ secondPort }: Task): string {
+  if (secondPort === undefined) return '';
+  const backendPool = { servers: [{ url: `http://127.0.0.1:${secondPort}` }], timeout: '60s' };
+  return `  - ${JSON.stringify({ host: secondHost, paths: [{ pathPrefix: '/', backendPool }] })}\n`;
 }
 
 function tls({ certificate }: Task): string {

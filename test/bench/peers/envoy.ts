@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type Peer, type PeerArgs, type Task } from './peer.ts';
+import { type Peer, type PeerArgs, secondHost, type Task } from './peer.ts';
 
 const types = 'type.googleapis.com/envoy.extensions';
 
@@ -16,15 +16,20 @@ export const envoy: Peer = {
       filter_chains: [{ filters: [connectionFilter(args)], ...transport(args.task) }],
     };
     const file = path.join(dir, 'envoy.json');
-    writeFileSync(file, JSON.stringify({ static_resources: { listeners: [listener], clusters: [cluster(args)] } }));
+    const { secondPort } = args.task;
+    const second = secondPort === undefined ? [] : [cluster({ ...args, upstreamPort: secondPort }, 'second')];
+    const clusters = [cluster(args, 'origin'), ...second];
+    writeFileSync(file, JSON.stringify({ static_resources: { listeners: [listener], clusters } }));
     const flags = ['--concurrency', '1', '--log-level', 'error', '--disable-hot-restart'];
     return [envoyBinary(), '-c', file, ...flags, '--file-flush-interval-msec', '500'];
   },
 };
 
-function connectionFilter({ logFile }: PeerArgs): object {
+function connectionFilter({ logFile, task }: PeerArgs): object {
+  const second = [{ match: { prefix: '/' }, route: { cluster: 'second', timeout: '60s' } }];
   const virtualHosts = [
     { name: 'all', domains: ['*'], routes: [{ match: { prefix: '/' }, route: { cluster: 'origin' } }] },
+    ...(task.secondPort === undefined ? [] : [{ name: 'second', domains: [secondHost], routes: second }]),
   ];
   const log = { '@type': `${types}.access_loggers.file.v3.FileAccessLog`, path: logFile };
   const router = { '@type': `${types}.filters.http.router.v3.Router` };
@@ -57,20 +62,20 @@ function transport({ certificate }: Task): object {
   return { transport_socket: { name: 'envoy.transport_sockets.tls', typed_config: context } };
 }
 
-function cluster({ task, upstreamPort }: PeerArgs): object {
+function cluster({ task, upstreamPort }: PeerArgs, name: string): object {
   const options = {
     '@type': `${types}.upstreams.http.v3.HttpProtocolOptions`,
     explicit_http_config: { http2_protocol_options: {} },
   };
   return {
-    name: 'origin',
+    name,
     type: 'STATIC',
     connect_timeout: '10s',
     circuit_breakers: {
       thresholds: [{ max_connections: 8192, max_pending_requests: 8192, max_requests: 8192 }],
     },
     load_assignment: {
-      cluster_name: 'origin',
+      cluster_name: name,
       endpoints: [{ lb_endpoints: [{ endpoint: { address: address(upstreamPort) } }] }],
     },
     ...(task.grpc ? { typed_extension_protocol_options: { [options['@type'].slice(20)]: options } } : {}),

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { workerdCommand } from '#test/support/servers/workerd.ts';
-import { annotatedPath, functionCode, type Peer, type PeerArgs } from './peer.ts';
+import { annotatedPath, functionCode, type Peer, type PeerArgs, secondHost } from './peer.ts';
 
 // `proxy_max_temp_file_size 0`: a large response to a slow client waits in the origin, not in a file. That is cheaper
 // for nginx, and it is what the other gateways do.
@@ -57,6 +57,7 @@ http {
   ${task.root === undefined ? '' : `root ${task.root}; sendfile on; tcp_nopush on; open_file_cache max=100;`}
   ${task.path === annotatedPath ? 'limit_req_zone $binary_remote_addr zone=rps:5m rate=1000000r/s; uninitialized_variable_warn off;' : ''}
   ${server(args, locationOf(task))}
+  ${task.secondPort === undefined ? '' : secondServer(args)}
 }
 `,
     );
@@ -79,6 +80,11 @@ function server({ task, port }: PeerArgs, location: string): string {
   const listen = `listen 127.0.0.1:${port}`;
   const protocol = task.certificate === null ? (task.grpc ? ' http2' : '') : ' ssl http2';
   return `server { ${listen}${protocol} reuseport backlog=4096; ${tls(task)} ${location} }`;
+}
+
+function secondServer({ task, port }: PeerArgs): string {
+  return `upstream second { server 127.0.0.1:${task.secondPort}; keepalive 1024; }
+  server { listen 127.0.0.1:${port}; server_name ${secondHost}; ${tls(task)} ${httpLocation.replace('origin', 'second')} }`;
 }
 
 function tls({ certificate }: PeerArgs['task']): string {

@@ -19,6 +19,8 @@ export interface Task {
   readonly large: boolean;
   /** Serves the files of this folder instead of proxying to the origin. */
   readonly root?: string;
+  /** Requests for `secondHost` go to this port, and wait for up to 60 s. */
+  readonly secondPort?: number;
 }
 
 /** Paths of PEM files. */
@@ -30,6 +32,8 @@ export interface CertificateFiles {
 }
 
 export const plainTask: Task = { path: '/', certificate: null, grpc: false, large: false };
+
+export const secondHost = 'second.test';
 
 /** Requested with the headers of a browser. The response has 2 KB. */
 export const browserPath = '/products';

@@ -1,0 +1,232 @@
+// The rows `overload`, `hanging-backend` and `below-capacity`: what a gateway in a container still serves on its worst
+// day, and that ours refuses nothing on an ordinary one. README.md has the method.
+
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { manifest, server } from '#test/support/fixtures/manifests.ts';
+import { until } from '#test/support/gateway/fleet.ts';
+import { reservePort } from '#test/support/ports.ts';
+import { makeCertificate } from '../compare/certificates.ts';
+import { type Contestant, startContestant } from '../compare/contestant.ts';
+import { startOrigin } from '../compare/origin.ts';
+import { exactly, type Figure, median, type Settings, shown } from '../figures.ts';
+import { easegressOne, easegressTwo } from '../peers/easegress.ts';
+import { envoy } from '../peers/envoy.ts';
+import { nginx } from '../peers/nginx.ts';
+import { type Peer, plainTask, secondHost } from '../peers/peer.ts';
+import { accepts, startPinned } from '../processes.ts';
+import { Cgroup } from './cgroup.ts';
+import { atRate, Crowd, newTally, type Tally, visit } from './open-loop.ts';
+
+const mainHost = 'bench.test';
+const millicores = 200;
+const percentGood = ({ good, sent }: Tally): number => (100 * good) / sent;
+
+interface Setup {
+  readonly dir: string;
+  readonly upstreamPort: number;
+  /** The backend of `secondHost`. Default: `upstreamPort`. */
+  readonly secondPort?: number;
+  readonly cores?: string;
+}
+
+async function startGateway(peer: Peer, { dir, upstreamPort, secondPort, cores = '1' }: Setup): Promise<Contestant> {
+  const task = { ...plainTask, certificate: makeCertificate(dir), secondPort: secondPort ?? upstreamPort };
+  const gateway = await startContestant(peer, { task, dir, upstreamPort, cores });
+  await until('it responds', async () => {
+    const tally = newTally();
+    await once(visit(gateway.port, mainHost, tally, 1000), 'close').catch(() => null);
+    return tally.good > 0;
+  });
+  return gateway;
+}
+
+function peersOf(own: Peer, { short }: Settings, names: readonly string[] | undefined): Peer[] {
+  return [{ ...own, name: 'easegress' }, ...[nginx, envoy].filter(({ name }) => names?.includes(name) ?? !short)];
+}
+
+export async function measureOverload(settings: Settings, names?: readonly string[]): Promise<Figure[]> {
+  await using origin = await startOrigin(settings.dir);
+  const results = new Map<string, Awaited<ReturnType<typeof rush>>[]>();
+  for (let round = 0; round < settings.rounds; round++) {
+    for (const peer of peersOf(easegressOne, settings, names)) {
+      const result = await rush(peer, { dir: settings.dir, upstreamPort: origin.port });
+      console.error(peer.name, JSON.stringify(result));
+      results.set(peer.name, [...(results.get(peer.name) ?? []), result]);
+    }
+  }
+  const figure = (what: string, key: keyof Awaited<ReturnType<typeof rush>>, unit: string, least?: number): Figure => {
+    const [own = [], ...others] = Array.from(
+      results,
+      ([name, rounds]) => [name, median(rounds.map((one) => one[key]))] as const,
+    );
+    const detail = others.map(([name, value]) => `${name} ${shown(value, unit)}`).join('; ');
+    const value = own[1] ?? Number.NaN;
+    const verdict = least === undefined ? {} : { target: `≥ ${least}${unit}`, passed: value >= least };
+    return { what, value: shown(value, unit), detail, ...verdict };
+  };
+  return [
+    figure(`capacity over HTTP/2 with ${millicores}m of CPU`, 'capacity', '/s'),
+    figure('three times the capacity: responses within 1 s ÷ capacity', 'during', ' %', 80),
+    figure('the same in the first 3 s of that rush', 'onset', ' %'),
+    figure('five seconds after that rush: responses within 1 s', 'after', ' %', 99),
+    figure('a quiet host during the whole rush: responses within 1 s', 'quiet', ' %', 95),
+    figure('new TLS connections at three times the capacity: served within 1 s ÷ capacity', 'storm', ' %'),
+  ];
+}
+
+async function rush(peer: Peer, setup: Setup) {
+  await using group = new Cgroup('cpu');
+  await using gateway = await startGateway(group.around(peer), setup);
+  using _unlimited = { [Symbol.dispose]: () => group.limitCpu(null) };
+  using crowd = new Crowd(gateway.port, mainHost);
+  using neighbour = new Crowd(gateway.port, secondHost, { size: 2 });
+  await Promise.all([crowd.saturate(peer.isCompiled === true ? 1 : 6), neighbour.offer(20, 1)]);
+  group.limitCpu(millicores);
+  const capacity = await capacityOf(crowd, 2);
+  await crowd.offer(0.4 * capacity, 2);
+  const quiet = neighbour.offer(20, 11);
+  const onset = await crowd.offer(3 * capacity, 3);
+  const during = await crowd.offer(3 * capacity, 8);
+  await crowd.offer(0.4 * capacity, 5);
+  const after = await crowd.offer(0.4 * capacity, 2);
+  await sleep(1000);
+  // The storm must not inherit a backlog from the rush.
+  group.limitCpu(null);
+  await handshakesPerSecond(gateway.port, 1);
+  group.limitCpu(millicores);
+  const handshakes = await handshakesPerSecond(gateway.port, 2);
+  const visitors = (tally: Tally): void => void visit(gateway.port, mainHost, tally, 1000);
+  await atRate(3 * handshakes, 4, visitors);
+  const storm = await atRate(3 * handshakes, 4, visitors);
+  await sleep(1000);
+  return {
+    capacity,
+    onset: (100 * onset.good) / 3 / capacity,
+    during: (100 * during.good) / 8 / capacity,
+    after: percentGood(after),
+    quiet: percentGood(await quiet),
+    handshakes,
+    storm: (100 * storm.good) / 4 / handshakes,
+  };
+}
+
+/** The best second counts, because a capacity that is measured too low would make the load too easy. */
+async function capacityOf(crowd: Crowd, warmUpSeconds: number): Promise<number> {
+  await crowd.saturate(warmUpSeconds);
+  let best = 0;
+  for (let second = 0; second < 4; second++) best = Math.max(best, await crowd.saturate(1));
+  return best;
+}
+
+async function handshakesPerSecond(port: number, seconds: number): Promise<number> {
+  const [tally, end] = [newTally(), performance.now() + seconds * 1000];
+  const client = async (): Promise<void> => {
+    while (performance.now() < end) await once(visit(port, mainHost, tally, 1000), 'close').catch(() => null);
+  };
+  await Promise.all(Array.from({ length: 8 }, client));
+  return tally.good / seconds;
+}
+
+export async function measureHangingBackend(settings: Settings, names?: readonly string[]): Promise<Figure[]> {
+  const { dir, short } = settings;
+  const seconds = short ? 40 : 120;
+  await using origin = await startOrigin(dir);
+  const secondPort = await reservePort();
+  const hang = `require('net').createServer((c) => c.on('error', () => {}).resume()).listen(${secondPort}, '127.0.0.1', 4096)`;
+  await using _backend = await startPinned([process.execPath, '-e', hang], '0', secondPort, path.join(dir, 'stderr'));
+  const results = [];
+  for (const peer of peersOf(easegressTwo, settings, names)) {
+    await using group = new Cgroup('memory');
+    group.limitMemory(320);
+    await using gateway = await startGateway(group.around(peer), { dir, upstreamPort: origin.port, secondPort });
+    const sockets: Disposable[] = [];
+    const [hung, healthy] = await Promise.all([
+      atRate(200, seconds, (tally) => {
+        const socket = visit(gateway.port, secondHost, tally, 65_000);
+        sockets.push({ [Symbol.dispose]: () => socket.destroy() });
+      }),
+      atRate(10, seconds, (tally) => void visit(gateway.port, mainHost, tally, 5000)),
+    ]);
+    await sleep(5000);
+    for (const socket of sockets) socket[Symbol.dispose]();
+    results.push({ name: peer.name, kills: group.kills, lost: healthy.sent - healthy.good, sent: healthy.sent, hung });
+  }
+  const [own, ...others] = results;
+  const title = `a backend hangs for ${seconds} s under 200 requests a second, with a limit of 320 MiB`;
+  return (['kills', 'lost'] as const).map((key) => ({
+    ...exactly(
+      key === 'kills'
+        ? `${title}: processes killed`
+        : `the same: requests of another host that are lost, of ${own?.sent}`,
+      0,
+      own?.[key] ?? Number.NaN,
+    ),
+    detail: others.map((other) => `${other.name} ${other[key]}`).join('; '),
+  }));
+}
+
+export async function measureBelowCapacity({ dir }: Settings): Promise<Figure[]> {
+  await using origin = await startOrigin(dir);
+  await using group = new Cgroup('cpu');
+  const debugPort = await reservePort();
+  const peer = group.around({
+    ...easegressOne,
+    prepare: (args) => ['env', 'NODE_OPTIONS=--expose-gc', ...easegressOne.prepare(args), `--debug-port=${debugPort}`],
+  });
+  const setup = { dir, upstreamPort: origin.port, cores: '0,1' };
+  // With 400 connections, the requests of a pause do not reach the limit of streams.
+  const crowdOf = ({ port }: Contestant): Crowd => new Crowd(port, mainHost, { size: 400, timeoutMs: 30_000 });
+  let capacity = 0;
+  {
+    await using first = await startGateway(peer, setup);
+    using crowd = crowdOf(first);
+    capacity = await capacityOf(crowd, 6);
+  }
+  await using gateway = await startGateway(peer, setup);
+  using crowd = crowdOf(gateway);
+  const figures: Figure[] = [];
+  const atHalfLoad = async (what: string, event: () => Promise<unknown>): Promise<void> => {
+    const stop = new AbortController();
+    const offered = crowd.offer(capacity / 2, stop.signal);
+    await event();
+    await sleep(4000);
+    stop.abort();
+    const tally = await offered;
+    await crowd.saturate(0.5);
+    const detail = `${shown(capacity / 2, '/s')}; ${shown(tally.good)} of ${shown(tally.sent)} served`;
+    figures.push({ ...exactly(`requests refused at half the capacity: ${what}`, 0, tally.refused), detail });
+  };
+  await atHalfLoad('a fresh start', () => sleep(4000));
+  await atHalfLoad('a stop of one second', async () => {
+    process.kill(gateway.pid, 'SIGSTOP');
+    await sleep(1000);
+    process.kill(gateway.pid, 'SIGCONT');
+  });
+  await atHalfLoad('10,000 new routes', () => addRoutes(gateway, origin.port));
+  await atHalfLoad('a full garbage collection', async () =>
+    (await fetch(`http://127.0.0.1:${debugPort}/debug/memory`)).text(),
+  );
+  group.limitCpu(millicores);
+  using _unlimited = { [Symbol.dispose]: () => group.limitCpu(null) };
+  capacity = await capacityOf(crowd, 2);
+  await atHalfLoad(`a quota of ${millicores}m`, () => sleep(4000));
+  return figures;
+}
+
+/** Each route has its own host and pool, on a new port. Resolves when that port is open. */
+async function addRoutes({ logFile }: Contestant, originPort: number): Promise<void> {
+  const port = await reservePort();
+  const paths = [{ pathPrefix: '/', backendPool: { servers: [{ url: `http://127.0.0.1:${originPort}` }] } }];
+  const servers = Array.from({ length: 20 }, (_, index) => {
+    const rules = Array.from({ length: 500 }, (__, rule) => ({ host: `h${rule}.s${index}.test`, paths }));
+    return server(`many-${index}`, port, [], { rules });
+  });
+  writeFileSync(path.join(path.dirname(logFile), 'manifests', 'many.yaml'), manifest(...servers));
+  for (let waited = 0; !(await accepts(port)); waited++) {
+    if (waited === 240) throw new Error('the routes were not applied within two minutes');
+    await sleep(500);
+  }
+}
