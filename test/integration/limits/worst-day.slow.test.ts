@@ -35,11 +35,8 @@ async function expectNamedFirst(world: World, sentence: RegExp): Promise<void> {
   expect((await runCommand(statusCommand, debug)).out.split('\n')[0]).toMatch(sentence);
   using views = new Views({ control: world.control, loadRouter, portOffset: 0, now: Date.now }, 'files');
   const viewer = { name: 'admin', rights: () => Promise.resolve(allRights) };
-  const page = await views.answer(
-    { method: 'GET', path: '/api/overview', query: new URLSearchParams(), body: null },
-    viewer,
-  );
-  expect(page).toMatch(sentence);
+  const overview = { method: 'GET', path: '/api/overview', query: new URLSearchParams(), body: null };
+  await soon(() => views.answer(overview, viewer)).toMatch(sentence);
 }
 
 describe('a thread that stays behind', () => {
