@@ -9,6 +9,9 @@ import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
 import { pair } from '#test/support/harness/tls-listener.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+allowLoggedError('the function called process.exit(1)', 'the function may not connect');
 
 /** Runs the statements in the request's body. */
 const code = `import net from 'node:net'; import * as tls from 'tls'; import { once } from 'events'; import { buffer, text } from 'stream/consumers';
