@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { gatewayWith, streamRoute, streamService } from '#test/support/fixtures/stream-manifests.ts';
 import { createStatusTable, optionsOf } from '#test/support/extensions.ts';
 import {
   attaching,
@@ -208,6 +209,20 @@ describe('an exception for an object without a previous version', () => {
       expect(isForwarded(compiler, 'HTTPRoute/default/route')).toEqual([true, true]);
       expect(compiler.diagnostics().has(culprit)).toBe(false);
     });
+  });
+
+  it('keeps the hostname of a TLSRoute from a route with a wildcard', () => {
+    const { compiler, faults } = planted({ trigger: 'trigger' });
+    const listener = { name: 'tls', protocol: 'TLS', port: 9443, tls: { mode: 'Passthrough' } };
+    const odd = streamRoute('TLSRoute', 'odd', 'tls', { to: { trigger: 1 }, hostnames: ['db.example.com'] });
+    const others = streamRoute('TLSRoute', 'others', 'tls', { to: { app: 1 }, hostnames: ['*.example.com'] });
+    compiler.update(upserts([gatewayWith([listener]), ...streamService('app', 1), odd, others]));
+    const owners = [...compiler.units().values()].flatMap(({ unit }) => (unit.kind === 'owner' ? [unit] : []));
+    const backendsOf = (name: string) =>
+      owners
+        .filter(({ origins }) => origins.some((origin) => origin.name === name))
+        .map(({ content }) => content.stream?.backends.length);
+    expect([faults, backendsOf('odd'), backendsOf('others')]).toEqual([['TLSRoute/default/odd'], [0], [1]]);
   });
 
   it('closes no host that belongs to another namespace', () => {

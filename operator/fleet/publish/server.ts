@@ -10,6 +10,7 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { AddressInfo } from 'node:net';
+import { repeatContained } from '#proxy/common/process/clock.ts';
 import { encodeMessage, FramingError } from '#proxy/common/contract/framing.ts';
 import { streamPath } from '#proxy/common/contract/messages.ts';
 import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
@@ -133,8 +134,7 @@ export async function startPushServer(options: PushServerOptions): Promise<PushS
     const next = certificate();
     server.setSecureContext({ cert: next.certificate, key: next.key, minVersion: oldestTls });
   };
-  const renewal = setInterval(renew, times.certificate);
-  renewal.unref();
+  const renewal = repeatContained(times.certificate, renew);
   const { port } = server.address() as AddressInfo;
   log.info({ port }, 'listening for proxies');
   return {

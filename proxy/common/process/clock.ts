@@ -19,6 +19,11 @@ export function runContained(ms: number, run: () => void): () => void {
   return runLater(ms, () => contain({ work: 'feature' }, run));
 }
 
+/** Runs upkeep every `ms`, without keeping the process alive. A bug in `run` ends only that call. */
+export function repeatContained(ms: number, run: () => void): NodeJS.Timeout {
+  return setInterval(() => contain({ work: 'feature' }, run), ms).unref();
+}
+
 /** An exception in `run` ends the thread. That suits work without which the thread is of no use. */
 export function runLater(ms: number, run: () => void): () => void {
   const timer = setTimeout(run, ms);

@@ -1,6 +1,7 @@
 // Connects the cache to the main thread: its size, memory pressure, purges, live states and metrics.
 
 import { freemem } from 'node:os';
+import { repeatContained } from '#proxy/common/process/clock.ts';
 import { counted, sizeText } from '#proxy/common/primitives/text/wording.ts';
 import type { CacheManager, CacheUsage } from '#proxy/toolkit/cache/store/manager.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
@@ -43,13 +44,13 @@ export function manageCache(
     log.info({ pipeline: request.pipeline, count: purged }, 'purged cached responses');
     return { purged };
   });
-  return setInterval(() => {
+  return repeatContained(pressureIntervalMs, () => {
     if (!cache.adapt(usedMemory)) return;
     log.warn({ bytes: cache.capacity }, 'memory is low; shrinking the cache');
     // Shared memory is only freed when every thread has collected its reference to it.
     runtime.threads.post({ type: 'cacheSegments', segments: cache.memory.segments });
     trimHeap();
-  }, pressureIntervalMs).unref();
+  });
 }
 
 /** The used fraction of the container's memory limit, or of what the machine has left if that is less. */

@@ -1,6 +1,7 @@
 // Connects the shared data of filters to the main thread: the fleet topic `data`, the state folder, debug pages and metrics.
 
 import { randomBytes } from 'node:crypto';
+import { repeatContained } from '#proxy/common/process/clock.ts';
 import {
   dataLimits,
   type DataMessage,
@@ -59,10 +60,10 @@ export function manageSharedData(
   registerPages(admin, used);
   runtime.fleet.answersTo('data', (input) => answer(dataQuestion.parse(input), used()));
   registerMetrics(metrics, stores, used);
-  const upkeep = setInterval(() => {
+  const upkeep = repeatContained(upkeepMs, () => {
     stores.sweep(isUsed);
     void file?.save();
-  }, upkeepMs).unref();
+  });
   return {
     async [Symbol.asyncDispose]() {
       clearInterval(upkeep);

@@ -2,6 +2,7 @@
 // been idle for a minute, so that changes of the configuration need no bookkeeping and lose no spans.
 
 import { createSocket } from 'node:dgram';
+import { repeatContained } from '#proxy/common/process/clock.ts';
 import type { SpanCollector } from '#proxy/common/contract/units/tracing.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
@@ -128,7 +129,7 @@ export class SpanExports {
     const queue = this.newQueue(destination, { owner, shares, left: (spans) => this.addWaiting(open, -spans) });
     const open: OpenQueue = { queue, shares, wasUsed: true, waiting: 0 };
     this.queues.set(key, open);
-    this.sweeper ??= setInterval(() => this.sweep(), idleMs).unref();
+    this.sweeper ??= repeatContained(idleMs, () => this.sweep());
     return open;
   }
 

@@ -1,12 +1,13 @@
 // TCPRoute, UDPRoute and TLSRoute of the Gateway API. They have no filters, so annotations hold their settings.
 
 import { z } from 'zod';
+import { pick } from '#proxy/common/primitives/mapping.ts';
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { isNetwork, parseList, quoted } from '#operator/dialects/ingress/nginx/annotations/values.ts';
 import { ownGroup } from '#operator/resources/index.ts';
-import type { ResourceKind } from '#operator/resources/kind.ts';
+import { type ResourceKind, type ClosedForm } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Finding, type Reading, invalidField } from '#operator/resources/validation/finding.ts';
 import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
@@ -90,6 +91,12 @@ function readStreamRoute({ kind, spec, annotations }: RawObject): Reading<Stream
   return { value: route, findings: [...findings, ...faults] };
 }
 
+/** An unknown annotation keeps the route's port or hostnames, so that its connections reach no other route. */
+function closedStreamRoute({ spec }: RawObject): ClosedForm[] {
+  const rules = [{ backendRefs: [{ name: 'closed', port: 1 }] }];
+  return [{ spec: { ...pick(spec, 'parentRefs', 'hostnames'), rules }, annotations: { [`${prefix}closed`]: 'true' } }];
+}
+
 function ownAnnotations(all: RawObject['annotations']): RawObject['annotations'] {
   return Object.fromEntries(Object.entries(all).filter(([key]) => key.startsWith(prefix)));
 }
@@ -105,5 +112,6 @@ export const streamRouteKinds = (['TCP', 'UDP', 'TLS'] as const).map((protocol):
   description: `Routes ${protocol} traffic from the listeners of Gateways to Services.`,
   schema: protocol === 'TLS' ? tlsRouteSchema : portRouteSchema,
   read: readStreamRoute,
+  closed: closedStreamRoute,
   usedAnnotations: ownAnnotations,
 }));

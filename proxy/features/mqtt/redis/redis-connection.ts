@@ -7,6 +7,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
+import { repeatContained } from '#proxy/common/process/clock.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { StoreLimits } from '../store/store.ts';
 import { createClient, type Policy, type RedisServer } from './client.ts';
@@ -50,7 +51,7 @@ export class RedisConnection {
   readonly #commands: Redis;
   /** Receives a notification when another proxy has put something into this proxy's inbox. */
   readonly #wakeUps: Redis;
-  readonly #timer = setInterval(() => this.#tick(), TICK_MS).unref();
+  readonly #timer = repeatContained(TICK_MS, () => this.#tick());
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #digest = '';
