@@ -9,6 +9,7 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { cli } from '#test/support/command.ts';
 import { manifest, mock, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 const home = realpathSync(mkdtempSync(join(tmpdir(), 'local-')));
 afterAll(() => rmSync(home, { recursive: true }));
@@ -66,6 +67,7 @@ it('reaches the gateway without a kubeconfig, and names it', async () => {
 });
 
 it('logs the stack of a bug once with lines of the source, and reports the failure without its secrets', async () => {
+  allowLoggedError('bug.js:1');
   const filters = [{ name: 'buggy', kind: 'Custom', module: 'bug.js' }];
   const pipeline = { ...mock('hello', 'hi'), spec: { filters } };
   const { port, log } = await gateway('bug', { pipeline });

@@ -11,6 +11,7 @@ import { manifest, pipeline, route, server } from '#test/support/fixtures/manife
 import { reservePort } from '#test/support/ports.ts';
 import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 const hello = (greeting: string): string => `import { defineFilter } from 'easegress/filter';
 
@@ -135,6 +136,7 @@ describe('a custom filter', () => {
   });
 
   it('drives jumps with its results, counts its events, and is named in the log when it fails', async () => {
+    allowLoggedError('old.ts:7: no', 'old.ts:8: too late');
     const port = await reservePort();
     const web = (result: string) =>
       manifest(

@@ -21,6 +21,9 @@ import { manifest, object, pipeline, route, server } from '#test/support/fixture
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+allowLoggedError('bad URL', 'cannot import `vm`');
 
 type Files = Record<string, string | Buffer>;
 

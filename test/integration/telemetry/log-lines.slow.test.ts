@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -73,6 +74,7 @@ describe('JSON logs', () => {
   });
 
   it('report a failed start as JSON', async () => {
+    allowLoggedError('cannot access the manifests');
     await using run = await Run.create();
     const absent = join(run.dir, 'absent');
     const { child } = await run.fleet.start('operator', ['operator', '--files', absent, '--state-dir', run.dir]);

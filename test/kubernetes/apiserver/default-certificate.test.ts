@@ -11,6 +11,7 @@ import { systemClock } from '#proxy/common/process/clock.ts';
 import { clientFor } from '#test/support/kubernetes/api-server.ts';
 import { silent } from '#test/support/gateway/push-operator.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 const name = 'easegress-default-certificate';
 const follower = { ...soleLeadership, leading: false, mayWrite: () => false };
@@ -77,6 +78,7 @@ it('is renewed for all replicas by the leader before it expires, and when it is 
 });
 
 it('does not stop a replica that may not read it from starting, and appears once the replica may', async () => {
+  allowLoggedError('cannot be read');
   const namespace = await TestNamespace.create();
   const dir = await mkdtemp(join(tmpdir(), 'easegress-default-'));
   using client = await clientFor(await namespace.limitedKubeconfig(dir));
