@@ -3,7 +3,7 @@
 
 import { type Event, EVENT_ID, getScalarValue } from 'js-yaml';
 
-export interface RepeatedKey {
+interface RepeatedKey {
   readonly name: string;
   /** The offset of the later occurrence in the text. */
   readonly offset: number;

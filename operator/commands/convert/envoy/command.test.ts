@@ -250,6 +250,15 @@ describe('easegress convert envoy-gateway', () => {
     ]);
   });
 
+  it('keeps the context extensions of a gRPC check, with the defaults that the API server writes', async () => {
+    const backendRefs = [{ group: '', kind: 'Service', name: 'check', port: 80, weight: 1 }];
+    const contextExtensions = [{ name: 'robots', type: 'Value', value: 'true' }];
+    const { code, specOf } = await convert([
+      security({ extAuth: { grpc: { backendRefs }, failOpen: false, contextExtensions } }),
+    ]);
+    expect([code, specOf('Pipeline')?.filters]).toMatchObject([0, [{ contextExtensions: { robots: 'true' } }]]);
+  });
+
   it('keeps TLS to a Backend', async () => {
     const backend = envoyObject('Backend', 'api', { endpoints: [{ fqdn: { hostname: 'api.test', port: 443 } }] });
     const validation = { hostname: 'a.test', wellKnownCACertificates: 'System' };

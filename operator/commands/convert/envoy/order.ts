@@ -28,7 +28,7 @@ import {
 } from './targets.ts';
 
 /** Consecutive steps of one policy, which become one Pipeline. */
-export interface Run {
+interface Run {
   readonly attachment: Attachment;
   readonly steps: readonly Step[];
 }

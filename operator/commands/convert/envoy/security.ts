@@ -87,11 +87,23 @@ function externalAuth(field: Field, { object, objects }: Scope): Part {
     kind: 'ForwardAuth',
     service: { name, namespace, port: reference.at('port').number() },
     ...(isGrpc ? { url: origin, protocol: 'grpc', sendHeaders: headers } : httpCheck(server, origin, headers)),
+    contextExtensions: isGrpc ? extensionsOf(field.at('contextExtensions')) : undefined,
     forwardBody: maxSize === undefined ? undefined : { maxSize },
     timeout: field.at('timeout').text(),
     failureStatus: field.at('statusOnError').number() ?? 403,
   };
   return { steps: [{ filter }] };
+}
+
+/** Only values that the policy states itself are converted, and not those of a ConfigMap or Secret. */
+function extensionsOf(field: Field): Mapping | undefined {
+  const entries = field.items().map((extension) => {
+    const name = extension.at('name').text() ?? '';
+    extension.at('type').accept('Value');
+    withholdCredential(name, extension.at('value'));
+    return [name, extension.at('value').text()] as const;
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 function httpCheck(server: Field, origin: string, headers: readonly string[] = []): Mapping {
