@@ -5,7 +5,7 @@ import { memoized } from '#proxy/common/primitives/collections.ts';
 import { idsOf } from './target-lists.ts';
 import type { Target } from './target.ts';
 
-export interface SlowStarts {
+interface SlowStarts {
   /** By the id of the target. */
   readonly since: ReadonlyMap<string, number>;
   /** When the last of them ends. */
