@@ -1,8 +1,7 @@
 // Finds the Secrets, ConfigMaps and files that an unvalidated object refers to, for the sources that fetch them. Compile
 // checks whether the references are allowed.
 
-import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { stepSchema } from '#proxy/toolkit/steps/schema.ts';
+import { filterSchemas, stepSchema } from '#proxy/filters/schemas.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import {
   isElsewhere,

@@ -76,6 +76,14 @@ export { checkRate, rateFields, rateOf } from '#proxy/toolkit/pools/rate-schema.
 // The formats of fields that the operator fills in when it translates annotations.
 export { hashFault, isHash } from '#proxy/toolkit/credentials/passwords/password-hash.ts';
 export { isBuiltIn, literal, variablesIn } from '#proxy/toolkit/variables/text.ts';
+// The schema of steps, and what compile needs to check their templates.
+export { stepFields, stepSchema } from '#proxy/toolkit/steps/schema.ts';
+export { RequestTemplate, StepFieldError } from '#proxy/toolkit/steps/request-template.ts';
+export { TemplateError } from '#proxy/toolkit/template/errors.ts';
+export { mistakesIn } from '#proxy/toolkit/template/http/template-mistakes.ts';
+export { functionOf } from '#proxy/toolkit/template/strict.ts';
+export type { Tree } from '#proxy/toolkit/template/tree.ts';
+export { commandsOf, fieldsOf, requiredParams } from '#proxy/toolkit/template/uses.ts';
 
 // The schemas have different types. Each `check` expects the output of its own `spec`, which only the caller can
 // guarantee.

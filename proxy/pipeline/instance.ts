@@ -18,7 +18,7 @@ import type { Deferred, FilterInstance } from './filter.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
 import type { NodePlace, PipelineTrace, TraceStep } from './trace.ts';
-import type { Step } from './workflow.ts';
+import type { Step } from './step.ts';
 import { askForWhole, isRead, type Reader } from './bodies/whole-response.ts';
 
 /** The node index that represents END. */

@@ -11,7 +11,7 @@ import type { Context, FlowEnd } from './context.ts';
 import type { AbortListener, Deferred, FilterInstance, FilterScope, HandleResult } from './filter.ts';
 import type { PipelineInstance } from './instance.ts';
 import type { RecentStates } from './recent-states.ts';
-import type { Step } from './workflow.ts';
+import type { Step } from './step.ts';
 import { isRead, noReaders, type Reader } from './bodies/whole-response.ts';
 
 /** The only result of the node, other than ``. */

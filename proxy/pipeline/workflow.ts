@@ -1,35 +1,25 @@
-// What the flow knows about steps, and the state that the steps of one request share. proxy/toolkit/steps implements
-// the steps themselves, because they need the template engine.
+// The state that the steps of one request share.
 //
 // A workflow has begun once a step has sent an unsafe method. It then goes on without its client, so that a later step
 // can undo what an earlier step has done:
 //
 //   client leaves ─▶ outlives() ─▶ the exchange ends ─▶ postpones() ─▶ the flow ends, or time is up ─▶ end()
 
-import { type NodeContent, stepLimits, type StepRequest } from '#proxy/common/contract/units/flow.ts';
+import { stepLimits } from '#proxy/common/contract/units/flow.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
-import type { Context } from './context.ts';
-import type { FilterInstance, FilterScope } from './filter.ts';
-import type { PipelineInstance } from './instance.ts';
+import type { FilterScope, PipelineResponse, RequestContext } from './filter.ts';
 import type { Warn } from './rare-warning.ts';
+import type { PipelineTrace } from './trace.ts';
 
-export interface Step extends FilterInstance {
-  /** Makes `failure`, with which the step has ended a branch, the client's response. */
-  answerFailure(ctx: Context, failure: ProxyError): void;
+/** The part of a request's context that a workflow uses. The context itself holds the workflow. */
+interface WorkflowContext extends Pick<RequestContext, 'peer' | 'requestId' | 'addTag'> {
+  readonly flow: object | null;
+  readonly traces: readonly PipelineTrace[];
+  readonly aborted: ProxyError | null;
+  abort(cause: ProxyError): void;
+  close(cause: ProxyError | null): PipelineResponse | null;
 }
-
-export interface StepParts {
-  readonly node: NodeContent & { readonly request: StepRequest };
-  /** A flow with the step's filter as its only node. It runs once for each call. */
-  readonly call: PipelineInstance;
-  readonly isInBranch: boolean;
-  /** One object for all steps of a pipeline. A step sets the field if its templates read the client's body. */
-  readonly siblings: { readClientBody: boolean };
-}
-
-/** Throws if the step has a mistake. */
-export type CreateStep = (parts: StepParts) => Step;
 
 /** An estimate of what a workflow holds besides its bodies, once its connection no longer counts. */
 const bytesOfWorkflow = 32 * 1024;
@@ -61,14 +51,14 @@ export class Workflow {
   isBegun = false;
   private readonly abandoned: AbandonedWorkflows;
   /** Set while the flow runs without its client. */
-  private overtime: { readonly ctx: Context; readonly atEnd: (() => void)[] } | null = null;
+  private overtime: { readonly ctx: WorkflowContext; readonly atEnd: (() => void)[] } | null = null;
 
   constructor(abandoned: AbandonedWorkflows) {
     this.abandoned = abandoned;
   }
 
   /** The exchange was aborted. Returns true if the flow of `ctx` must go on nevertheless. */
-  outlives(ctx: Context, cause: ProxyError): boolean {
+  outlives(ctx: WorkflowContext, cause: ProxyError): boolean {
     if (this.overtime !== null) return true;
     // The proxy itself only cuts running work as a last resort.
     if (!this.isBegun || ctx.flow === null || cause.code === 'Overloaded' || cause.code === 'ShuttingDown')

@@ -17,7 +17,6 @@ import { SilentEndpoints } from './health/silent.ts';
 import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { ClientTargets } from './connections/relayed-pool.ts';
 import type { Ejection, Outliers } from './health/outliers.ts';
-import { SharedPools } from './connections/shared-pools.ts';
 import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
 
 /** How the upstreams of a sidecar differ from those of the gateway. */
@@ -69,7 +68,6 @@ export interface UpstreamQueues extends WithdrawalPolicy {
   /** Queues for the timeouts that pools set, by milliseconds. Most pools use the same timeouts. */
   readonly byLength: Map<number, DeadlineQueue>;
   readonly silent: SilentEndpoints;
-  readonly pools: SharedPools;
   /** The ejections that the rules of a route share, by backend and settings. */
   readonly outliers: WeakValueMap<Outliers>;
   readonly failures: FailureTally | null;
@@ -87,7 +85,6 @@ export function createQueues(deps: UpstreamDeps): UpstreamQueues {
     streams: new DeadlineQueue(establishedStreamMs, deps),
     byLength: new Map(),
     silent: new SilentEndpoints(connect),
-    pools: new SharedPools(),
     outliers: new WeakValueMap(),
     failures: deps.onFailures === undefined ? null : new FailureTally(deps, deps.onFailures),
   };

@@ -35,6 +35,7 @@ import { needsSelector, Selector } from './balancing/selector.ts';
 import type { SilentEndpoints } from './health/silent.ts';
 import type { Target } from './balancing/target.ts';
 import { noCall, type Upstream, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from './upstream.ts';
+import { sharedPoolsOf } from './connections/shared-pools.ts';
 import { PoolSet } from './connections/pool-set.ts';
 import { pickAnother, pickForLogin, pickForUpgrade, pickTarget } from './balancing/pick-target.ts';
 import { checksUntilStalled } from './response-timeouts.ts';
@@ -277,8 +278,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (endpoints !== null && isShareable && !speakAlike(this.endpoints, endpoints)) {
       const settings = effectiveSettings(content, endpoints);
       const key = [this.namespace, content.endpoints].join(' ');
-      this.pools = queues.pools.join(key, settings, () => new PoolSet(settings, deps, queues, null));
-      queues.pools.leave(former);
+      this.pools = sharedPoolsOf(queues).join(key, settings, () => new PoolSet(settings, deps, queues, null));
+      sharedPoolsOf(queues).leave(former);
     }
     this.endpoints = endpoints;
     this.pools.setEndpoints(endpoints);
@@ -325,7 +326,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   dispose(): void {
     if (this.disposed) return;
     this.disposed = true;
-    this.queues.pools.leave(this.pools);
+    sharedPoolsOf(this.queues).leave(this.pools);
     for (const pool of this.logins?.pools ?? []) pool.drain();
     this.stopTimersWhenDone();
   }

@@ -3,13 +3,17 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { NodeContent } from '#proxy/common/contract/units/flow.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
-import { RequestTemplate, StepFieldError } from '#proxy/toolkit/steps/request-template.ts';
-import { stepSchema } from '#proxy/toolkit/steps/schema.ts';
-import { TemplateError } from '#proxy/toolkit/template/errors.ts';
-import { mistakesIn } from '#proxy/toolkit/template/http/template-mistakes.ts';
-import { functionOf } from '#proxy/toolkit/template/strict.ts';
-import type { Tree } from '#proxy/toolkit/template/tree.ts';
-import { commandsOf, fieldsOf } from '#proxy/toolkit/template/uses.ts';
+import {
+  commandsOf,
+  fieldsOf,
+  functionOf,
+  mistakesIn,
+  RequestTemplate,
+  StepFieldError,
+  stepSchema,
+  TemplateError,
+  type Tree,
+} from '#proxy/filters/schemas.ts';
 import type { BranchNode, FlowNode } from '#operator/resources/pipeline/pipeline.ts';
 import type { Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';

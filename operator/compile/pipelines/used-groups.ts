@@ -3,8 +3,7 @@
 
 import { allNodes } from '#proxy/common/contract/units/flow.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
-import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { requiredParams } from '#proxy/toolkit/template/uses.ts';
+import { filterSchemas, requiredParams } from '#proxy/filters/schemas.ts';
 import { stepTemplates } from './steps.ts';
 
 export interface GroupUse {

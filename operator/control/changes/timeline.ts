@@ -8,7 +8,7 @@ export type Timeline = readonly Counts[];
 type Steps = HostTraffic['steps'];
 type Errors = Pick<Counts, 'requests' | 'errors'>;
 
-export const minErrors = 5;
+const minErrors = 5;
 export const minRise = 0.05;
 const minLogLikelihoodRatio = 9;
 

@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { list, map, requiredText, text } from '#proxy/common/primitives/schema/fields.ts';
-import { stepFields } from '#proxy/toolkit/steps/schema.ts';
+import { stepFields } from '#proxy/filters/schemas.ts';
 import type { ResourceKind } from '../kind.ts';
 import { policySchema } from './resilience.ts';
 import { celRules } from '../validation/rule.ts';

@@ -13,7 +13,7 @@ import { BuiltScope, type FilterValues, type ScopeDeps } from './built-scope.ts'
 import type { FilterDefinition, FilterInstance } from '../filter.ts';
 import { HeldFilter, type UpstreamsByPath } from '../held-filter.ts';
 import type { PipelineInstance } from '../instance.ts';
-import type { CreateStep } from '../workflow.ts';
+import type { CreateStep } from './create-step.ts';
 
 export interface PipelineDeps extends ScopeDeps {
   readonly filters: ReadonlyMap<string, FilterDefinition>;

@@ -15,7 +15,8 @@ import { type FlowNode, PipelineInstance, type PipelineParts, endOfFlow } from '
 import { type Branch, ParallelNode, branchFailed } from '../parallel.ts';
 import { RecentStates } from '../recent-states.ts';
 import type { NodePlace } from '../trace.ts';
-import type { CreateStep, Step, StepParts } from '../workflow.ts';
+import type { Step } from '../step.ts';
+import type { CreateStep, StepParts } from './create-step.ts';
 import { readersByNode } from '../bodies/whole-response.ts';
 
 /** Without a flow all filters run once, in order. */

@@ -247,12 +247,16 @@ export abstract class ServerLifetime {
   }
 
   closed(): void {
-    // Usually nothing is aborted, so the error, with its stack trace, is only created if needed.
-    if (this.exchange !== null || this.writer.buffered > 0) {
-      this.giveUp(new ProxyError('ClientAbort', 'the client closed the connection'));
-    } else if (this.mode !== mode.dead) {
-      this.kill(null);
+    try {
+      // Usually nothing is aborted, so the error, with its stack trace, is only created if needed.
+      if (this.exchange !== null || this.writer.buffered > 0) {
+        this.giveUp(new ProxyError('ClientAbort', 'the client closed the connection'));
+      } else if (this.mode !== mode.dead) {
+        this.kill(null);
+      }
+    } finally {
+      // A bug above must not keep the connection's place at the listener's limit.
+      this.context.onClosed(this);
     }
-    this.context.onClosed(this);
   }
 }

@@ -6,9 +6,16 @@
 
 import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
-import type { RequestRun } from './request-run.ts';
+
+/** The part of a RequestRun that is reset for another route. */
+interface RoutedRun {
+  readonly head: RequestHead;
+  readonly rule: string;
+  leaveRoute(): void;
+}
 
 /** How often one request may be routed again. nginx has the same limit. */
 export const maxReroutes = 10;
@@ -31,7 +38,7 @@ export class Rerouting {
   }
 
   /** The response hooks of the former route are dropped, so that only the last route changes the response. */
-  leave(run: RequestRun, ctx: Context): void {
+  leave(run: RoutedRun, ctx: Context): void {
     const request = ctx.requests.get(defaultNamespace);
     if (request === undefined) throw new Error('there is no request to route again');
     this.former = { ctx, request, rule: run.rule };

@@ -1,7 +1,7 @@
 // One call of a step. The step's filter runs in a context of its own, so that the calls of a loop can overlap, and so
 // that the pool's retries, breaker and cache work as they do for any other request.
 
-import type { StepParts } from '#proxy/pipeline/workflow.ts';
+import type { StepParts } from '#proxy/pipeline/build/create-step.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';

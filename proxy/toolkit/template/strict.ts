@@ -77,7 +77,7 @@ function scalarText(value: unknown, name: string): string {
 }
 
 /** Functions that test for a value, or choose among values. */
-export const allowsMissing: ReadonlySet<string> = new Set(
+const allowsMissing: ReadonlySet<string> = new Set(
   'and or not eq ne default coalesce empty all any ternary hasKey dig kindIs kindOf typeIs typeOf log'.split(' '),
 );
 

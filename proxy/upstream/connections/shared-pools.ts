@@ -3,9 +3,17 @@
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
+import type { UpstreamQueues } from '../deps.ts';
 import type { PoolSet } from './pool-set.ts';
 
-export class SharedPools {
+const byQueues = new WeakMap<UpstreamQueues, SharedPools>();
+
+/** The upstreams that share their queues are those of one thread. */
+export function sharedPoolsOf(queues: UpstreamQueues): SharedPools {
+  return getOrInsert(byQueues, queues, () => new SharedPools());
+}
+
+class SharedPools {
   /** Key: the namespace and the name of the endpoints unit. */
   private readonly sets = new Map<string, readonly PoolSet[]>();
 

@@ -77,7 +77,12 @@ function refuse({ name, title }: CallHolder, resource: Resource): ProxyError {
   let refused = refusals.get(name);
   if (refused === undefined) {
     const detail = `the proxy is short of ${resourceNames[resource]}, and the backend of ${title} has too many requests in progress`;
-    refused = { pool: name.slice(name.indexOf('/') + 1), resource, count: 0, error: new ProxyError('Overloaded', detail) };
+    refused = {
+      pool: name.slice(name.indexOf('/') + 1),
+      resource,
+      count: 0,
+      error: new ProxyError('Overloaded', detail),
+    };
     refusals.set(name, refused);
   }
   refused.count++;

@@ -35,7 +35,7 @@ async function expectNamedFirst(world: World, sentence: RegExp): Promise<void> {
   expect((await runCommand(statusCommand, debug)).out.split('\n')[0]).toMatch(sentence);
   using views = new Views({ control: world.control, loadRouter, portOffset: 0, now: Date.now }, 'files');
   const viewer = { name: 'admin', rights: () => Promise.resolve(allRights) };
-  const overview = { method: 'GET', path: '/api/overview', query: new URLSearchParams(), body: null };
+  const overview = { method: 'GET', path: '/api/overview', query: new URLSearchParams(), body: null } as const;
   await soon(() => views.answer(overview, viewer)).toMatch(sentence);
 }
 

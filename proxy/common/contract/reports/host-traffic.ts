@@ -92,7 +92,6 @@ export type HostTraffic = z.infer<typeof hostTraffic>;
 
 /** Watches without new counts are left out. `isPartial` is true if a data thread did not respond. */
 export const hostTrafficAnswer = z.object({ hosts: z.array(hostTraffic), isPartial: z.boolean() });
-export type HostTrafficAnswer = z.infer<typeof hostTrafficAnswer>;
 
 export function noCounts(): Counts {
   return { requests: 0, errors: 0, abandoned: 0, cached: 0, open: 0 };
