@@ -64,7 +64,8 @@ async function showChanges(
   const print = (rows: readonly ChangeRow[]): void =>
     terminal.out(printed(output, rows, () => lines(rows.flatMap(linesOf))));
   if (wait) {
-    const { code, rows, message } = await waitForVerdict({ read, clock, startedAt, sinceMs });
+    const isLocal = settings.debug !== '';
+    const { code, rows, message } = await waitForVerdict({ read, clock, startedAt, sinceMs, isLocal });
     print(rows);
     terminal.err(`${message}\n`);
     return code;

@@ -1,7 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { ChangeRow } from '#operator/admin/console/api.ts';
-import type { Clock } from '#proxy/common/process/clock.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -115,11 +114,11 @@ it.each<[string, Planned[], Parameters<typeof wait>[1], [code: number, seconds: 
 
 it('does not exit with 1, on which scripts roll back, if it cannot reach the gateway', async () => {
   const argv = ['--wait', '--debug', String(await reservePort())];
-  const clock = new FakeClock();
-  const hurried: Clock = { now: () => (clock.advance(5_000), clock.now()), timer: clock.timer };
-  const command: typeof changesCommand = (given, terminal) => changesCommand(given, terminal, hurried);
-  expect(await runCommand(command, argv)).toMatchObject({ code: 3, err: expect.stringContaining('did not answer') });
-  expect(await runCommand(command, [...argv, '--fail-on', 'bad'])).toMatchObject({ code: 0 });
+  expect(await runCommand(changesCommand, argv)).toMatchObject({
+    code: 3,
+    err: expect.stringContaining('did not answer'),
+  });
+  expect(await runCommand(changesCommand, [...argv, '--fail-on', 'bad'])).toMatchObject({ code: 0 });
 });
 
 it.each([

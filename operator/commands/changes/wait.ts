@@ -17,6 +17,8 @@ export interface Waiting {
   readonly startedAt: number;
   /** How long before that start a change still counts. Null if `--since` is not set. */
   readonly sinceMs: number | null;
+  /** The gateway runs from a folder. If it does not respond to the first read, it is not running. */
+  readonly isLocal?: boolean;
 }
 
 export interface Result {
@@ -37,22 +39,22 @@ const repairMs = 10_000;
 const timeoutMs = 180_000;
 /** A total failure is called bad at once. The operator needs up to this long to see whether its errors last. */
 const lastingMs = 60_000;
-/** How long reads may fail: before the first success, and after it, as during a rollout of the operator. */
-const patienceMs = { atFirst: 4_000, later: 60_000 } as const;
+/** How long reads may fail, as during a rollout of the operator. */
+const patienceMs = 60_000;
 
 const gaps = {
   restart: 'the operator has started too recently to know all changes',
   full: 'there were more changes than the history keeps',
 } as const;
 
-export async function waitForVerdict({ read, clock, startedAt, sinceMs }: Waiting): Promise<Result> {
-  for (let giveUpAt = startedAt + patienceMs.atFirst; ; await pause(clock, pollMs)) {
+export async function waitForVerdict({ read, clock, startedAt, sinceMs, isLocal }: Waiting): Promise<Result> {
+  for (let giveUpAt = startedAt + (isLocal === true ? 0 : patienceMs); ; await pause(clock, pollMs)) {
     const listing = await read().catch((error: unknown) => {
       if (error instanceof SettingsError || clock.now() >= giveUpAt) throw error;
       return null;
     });
     if (listing === null) continue;
-    giveUpAt = clock.now() + patienceMs.later;
+    giveUpAt = clock.now() + patienceMs;
     const waitedMs = clock.now() - startedAt;
     // The start of the command on the operator's clock. A cached response is up to a second old, which only makes
     // slightly older changes count too.

@@ -57,7 +57,7 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
     dir = run.use(await mkdtempDisposable(join(tmpdir(), 'easegress-setup-'))).path;
     programs = await clusterPrograms('kubectl');
     const port = await reservePort();
-    gateway = run.use(await Gateway.create({ flags: [`--console=${port}`] }));
+    gateway = run.use(await Gateway.create({ flags: [`--console=${port}`, '--pod-namespace={namespace}'] }));
     ({ name } = gateway.namespace);
     const config = JSON.parse(readFileSync(kubeconfig, 'utf8')) as object;
     const user = { 'client-certificate': join(pki, 'client.pem'), 'client-key': join(pki, 'client.key') };
