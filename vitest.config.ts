@@ -19,6 +19,9 @@ process.env['NODE_COMPILE_CACHE'] ??= path.join(import.meta.dirname, 'node_modul
 // A warm-up costs each gateway a second of CPU. Proxies in the Pods of a cluster do not inherit this.
 process.env['EASEGRESS_WARM_UP'] ??= 'false';
 
+// A busy machine must not make a test's requests count as an overload. Tests of overload set the flag.
+process.env['EASEGRESS_EARLY_REFUSAL'] ??= 'false';
+
 // Node loads the modules itself, as it does for users, and caches the compiled code. This takes half the time of Vite's
 // runner.
 const shared = {

@@ -112,12 +112,12 @@ spec:
       template: |
         {{$msg := or .requests.DEFAULT.JSONBody.message .requests.DEFAULT.JSONBody.channel_post}}
         method: GET
-        url: http://127.0.0.1:9004/bot42:token/getFile?file_id={{(last $msg.photo).file_id}}
+        url: http://127.0.0.1:9004/bot42:token/getFile?file_id={{(last $msg.photo).file_id | urlquery}}
     - name: download
       kind: RequestBuilder
       template: |
         method: GET
-        url: http://127.0.0.1:9004/file/bot42:token/{{.responses.extract.JSONBody.result.file_path}}
+        url: http://127.0.0.1:9004/file/bot42:token{{range splitList "/" .responses.extract.JSONBody.result.file_path}}/{{urlquery .}}{{end}}
     - name: ask-for-text
       kind: RequestBuilder
       template: |

@@ -56,6 +56,7 @@ describe('a thread that stays behind', () => {
       manifests: { 'web.yaml': objects('quiet'), 'spin.js': spin },
       threads: 1,
       via: 'in-process',
+      flags: { 'early-refusal': 'true' },
     });
     await using clients = new AsyncDisposableStack();
     const crowd = Array.from({ length: 20 }, () => clients.use(Http2Peer.client(port).hello()));

@@ -218,8 +218,9 @@ describe("a listener's filters", () => {
   it('judge the same path as the route', async () => {
     expect(await seen('team.test', '/public/../admin', 'Authorization: red')).toMatchObject({ url: '/admin' });
     expect(asked.map(({ url }) => url)).toEqual(['/admin']);
-    // Without the header that selects the route, the path could not be normalised before the filters ran.
-    expect(await seen('a.shop.test', '/public/../admin', 'Authorization: red')).toBe(400);
+    // The path is normalised before the filters run, although only their header selects the route.
+    expect(await seen('a.shop.test', '/public/../admin', 'Authorization: red')).toMatchObject({ url: '/admin' });
+    expect(asked.map(({ url }) => url)).toEqual(['/admin', '/admin']);
   });
 
   it('leave the body to the backend', async () => {

@@ -180,6 +180,8 @@ export class World implements AsyncDisposable {
       'access-log-format': 'json',
       'port-offset': String(index * portStep),
       grace: `${this.options.graceMs ?? 5000}ms`,
+      // A busy machine must not make a test's requests count as an overload.
+      'early-refusal': 'false',
       ...this.options.flags,
     };
     if (this.options.stateful === true) flags['state-dir'] = this.stateDir(`proxy-${index}`);
