@@ -3,6 +3,7 @@ import { ConnectionMemory } from '#proxy/protocols/exchange/client-memory.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { startFlow, testPeer, testRequest } from '#test/support/harness/pipeline-deps.ts';
+import { refusalToKeep } from './build/built-memory.ts';
 import { Context } from './context.ts';
 import { SharedState } from './shared-state.ts';
 import { AbandonedWorkflows, Workflow } from './workflow.ts';
@@ -42,6 +43,14 @@ it('charges the address of a client that has left, also if the client connects a
   expect(next.weight).toBeGreaterThan(0);
   workflow.end();
   expect([next.weight, clock.pending]).toEqual([0, 0]);
+});
+
+it('lets a begun workflow build its requests although its client exceeds its memory share', () => {
+  const { memory, ctx, workflow } = begin();
+  Object.defineProperty(memory, 'over', { value: true });
+  expect(refusalToKeep(ctx, 1_000_000)?.code).toBe('Overloaded');
+  ctx.shared.workflow = workflow;
+  expect(refusalToKeep(ctx, 1_000_000)).toBeNull();
 });
 
 it('does not go on if the proxy itself has cut the request', () => {

@@ -35,9 +35,12 @@ export function maxBuiltBytes(bodies: ReadonlyMap<object, Buffer>): number {
   return Math.min(max, Math.max(least, perByte * sent));
 }
 
-/** Null if the request may keep that many more bytes. Only current usage counts, so that one large body works. */
-export function refusalToKeep({ peer }: RequestContext, bytes: number): ProxyError | null {
-  if (bytes <= builtLimits.uncounted) return null;
+/**
+ * Null if the request may keep that many more bytes. Only current usage counts, so that one large body works. A begun
+ * workflow is never refused, because its next step may have to undo an earlier one.
+ */
+export function refusalToKeep({ peer, isInBegunWorkflow }: RequestContext, bytes: number): ProxyError | null {
+  if (bytes <= builtLimits.uncounted || isInBegunWorkflow) return null;
   if (overBudget()) return new ProxyError('Overloaded', 'the data thread is out of memory for clients');
   return peer.memory?.over === true ? new ProxyError('Overloaded', 'client address exceeds its memory share') : null;
 }
