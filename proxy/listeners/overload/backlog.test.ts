@@ -166,6 +166,15 @@ describe('a thread in a rush', () => {
     expect(thread.longestWait('quiet')).toBeLessThan(200);
   });
 
+  it('notices the rush although its turns are long and uneven', () => {
+    const [thread, source] = [warm(), shop(3, { timeoutMs: 1000 })];
+    for (let turn = 0; turn < 8; turn++) {
+      thread.now += turn % 2 === 0 ? 400 : 0;
+      thread.run(1, source);
+    }
+    expect(thread.refused.has('shop')).toBe(true);
+  });
+
   it('refuses requests without a route before all others', () => {
     const sources = [shop(3), { host: unroutedQueue, load: 0.01 }];
     const thread = warm()

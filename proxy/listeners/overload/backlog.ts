@@ -118,7 +118,7 @@ export class Backlog {
   private isScheduled = false;
   private turnBeganAt = 0;
   private admittedMs = 0;
-  private hasLostClient = false;
+  private lostClients = 0;
   private longestWaitMs = 0;
   private prunedAt = 0;
 
@@ -218,8 +218,8 @@ export class Backlog {
     }
     this.limitQueues(now);
     this.longestWaitMs = Math.max(this.longestWaitMs, now - oldest);
-    this.lateness.observe(now, { size: this.size, waitMs: now - oldest, hasLostClient: this.hasLostClient });
-    this.hasLostClient = false;
+    this.lateness.observe(now, { size: this.size, waitMs: now - oldest, lostClients: this.lostClients });
+    this.lostClients = 0;
   }
 
   private countRefusal(queue: HostQueue): void {
@@ -277,7 +277,7 @@ export class Backlog {
   /** Discards work whose client has left. */
   private oldestIn(queue: HostQueue): Work | undefined {
     while (queue.oldest?.isGone === true) {
-      this.hasLostClient = true;
+      this.lostClients++;
       this.take(queue);
     }
     return queue.oldest;

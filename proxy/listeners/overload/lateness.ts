@@ -1,13 +1,13 @@
 // Tells a thread that stays behind from one that is catching up. After a pause, such as a garbage collection or a large
 // change, requests wait for a long time too, but their number shrinks. So an interval only counts as late if work waits
-// long, the backlog does not shrink, and the interval had no pause.
+// long and the backlog does not shrink, or only shrinks because its clients give up.
 //
 // Two late intervals in a row make the thread overloaded if far more work arrives than before, or if clients give up.
 // Otherwise the thread itself has become slower, which usually passes, as when V8 compiles. It then gets five seconds.
 
 const intervalMs = 250;
 /** Fewer turns of the event loop are too few to show a trend. */
-const leastTurns = 4;
+const leastTurns = 2;
 const lateIntervals = { urgent: 2, patient: 20 } as const;
 /** Outside a rush, such as for clients that each wait for their response, work may wait this long. */
 const lateMs = 500;
@@ -27,8 +27,8 @@ export interface BacklogState {
   readonly size: number;
   /** For how long the oldest of them has waited. */
   readonly waitMs: number;
-  /** Whether a client has given up since the previous turn. */
-  readonly hasLostClient: boolean;
+  /** How many clients have given up since the previous turn. */
+  readonly lostClients: number;
 }
 
 interface Interval {
@@ -37,7 +37,7 @@ interface Interval {
   readonly arrivals: number;
   turns: number;
   longestTurnMs: number;
-  hasLostClient: boolean;
+  lostClients: number;
 }
 
 export class Lateness {
@@ -80,21 +80,25 @@ export class Lateness {
     }
     if (interval !== null) {
       interval.longestTurnMs = Math.max(interval.longestTurnMs, turnMs);
-      interval.hasLostClient ||= state.hasLostClient;
+      interval.lostClients += state.lostClients;
       if (++interval.turns < leastTurns || now - interval.since < intervalMs) return;
       this.judge(interval, now, state);
     }
-    this.interval = { since: now, size: state.size, arrivals, turns: 0, longestTurnMs: 0, hasLostClient: false };
+    this.interval = { since: now, size: state.size, arrivals, turns: 0, longestTurnMs: 0, lostClients: 0 };
   }
 
   private judge(interval: Interval, now: number, { size, waitMs }: BacklogState): void {
     const ms = now - interval.since;
     const hadPause = interval.longestTurnMs > Math.max(intervalMs, ms / 2);
     const isBehind = !hadPause && size > interval.size * shrinkingShare;
-    const perMs = (this.arrivals - interval.arrivals) / ms;
-    const isRush = size > interval.size * 1.1 && perMs > this.usual.perMs * rushFactor && this.arrivals > coldArrivals;
+    const arrivals = this.arrivals - interval.arrivals;
+    // A pause changes neither the average rate of arrivals nor the patience of most clients, so these two ignore pauses.
+    const isRush =
+      size > interval.size && arrivals / ms > this.usual.perMs * rushFactor && this.arrivals > coldArrivals;
+    const isCollapsing = interval.lostClients > arrivals / 4;
+    const isUrgent = isRush || isCollapsing || (isBehind && interval.lostClients > 0);
     this.late = isBehind && waitMs > lateMs ? this.late + 1 : 0;
-    this.urgent = isBehind && waitMs > maxWaitMs && (isRush || interval.hasLostClient) ? this.urgent + 1 : 0;
+    this.urgent = isUrgent && waitMs > maxWaitMs ? this.urgent + 1 : 0;
     if (this.urgent >= lateIntervals.urgent || this.late >= lateIntervals.patient) this.refused(now);
   }
 }
