@@ -11,7 +11,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { makeCertificate } from '../compare/certificates.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
 import { startOrigin } from '../compare/origin.ts';
-import { exactly, type Figure, median, type Settings, shown } from '../figures.ts';
+import { exactly, type Figure, median, noted, type Settings, shown } from '../figures.ts';
 import { easegressOne, easegressTwo } from '../peers/easegress.ts';
 import { envoy } from '../peers/envoy.ts';
 import { nginx } from '../peers/nginx.ts';
@@ -138,6 +138,7 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
   const hang = `require('net').createServer((c) => c.on('error', () => {}).resume()).listen(${secondPort}, '127.0.0.1', 4096)`;
   await using _backend = await startPinned([process.execPath, '-e', hang], '0', secondPort, path.join(dir, 'stderr'));
   const results = [];
+  const memory: Figure[] = [];
   for (const peer of peersOf(easegressTwo, settings, names)) {
     await using group = new Cgroup('memory');
     group.limitMemory(320);
@@ -151,12 +152,19 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
       atRate(10, seconds, (tally) => void visit(gateway.port, mainHost, tally, 5000)),
     ]);
     await sleep(5000);
+    const atEnd = peer.metrics === true ? await usedMebibytes(gateway) : 0;
     for (const socket of sockets) socket[Symbol.dispose]();
-    results.push({ name: peer.name, kills: group.kills, lost: healthy.sent - healthy.good, sent: healthy.sent, hung });
+    if (peer.metrics === true) {
+      await sleep(20_000);
+      const later = noted('the same: memory 20 s after the clients have left', await usedMebibytes(gateway), ' MiB');
+      memory.push({ ...later, detail: `${shown(atEnd, ' MiB')} before` });
+    }
+    results.push({ name: peer.name, kills: group.kills, lost: healthy.sent - healthy.good, sent: healthy.sent });
+    console.error(JSON.stringify({ ...results.at(-1), hung, memory }));
   }
   const [own, ...others] = results;
   const title = `a backend hangs for ${seconds} s under 200 requests a second, with a limit of 320 MiB`;
-  return (['kills', 'lost'] as const).map((key) => ({
+  const counts = (['kills', 'lost'] as const).map((key) => ({
     ...exactly(
       key === 'kills'
         ? `${title}: processes killed`
@@ -166,6 +174,16 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
     ),
     detail: others.map((other) => `${other.name} ${other[key]}`).join('; '),
   }));
+  return [...counts, ...memory];
+}
+
+/** NaN if the gateway has been killed. */
+async function usedMebibytes({ adminPort }: Contestant): Promise<number> {
+  const page = await fetch(`http://127.0.0.1:${adminPort}/metrics`).then(
+    (response) => response.text(),
+    () => '',
+  );
+  return Number(/^easegress_proxy_memory_bytes (\d+)/m.exec(page)?.[1]) / 2 ** 20;
 }
 
 export async function measureBelowCapacity({ dir }: Settings): Promise<Figure[]> {
