@@ -246,7 +246,7 @@ const alerts: readonly Alert[] = [
     alert: 'EasegressProxyRefusing',
     expr:
       `sum by (${pod}, resource) (rate(easegress_overload_refused_total{}[2m])) > 0.1 or ` +
-      `sum by (${pod}, reason) (rate(easegress_http_connections_turned_away_total{reason=~"port|descriptors|cpu"}[2m])) > 0.1`,
+      `sum by (${pod}, reason) (rate(easegress_http_connections_turned_away_total{reason=~"port|descriptors|cpu|memory"}[2m])) > 0.1`,
     for: '2m',
     severity: 'critical',
     summary: 'A proxy is overloaded, and refuses requests or connections.',

@@ -47,6 +47,9 @@ const maxDisconnectMs = 5_000;
 /** Shorter than the timeout for request heads, which may be typed by hand. */
 export const maxHandshakeMs = 10_000;
 
+/** While memory is short. An unfinished handshake holds about as much as a waiting request, but belongs to no pool yet. */
+const maxHandshakesUnderPressure = 128;
+
 /** Rejects with the system error if the address cannot be bound. */
 export async function openListener(options: ListenerOptions): Promise<Listener> {
   const listener = new OpenListener(options);
@@ -229,6 +232,9 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   }
 
   private beginHandshake(pending: PendingConnection, begin: () => void): void {
+    if (pressure.memory !== null && this.handshakes.size >= maxHandshakesUnderPressure) {
+      return this.admission.refuse(pending.socket, 'memory');
+    }
     this.handshakes.set(pending.socket, pending);
     queueHandshake(this.options.backlog, pending, {
       begin,

@@ -5,10 +5,11 @@
 //   word 0: connections of the port · 1 … n: of each thread · then for each thread the words of `statIndex`
 
 /** Why a connection was closed before a request was read. */
-export const turnedAway = ['port', 'address', 'header', 'descriptors', 'cpu'] as const;
+export const turnedAway = ['port', 'address', 'header', 'descriptors', 'cpu', 'memory'] as const;
 /**
  * `port`: too many waiting connections. `address`: too many from one address. `header`: a missing PROXY header.
- * `descriptors`: too few file descriptors left for more clients. `cpu`: the thread had no time for the TLS handshake.
+ * `descriptors`: too few file descriptors left for more clients. `cpu`, `memory`: too little of these for
+ * another TLS handshake.
  */
 export type TurnedAway = (typeof turnedAway)[number];
 

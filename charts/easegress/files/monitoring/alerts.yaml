@@ -157,7 +157,7 @@ groups:
           summary: "A proxy refuses requests to protect its memory."
           description: "{{ or $labels.pod $labels.instance }} sheds load ({{ $labels.what }}). Add proxies, or raise their memory limit."
       - alert: EasegressProxyRefusing
-        expr: sum by (namespace, pod, instance, resource) (rate(easegress_overload_refused_total{namespace="NAMESPACE"}[2m])) > 0.1 or sum by (namespace, pod, instance, reason) (rate(easegress_http_connections_turned_away_total{namespace="NAMESPACE",reason=~"port|descriptors|cpu"}[2m])) > 0.1
+        expr: sum by (namespace, pod, instance, resource) (rate(easegress_overload_refused_total{namespace="NAMESPACE"}[2m])) > 0.1 or sum by (namespace, pod, instance, reason) (rate(easegress_http_connections_turned_away_total{namespace="NAMESPACE",reason=~"port|descriptors|cpu|memory"}[2m])) > 0.1
         for: 2m
         labels: { severity: critical }
         annotations:
