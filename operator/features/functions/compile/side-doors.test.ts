@@ -47,7 +47,7 @@ const guarded = [server(), pipeline('app', key, call)];
 async function warns(...objects: Fields[]): Promise<boolean> {
   const { code, out, err } = await runCommand(validate, ['-f', '-'], manifest(...objects));
   expect([code, code === 0 || out + err]).toEqual([0, true]);
-  return out.includes('[FunctionAlsoPublic]');
+  return /also call it at \/fn\/default\/refund.*\[FunctionAlsoPublic]/.test(out + err);
 }
 
 describe("a function's default route", () => {
