@@ -57,7 +57,7 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
     dir = run.use(await mkdtempDisposable(join(tmpdir(), 'easegress-setup-'))).path;
     programs = await clusterPrograms('kubectl');
     const port = await reservePort();
-    gateway = run.use(await Gateway.create({ flags: [`--console=${port}`, '--pod-namespace={namespace}'] }));
+    gateway = run.use(await Gateway.create({ flags: [`--console=${port}`] }));
     ({ name } = gateway.namespace);
     const config = JSON.parse(readFileSync(kubeconfig, 'utf8')) as object;
     const user = { 'client-certificate': join(pki, 'client.pem'), 'client-key': join(pki, 'client.key') };
@@ -71,13 +71,15 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
     const blocks = fencedBlocks(readFileSync('docs/guides/judging-changes.md', 'utf8'));
     const script = (blocks.find(({ text }) => text.includes('kubectl create token'))?.text ?? 'false')
       .replace('kind: ClusterRole', 'kind: Role')
-      .replaceAll(/(?<=namespace: |-n )(?:shop|easegress-system)/g, name);
+      .replaceAll('easegress-system', 'default')
+      .replaceAll(/(?<=namespace: |-n )shop/g, name);
     token = shell(`{ ${script}\n} >/dev/null; printf %s "$EASEGRESS_CONSOLE_TOKEN"`);
     shell(`kubectl create clusterrolebinding ${name} --clusterrole=cluster-admin --user=certificate-user`);
     run.defer(
       () =>
         void shell(`kubectl delete --ignore-not-found clusterrolebinding/${name} deployment/edge-operator -n ${name}`),
     );
+    run.defer(() => void shell('kubectl delete role,rolebinding gateway-report-shop -n default'));
     await gateway.serve('one');
     await gateway.listen();
     operator = await gateway.fleet.startOperator();
@@ -95,7 +97,7 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
     expect(await mistakeOf(wait({ EASEGRESS_CONSOLE_TOKEN: '' }))).toContain('set EASEGRESS_CONSOLE_TOKEN');
     expect(await mistakeOf(wait({ EASEGRESS_CONSOLE_TOKEN: 'expired' }))).toContain('does not accept the token');
     expect(await mistakeOf(wait({ EASEGRESS_CONSOLE_TOKEN_FILE: '/nowhere' }))).toContain('cannot be read');
-    expect(await mistakeOf(wait({}, 'default'))).toContain('may read nothing in the namespace default');
+    expect(await mistakeOf(wait({}, 'kube-public'))).toContain('may read nothing in the namespace kube-public');
     expect(await mistakeOf(wait({ PATH: pki }))).toContain('kubectl is not in the PATH');
   });
 
