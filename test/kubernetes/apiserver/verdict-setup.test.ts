@@ -101,11 +101,12 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
     expect(await mistakeOf(wait({ PATH: pki }))).toContain('kubectl is not in the PATH');
   });
 
-  it('`report` has all its parts, with the token in a file', async () => {
+  it('`report` reads the console, with the token in a file', async () => {
     await writeFile(join(dir, 'token'), `${token}\n`);
     const argv = ['--file', '-', '--console-token-file', join(dir, 'token')];
     const { out } = await command(reportCommand, argv, { EASEGRESS_CONSOLE_TOKEN: '' });
-    expect((JSON.parse(out) as { skipped: object }).skipped).toEqual({});
+    // This operator runs in no Pod, so it shows its proxies only to those who may get the Pods of all namespaces.
+    expect(Object.keys((JSON.parse(out) as { skipped: object }).skipped)).toEqual(['proxies']);
     expect(out).not.toContain(token);
   });
 
