@@ -40,6 +40,13 @@ it('hides credentials, also where a server echoes them or a later step passes th
   expect(text).toContain('> GET /sessions/***');
 });
 
+it('hides credentials in the objects of a list, and lists of credentials', () => {
+  const body = '{"users":[{"id":7,"password":"canary-1"},{"pins":[1],"apiKeys":["canary-2"]}],"token":"canary-3"}';
+  expect(linesOf({ response: { line: '200', headers: [], body } }).at(-1)).toBe(
+    '  < {"users":[{"id":7,"password":"***"},{"pins":[1],"apiKeys":"***"}],"token":"***"}',
+  );
+});
+
 it('cuts a long body after it has hidden the credentials', () => {
   const body = `${'x'.repeat(1985)}canary-of-cookie${'y'.repeat(1_000_000)}`;
   const line = linesOf({ response: { line: '200', headers: [], body } }).at(-1) ?? '';

@@ -20,7 +20,8 @@ const maxCredentials = 256;
 
 /** Headers that nearly every call has, and that say nothing about the step. */
 const routine = /^(?:(?:x-)?forwarded(?:-\w+)?|x-request-id|connection|keep-alive|date|transfer-encoding)$/i;
-const jsonMember = /("([^"\\]{1,64})"\s*:\s*)("(?:[^"\\]|\\.)*"?|[\d.+-]+|\[[^\]]*\]?)/g;
+const memberName = /"([^"\\]{1,64})"\s*:\s*/g;
+const memberValue = /^(?:"(?:[^"\\]|\\.)*"?|[\d.+-]+|\[[^\]]*\]?)/;
 const parameter = /(?<=^|[?&\s])(([\w.-]{1,64})=)([^&\s"]+)/g;
 const webToken = /\beyJ[\w-]+\.[\w-]+\.[\w-]*/g;
 
@@ -70,13 +71,9 @@ function messageLines(
   found: (value: string) => string,
 ): string[] {
   const withoutCredentials = (text: string): string =>
-    text
-      .replace(jsonMember, (all, start: string, name: string, value: string) =>
-        isCredentialName(name) ? `${start}"${found(value)}"` : all,
-      )
-      .replace(parameter, (all, start: string, name: string, value: string) =>
-        isCredentialName(name) ? start + found(value) : all,
-      );
+    maskMembers(text, found).replace(parameter, (all, start: string, name: string, value: string) =>
+      isCredentialName(name) ? start + found(value) : all,
+    );
   const fields = headers
     .filter(([name]) => !routine.test(name))
     .map(([name, value]) => {
@@ -85,4 +82,19 @@ function messageLines(
     });
   const text = body?.slice(0, maxSearched).replaceAll(/\s*\n\s*/g, ' ') ?? '(a stream, which is not shown)';
   return [withoutCredentials(line), ...fields.slice(0, maxHeaders), ...(text === '' ? [] : [withoutCredentials(text)])];
+}
+
+/** Replaces the values of JSON members that have the name of a credential, at any depth. The text may be cut off. */
+function maskMembers(text: string, found: (value: string) => string): string {
+  let shown = '';
+  let end = 0;
+  for (const { 0: start, 1: name = '', index } of text.matchAll(memberName)) {
+    if (index < end || !isCredentialName(name)) continue;
+    const valueAt = index + start.length;
+    const value = memberValue.exec(text.slice(valueAt))?.[0];
+    if (value === undefined) continue;
+    shown += `${text.slice(end, valueAt)}"${found(value)}"`;
+    end = valueAt + value.length;
+  }
+  return shown + text.slice(end);
 }
