@@ -81,6 +81,13 @@ describe('no value leaves its place', () => {
     );
   });
 
+  it('at the edge of a header, where the name `admin ` must not become `admin`', () => {
+    const send = (a: string) => print({ headers: { 'X-User': '{{ .a }}' } }, JSON.stringify({ a }));
+    for (const a of ['admin ', ' admin', 'admin\t']) expect(errorOf(() => send(a))?.message).toContain('a space');
+    for (const a of ['admin\u00A0', '\uFEFFadmin', 'ad min'])
+      expect(send(a).headers).toEqual([['X-User', Buffer.from(a).toString('latin1')]]);
+  });
+
   it('in a cookie or the host', () => {
     fc.assert(
       fc.property(texts, (a) => {

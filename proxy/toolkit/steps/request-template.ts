@@ -74,7 +74,7 @@ export class RequestTemplate {
     ]);
     this.headers = Object.entries(headers).flatMap(([name, source]) => {
       if (typeof source !== 'string') return [];
-      const check = headerCheck(name);
+      const check = headerCheck(name, source.trim());
       return [[name, this.compile(`request.headers.${name}`, source, (tree) => compileText(tree, check))] as const];
     });
     this.body = body === undefined ? null : this.compileJson('request.body', body, 0);
@@ -216,18 +216,29 @@ function escapeComponent(text: string): string {
 /** Characters that would end a value within these headers. */
 const delimiters: Readonly<Record<string, RegExp>> = { cookie: /[;,"\s]/, host: /[^\w.:[\]-]/ };
 
-function headerCheck(header: string): Convert<string, string> {
+/** Servers remove spaces around a header's value (RFC 9110 5.5), which would turn the name `admin ` into `admin`. */
+function headerCheck(header: string, template: string): Convert<string, string> {
   const lower = header.toLowerCase();
   const delimiter = Object.hasOwn(delimiters, lower) ? delimiters[lower] : undefined;
   return (text, name) => {
     if (controlCharacter.test(text)) throw new ValueFault(`${name} has a line break or another control character`);
     if (delimiter?.test(text) === true) throw new ValueFault(`${name} has a character that ends a value of ${header}`);
+    if ((template.startsWith('{{') && isBlank(text[0])) || (template.endsWith('}}') && isBlank(text.at(-1))))
+      throw new ValueFault(`${name} starts or ends with a space, which a server would remove; add \`| trim\``);
     return text;
   };
 }
 
+function isBlank(char: string | undefined): boolean {
+  return char === ' ' || char === '\t' || char === '\n' || char === '\r';
+}
+
+/** String.trim() would also remove characters such as U+00A0, which belong to the value. */
 function headerBytes(text: string): string {
-  const trimmed = text.trim();
+  let [start, end] = [0, text.length];
+  while (isBlank(text[start])) start++;
+  while (end > start && isBlank(text[end - 1])) end--;
+  const trimmed = text.slice(start, end);
   return /^[ -~]*$/.test(trimmed) ? trimmed : bytesOfText(trimmed).toString('latin1');
 }
 
