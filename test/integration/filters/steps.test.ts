@@ -2,6 +2,7 @@
 
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
+import { connect as connectHttp2, constants } from 'node:http2';
 import { connect } from 'node:net';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -10,6 +11,7 @@ import { manifest, object, pipeline, server } from '#test/support/fixtures/manif
 import { streamService } from '#test/support/fixtures/stream-manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { EchoClient, Metadata, status as grpcStatus } from '#test/support/servers/grpc-echo.ts';
 import { startStepServer } from '#test/support/servers/step-server.ts';
 
 const app = await startStepServer();
@@ -91,6 +93,13 @@ const flows: Record<string, object[]> = {
     created,
     { filter: 'END' },
     step('/release/{{ .req.JSONBody.id }}', { alias: 'release', namespace: 'undo' }, { method: 'POST' }),
+    tell,
+  ],
+  booking: [
+    step('/hold/book', { jumpIf: { refused: 'undo' } }, { method: 'POST' }),
+    created,
+    { filter: 'END' },
+    step('/undo', { alias: 'undo', namespace: 'undo' }, { method: 'POST' }),
     tell,
   ],
   reading: [step('/hold/read'), step('/next', { namespace: 'b' }), pass],
@@ -238,12 +247,21 @@ it('joins branches of steps, and leaves out a response with an accepted status',
   expect((await ask('/joined/410')).body).toBe('{"a":1}');
 });
 
+function tokenOf(sub: string): string {
+  const signed = [{ alg: 'HS256' }, { sub }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'));
+  const signature = createHmac('sha256', key).update(signed.join('.')).digest('base64url');
+  return `Authorization: Bearer ${signed.join('.')}.${signature}`;
+}
+
+it('keeps a public response out of shared caches if claims have chosen it', async () => {
+  for (const _ of ['from the server', 'from the cache'])
+    expect((await ask('/me', tokenOf('eve'))).headers.get('cache-control')).toEqual(['private, max-age=600']);
+  expect(app.calls).toHaveLength(1);
+  expect((await ask('/service')).headers.get('cache-control')).toEqual(['public, max-age=600']);
+});
+
 it('caches a call that uses claims for each user', async () => {
-  const userOf = async (sub: string): Promise<string> => {
-    const signed = [{ alg: 'HS256' }, { sub }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'));
-    const signature = createHmac('sha256', key).update(signed.join('.')).digest('base64url');
-    return (await seenFor('/me', `Authorization: Bearer ${signed.join('.')}.${signature}`)).headers['x-user'];
-  };
+  const userOf = async (sub: string): Promise<string> => (await seenFor('/me', tokenOf(sub))).headers['x-user'];
   expect([await userOf('ada'), await userOf('bob'), await userOf('ada')]).toEqual(['ada', 'bob', 'ada']);
   expect(app.calls).toHaveLength(2);
 });
@@ -256,6 +274,28 @@ it('streams the response of a step that no template reads', async () => {
   for (let text = ''; !text.includes('data: 1');) text += String(await once(client, 'data'));
   client.resetAndDestroy();
   await once(response, 'close');
+});
+
+describe('a gRPC client', () => {
+  it('gets the failure of a step as a status', async () => {
+    const client = EchoClient.open(port);
+    const ends = await Promise.all(['/late/403', '/dead'].map((path) => client.unary('a', new Metadata(), path)));
+    client.close();
+    expect(ends.map(({ code }) => code)).toEqual([grpcStatus.PERMISSION_DENIED, grpcStatus.UNAVAILABLE]);
+  });
+
+  it('does not end a begun workflow by its deadline', async () => {
+    const client = EchoClient.open(port);
+    await client.ready();
+    const end = client.unary('a', new Metadata(), '/booking/deadline', 1000);
+    const { response } = await app.call('POST /hold/book');
+    expect((await end).code).toBe(grpcStatus.DEADLINE_EXCEEDED);
+    client.close();
+    await ask('/service');
+    response.writeHead(409).end();
+    await app.call('POST /undo');
+    expect((await world.logged('/booking/deadline'))['easegress.upstreams']).toHaveLength(2);
+  });
 });
 
 describe('a loop', () => {
@@ -315,6 +355,20 @@ describe('a loop', () => {
     expect(memoryBudget.bodies).toBeLessThanOrEqual(before);
   });
 
+  it('is charged in proportion to its items', async () => {
+    const chargeFor = async (count: number): Promise<number> => {
+      const before = memoryBudget.bodies;
+      const answer = send('/unsafeLoop', items(...Array(count).fill('bytes/20000'), `hold/${count}`, `hold/${count}b`));
+      const held = [await app.call(`PUT /hold/${count}`), await app.call(`PUT /hold/${count}b`)];
+      const charge = memoryBudget.bodies - before;
+      for (const { response } of held) response.end();
+      await answer;
+      await ask('/service');
+      return charge;
+    };
+    for (const count of [10, 80]) expect((await chargeFor(count)) / count / 20_000).toBeCloseTo(1, 0);
+  });
+
   it('makes 1,000 calls for one request, also from the cache, and no more', async () => {
     const all = Array.from({ length: 1000 }, (_, index) => index);
     expect(await seenFor('/longLoop/first')).toEqual(all);
@@ -354,6 +408,22 @@ describe('after the client has left', () => {
     const line = await world.logged('/checkout/left');
     expect(line['http.response.status_code']).toBe(499);
     expect(line['easegress.upstreams']).toMatchObject([{ status: 200 }, { status: 402 }, { status: 200 }]);
+    expect(memoryBudget.bodies).toBeLessThanOrEqual(before);
+  });
+
+  it.each(['stream', 'connection'])('a begun workflow goes on without its HTTP/2 %s', async (lost) => {
+    const before = memoryBudget.bodies;
+    const session = connectHttp2(`http://127.0.0.1:${port}`);
+    const stream = session.request({ ':method': 'POST', ':path': `/checkout/${lost}` }).end(`{"id": "${lost}"}`);
+    const { response } = await app.call('POST /hold/charge');
+    if (lost === 'stream') stream.close(constants.NGHTTP2_CANCEL);
+    else session.destroy();
+    await once(stream, 'close');
+    await ask('/service');
+    response.writeHead(402).end();
+    await app.call(`POST /release/${lost}`);
+    expect((await world.logged(`/checkout/${lost}`))['http.response.status_code']).toBe(499);
+    session.destroy();
     expect(memoryBudget.bodies).toBeLessThanOrEqual(before);
   });
 

@@ -2,6 +2,7 @@
 
 import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { routeParams } from '#proxy/pipeline/route-params.ts';
+import { forbidSharing } from '#proxy/protocols/exchange/no-store.ts';
 import { parseJsonBody } from '../formats/json.ts';
 import { type Dict, GoMap, setMember } from '../values.ts';
 import type { Bodies, Message } from './template-bodies.ts';
@@ -44,7 +45,7 @@ export class TemplateData extends GoMap {
       case 'data':
         return ctx.data;
       case 'claims':
-        return (this.claims ??= parseJsonBody(ctx.readClaims()?.json ?? '{}'));
+        return (this.claims ??= parseJsonBody(this.readClaims()));
       case 'params':
         return (this.params ??= routeParams(ctx));
       case 'item':
@@ -56,6 +57,14 @@ export class TemplateData extends GoMap {
       default:
         return undefined;
     }
+  }
+
+  /** A server may call its response to `/users/ada` public, but a CDN would store that response for `/me`. */
+  private readClaims(): string {
+    const claims = this.ctx.readClaims();
+    if (claims === null) return '{}';
+    this.ctx.onResponse(({ headers }) => forbidSharing(headers));
+    return claims.json;
   }
 
   private request(request: PipelineRequest | undefined): unknown {
