@@ -137,6 +137,19 @@ describe('referenced objects', () => {
     expect(reported.slice(2)).toEqual(['a/x=unread 2', 'a/x settled']);
   });
 
+  it('are absent if they are deleted during a fetch that then fails', async () => {
+    const listed: { version: string | null } = { version: '1' };
+    const { objects, fetches, reported, refuse, refuseFor, clock } = world(listed);
+    objects.refer('owner', ['a/x']);
+    await refuseFor(5_000);
+    expect(reported.splice(0)).toEqual(['a/x=unread 1', 'a/x settled']);
+    clock.advance(30_000);
+    listed.version = null;
+    objects.changed('a/x', null);
+    await refuse(fetches.length - 1, new Error('timed out'));
+    expect([reported, objects.unread.size]).toEqual([['a/x=null', 'a/x settled'], 0]);
+  });
+
   it('are dropped with their last reference, and a fetch in flight is discarded', async () => {
     const { objects, reported, answer } = world();
     objects.refer('one', ['a/x', 'a/y']);

@@ -173,7 +173,9 @@ export class ReferencedObjects<T> implements Disposable {
       if (this.isCurrent(key, entry)) this.settle(key, entry, { version, value });
     } catch (error) {
       if (!this.isCurrent(key, entry)) return;
-      if (error instanceof ApiError && error.status === 404) this.settle(key, entry, null);
+      // The watch reports a deletion only once, and later fetches may keep failing.
+      const isAbsent = this.wasDeleted(entry) || (error instanceof ApiError && error.status === 404);
+      if (isAbsent) this.settle(key, entry, null);
       else this.retry(key, entry, error);
     } finally {
       this.running--;
@@ -229,6 +231,11 @@ export class ReferencedObjects<T> implements Disposable {
   /** Retries the fetches that failed during an outage, without waiting for their backoff. */
   private retryAll(): void {
     for (const [key, entry] of this.entries) if (entry.cancelRetry !== null) this.want(key, entry);
+  }
+
+  /** Whether the watch has reported a deletion during the fetch. */
+  private wasDeleted(entry: Entry<T>): boolean {
+    return entry.said === '';
   }
 
   private isCurrent(key: string, entry: Entry<T>): boolean {
