@@ -7,7 +7,7 @@ it('waits for the version of the CRDs, follows it, and keeps the last one while 
   const crd = (version: string) => ({
     metadata: { annotations: { 'gateway.networking.k8s.io/bundle-version': version } },
   });
-  const responses = [429, crd('v1.6.3'), crd('v1.7.1'), 500, 500, 403];
+  const responses = [429, crd('v1.6.3'), crd('v1.7.1'), 500, 500, 403, 404];
   const store = createStore();
   const warnings: unknown[] = [];
   let scheduled = Promise.withResolvers<() => void>();
@@ -36,5 +36,5 @@ it('waits for the version of the CRDs, follows it, and keeps the last one while 
     await scheduled.promise;
     seen.push(store.list()[0]?.spec['version']);
   }
-  expect([seen, warnings.length]).toEqual([['v1.6.3', 'v1.7.1', 'v1.7.1', 'v1.7.1', ''], 2]);
+  expect([seen, warnings.length]).toEqual([['v1.6.3', 'v1.7.1', 'v1.7.1', 'v1.7.1', 'v1.7.1', ''], 2]);
 });

@@ -37,33 +37,36 @@ export async function readCrdAnnotations(
   return mappingOf(mappingOf(mappingOf(crd)['metadata'])['annotations']);
 }
 
-/** The version of the CRD of HTTPRoute. Empty if that CRD is missing, has no version, or may not be read. */
-export async function readCrdVersion(client: WatchDeps['client']): Promise<string> {
+/** The version of the CRD of HTTPRoute. Empty if that CRD is missing or has no version; `ifForbidden` if it may not be read. */
+export async function readCrdVersion(client: WatchDeps['client'], ifForbidden = ''): Promise<string> {
   try {
     const annotations = await readCrdAnnotations(client, `httproutes.${gatewayGroup}`, AbortSignal.timeout(timeoutMs));
     const version = annotations[`${gatewayGroup}/bundle-version`];
     return typeof version === 'string' ? version : '';
   } catch (error) {
-    if (error instanceof ApiError && (error.status === 403 || error.status === 404)) return '';
+    if (error instanceof ApiError && error.status === 403) return ifForbidden;
+    if (error instanceof ApiError && error.status === 404) return '';
     throw error;
   }
 }
 
 /**
  * Resolves after the first answer, because without the version an ExternalAuth would pass on headers that it must remove.
- * A later failure keeps the last version.
+ * A later failure keeps the last version. That includes a 403, because a starting API server forbids everything.
  */
 export async function watchCrdVersion({ client, clock, store, log, signal }: WatchDeps): Promise<Disposable> {
   let isStopped = false;
   let hasFailed = false;
+  let lastVersion = '';
   let cancelTimer: (() => void) | null = null;
   const read = async (): Promise<boolean> => {
-    const version = await readCrdVersion(client).catch((err: unknown) => {
+    const version = await readCrdVersion(client, lastVersion).catch((err: unknown) => {
       if (!hasFailed && !isStopped) log.warn({ err }, 'cannot read the version of the Gateway API CRDs; retrying');
       return null;
     });
     if (isStopped) return false;
     hasFailed = version === null;
+    lastVersion = version ?? lastVersion;
     const object = { ...noMetadata, kind: crdVersionKind, namespace: '', name: 'httproutes', spec: { version } };
     if (!hasFailed) store.apply([{ type: 'upsert', object }]);
     return !hasFailed;
