@@ -1,5 +1,6 @@
 // Trouble of the control plane under traffic: unreadable Secrets, an API server that is down, and tokens that are refused.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
 import { statusCommand } from '#operator/commands/status/status.ts';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
@@ -125,7 +126,12 @@ it('a proxy restarts while the API server is down, and serves logins and quotas 
       );
       await until('it listens', async () => (await askAt(killed.ip, host).catch(() => null)) !== null);
       const isReady = async () => (await fetch(`http://${killed.ip}:9090/readyz`)).ok;
-      expectNothingLost(await under(at(killed.ip), () => until('it is ready', isReady)));
+      const restarted = await under(at(killed.ip), async () => {
+        await until('it is ready', isReady);
+        // The proxy may be ready at once, and the load needs time to reach every site.
+        await sleep(3_000);
+      });
+      expectNothingLost(restarted);
     }),
   );
   expectNothingLost(result);
@@ -135,7 +141,7 @@ it('the ServiceAccounts are created again: status and the metric of the alert na
   const status = () => runCommand(statusCommand, ['--kubeconfig', kubeconfig]);
   onTestFinished(async () => {
     for (const component of ['operator', 'proxy']) await restart(component);
-    expect((await status()).out).not.toContain('OUTDATED');
+    await until('an operator leads again', async () => !(await status()).out.includes('OUTDATED'));
   }, 300_000);
   const accounts = await kubectl('get', 'serviceaccounts', 'easegress-operator', 'easegress-proxy', '-o', 'json');
   await command('kubectl', ['replace', '--force', '--field-manager=helm', '-f', '-'], accounts);
@@ -143,10 +149,12 @@ it('the ServiceAccounts are created again: status and the metric of the alert na
   await restartApiServer();
   await untilMetric(
     'operator',
-    /watch_failing_seconds\{kind="\w+",reason="unauthorized"\} (3[1-9]|[4-9]\d|1[01]\d)$/m,
+    /watch_failing_seconds\{kind="\w+",reason="unauthorized"\} (3[1-9]|[4-9]\d|\d{3,})$/m,
     120,
   );
-  const { code, out } = await status();
-  expect(out).toMatch(/^OUTDATED: no operator has led since .*\nOUTDATED: ServiceAccount \S+ was created again/);
-  expect(code).toBe(1);
+  // The watches may have been failing since the previous test, so the Lease can look fresh for up to 30 s more.
+  const causes = /^OUTDATED: no operator has led since .*\nOUTDATED: ServiceAccount \S+ was created again/;
+  await expect
+    .poll(status, { timeout: 45_000, interval: 1000 })
+    .toMatchObject({ code: 1, out: expect.stringMatching(causes) });
 });

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import {
   askAt,
   command,
@@ -28,6 +28,9 @@ beforeAll(async () => {
   sites = await openSites(space);
   address = await proxyAddress();
 });
+
+// control-plane.test.ts opens the same hosts, and would lose them to this older namespace.
+afterAll(() => space.leave());
 
 /** Waits until the new Pods are ready and the old Pods are gone. */
 function rollout(namespace: string, deployment: string, selector: string): Promise<void> {
