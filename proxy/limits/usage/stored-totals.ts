@@ -52,7 +52,10 @@ export class StoredTotals implements AsyncDisposable {
       if (codeOf(error) !== 'ENOENT') {
         this.isBehind = true;
         const fields = { file, reason: messageOf(error).slice(0, 200) };
-        return this.deps.log.error(fields, 'cannot read the stored totals, so none are stored; delete the file');
+        return this.deps.log.error(
+          fields,
+          'cannot read the stored totals, so none are stored; delete the file, and restart',
+        );
       }
     }
     this.file = file;
