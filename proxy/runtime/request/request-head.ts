@@ -16,8 +16,8 @@ import type { RouteMatch } from '#proxy/router/route-match.ts';
 export interface RequestIdentity {
   readonly realIp: string;
   readonly requestId: string;
-  /** If a former route has read the body of the exchange, this has its replacement. */
-  readonly rerouting?: Pick<PipelineRequest, 'body'> | null;
+  /** A request that a filter has handed over keeps the body that it had on its former route. */
+  readonly rerouting?: { readonly formerRequest: PipelineRequest | null } | null;
   readonly edge?: Edge | null;
 }
 
@@ -40,7 +40,7 @@ export function forwardedRequest(
   { requestId, rerouting, edge }: RequestIdentity,
   trusted: CidrSet,
 ): PipelineRequest {
-  const { head, body, peer, tunnel } = exchange;
+  const { head, peer, tunnel } = exchange;
   const { authority: host, headers, scheme: received } = head;
   const scheme = schemeOf(exchange, trusted);
   const request: PipelineRequest = {
@@ -50,7 +50,7 @@ export function forwardedRequest(
     scheme,
     headers,
     version: exchange.version,
-    body: rerouting?.body ?? body,
+    body: (rerouting?.formerRequest ?? exchange).body,
     tunnel,
   };
   removeMeshCaller(headers);

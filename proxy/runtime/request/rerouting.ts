@@ -20,6 +20,9 @@ interface RoutedRun {
 /** How often one request may be routed again. nginx has the same limit. */
 export const maxReroutes = 10;
 
+/** These headers go with the body, which a filter of the former route may have decompressed, replaced or dropped. */
+const bodyHeaders = ['Content-Encoding', 'Content-Length'];
+
 /** Only exists for requests on a route whose filters may hand them over. */
 export class Rerouting {
   private readonly headers: HeaderList;
@@ -32,9 +35,9 @@ export class Rerouting {
     this.route = route;
   }
 
-  /** The body as the former route has left it. A filter that has read the client's body has replaced it. */
-  get body(): PipelineRequest['body'] {
-    return this.former?.request.body ?? null;
+  /** The request as the former route has left it. The client's body can only be read once, so this body replaces it. */
+  get formerRequest(): PipelineRequest | null {
+    return this.former?.request ?? null;
   }
 
   /** The response hooks of the former route are dropped, so that only the last route changes the response. */
@@ -47,6 +50,11 @@ export class Rerouting {
     run.leaveRoute();
     run.head.target = request.target;
     run.head.headers = this.headers.clone();
+    for (const name of bodyHeaders) {
+      const lower = name.toLowerCase();
+      if (request.headers.has(lower)) run.head.headers.set(name, request.headers.joined(lower));
+      else run.head.headers.delete(lower);
+    }
     this.route();
   }
 

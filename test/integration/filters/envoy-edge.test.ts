@@ -62,8 +62,9 @@ beforeAll(async () => {
     { name: 'http', protocol: 'HTTP', port },
     { name: 'guarded', protocol: 'HTTP', port, hostname: 'listener', filters: { requests: [login] } },
   ];
+  const app = stack.use(await startEchoUpstream('app'));
   const objects = [
-    ...service('app', stack.use(await startEchoUpstream('app')).port),
+    ...service('app', app.port),
     ...service('auth', (authServer.address() as AddressInfo).port),
     gatewayApiObject('Gateway', 'edge', { gatewayClassName: 'easegress', listeners }),
     own('Filter', 'keep', { kind: 'EnvoyEdge', escapedSlashes: 'keep', mergeSlashes: false, underscores: 'drop' }),
@@ -71,6 +72,21 @@ beforeAll(async () => {
       kind: 'EnvoyEdge',
       escapedSlashes: 'reject',
       header: { del: ['X-Staff'], add: { Zone: 'a' } },
+    }),
+    own('Pipeline', 'branch', {
+      flow: [
+        { parallel: { branches: [[{ filter: 'edge', namespace: 'copy' }]] } },
+        { filter: 'cache' },
+        { filter: 'proxy' },
+      ],
+      filters: [
+        { name: 'edge', kind: 'EnvoyEdge' },
+        { name: 'cache', kind: 'Cache', memoryCache: { expiration: '1m' } },
+        { name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${app.port}` }] }] },
+      ],
+    }),
+    hostRoute('branch', {
+      rules: [{ backendRefs: [{ group: 'easegress.megaease.com', kind: 'Pipeline', name: 'branch' }] }],
     }),
     hostRoute('plain'),
     hostRoute('listener'),
@@ -113,6 +129,26 @@ const ownedIn = (headers: object): string[] =>
 it.each(['login', 'listener'])("removes Envoy's headers, and those that the server names, on %s", async (host) => {
   const { headers } = seenBy(await ask(host, '/', ...forged, 'Authorization: secret'));
   expect([ownedIn(headers), headers['host']]).toEqual([['x-envoy-external-address'], host]);
+});
+
+it.each(['login', 'listener'])('does not let Connection remove the address of the client on %s', async (host) => {
+  const { headers } = seenBy(await ask(host, '/', 'Connection: X-Envoy-External-Address'));
+  expect([headers['x-asked'], headers['x-envoy-external-address']]).toEqual(['/ 127.0.0.1', '127.0.0.1']);
+});
+
+it('applies to the whole request from a parallel branch', async () => {
+  const { url, headers } = seenBy(await ask('branch', '//%61', 'X-Envoy-Internal: true'));
+  expect([url, ownedIn(headers)]).toEqual(['/a', ['x-envoy-external-address']]);
+});
+
+it('lets the cache store the response for the normal path', async () => {
+  await ask('branch', '//%62', 'Try: 1');
+  expect(seenBy(await ask('branch', '//%62', 'Try: 2'))).toMatchObject({ url: '/b', headers: { try: '1' } });
+});
+
+it('relays the events of a request that was routed again', async () => {
+  const { body } = await ask('login', '//%65vents', 'Accept: text/event-stream');
+  expect(body.match(/"url":"\/events"/g)).toHaveLength(3);
 });
 
 it('leaves other routes alone', async () => {

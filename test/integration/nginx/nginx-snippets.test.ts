@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, request as send, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Answer, get } from '#test/support/clients/answers.ts';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
@@ -90,6 +90,29 @@ beforeAll(async () => {
         steps: [{ when: [{ value: '$uri', equals: '/admin' }], do: [{ respond: { status: 403 } }] }],
       },
     },
+    nginxIngress(
+      'cached',
+      { 'configuration-snippet': 'rewrite ^/old(.*) $1 last;' },
+      { annotations: { 'easegress.ingress.kubernetes.io/filters': 'Filter/cache' } },
+    ),
+    nginxIngress('cached-admin', guardedPath, { host: 'cached', paths: { '/admin': 'app' } }),
+    {
+      apiVersion: 'easegress.megaease.com/v1alpha1',
+      kind: 'Filter',
+      metadata: { name: 'cache' },
+      spec: { kind: 'Cache', memoryCache: { expiration: '1m' } },
+    },
+    ...Object.entries({
+      unpack: { kind: 'RequestAdaptor', decompress: 'gzip' },
+      drop: { kind: 'Rewriter', steps: [{ when: [{ value: '$uri', equals: '/old/a' }], do: [{ dropBody: true }] }] },
+    }).flatMap(([name, spec]) => [
+      { apiVersion: 'easegress.megaease.com/v1alpha1', kind: 'Filter', metadata: { name }, spec },
+      nginxIngress(
+        name,
+        { 'configuration-snippet': 'rewrite ^/old(.*) $1 last;' },
+        { annotations: { 'easegress.ingress.kubernetes.io/filters': `Filter/${name}` } },
+      ),
+    ]),
     nginxIngress('scheme', { 'configuration-snippet': 'set $pass_access_scheme https;' }),
     nginxIngress('unknown', { 'configuration-snippet': 'secure_link $arg_key;' }),
     nginxIngress('break', {
@@ -199,6 +222,25 @@ describe('snippets', () => {
       send(`http://127.0.0.1:${gateway.http}/v2/a`, options, resolve).end('layer');
     });
     expect(JSON.parse(String(await buffer(response)))).toMatchObject({ server: 'other', body: 'layer' });
+  });
+
+  it.each([
+    ['unpack', 'layer'.length],
+    ['drop', 0],
+  ])('hand over the body as the filter %s has left it', async (host, bodyBytes) => {
+    const response = await new Promise<IncomingMessage>((resolve) => {
+      const options = { method: 'PUT', headers: { Host: host, 'Content-Encoding': 'gzip' }, agent: false };
+      send(`http://127.0.0.1:${gateway.http}/old/a`, options, resolve).end(gzipSync('layer'));
+    });
+    expect(response.statusCode).toBe(200);
+    expect(JSON.parse(String(await buffer(response)))).toMatchObject({ url: '/a', bodyBytes });
+  });
+
+  it('let a cache store the response of the new path, but not across the protection of another Ingress', async () => {
+    expect(await outcome('cached', '/old/a|T-Try: 1')).toBe('app /a >try=1');
+    expect(await outcome('cached', '/old/a|T-Try: 2')).toBe('app /a >try=1');
+    expect(await outcome('cached', '/old/admin|X-Forwarded-For: 10.0.0.1')).toBe('app /admin');
+    expect(await outcome('cached', '/old/admin')).toBe('403');
   });
 
   it('change Forwarded together with the X-Forwarded headers', async () => {

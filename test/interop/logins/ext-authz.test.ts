@@ -128,7 +128,8 @@ it('makes the changes of an OkHttpResponse', async () => {
     url: '/?user=a%26b',
     'x-user': 'ann',
     'x-role': 'a, b',
-    'x-kept': 'a',
+    // Like Envoy, the gateway ignores `append_action` for the headers of a request.
+    'x-kept': 'new',
     'x-empty': '',
     'x-raw': 'raw',
   });
