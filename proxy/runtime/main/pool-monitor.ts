@@ -208,9 +208,13 @@ export class PoolMonitor implements Disposable {
       const checker = new HealthChecker(this.deps.upstream, (endpoint, reason) =>
         this.onChecked(check, endpoint, reason),
       );
-      for (const [endpoint, reason] of former?.checker.unhealthy ?? []) checker.unhealthy.set(endpoint, reason);
+      for (const [endpoint, reason] of former?.checker.unhealthy ?? []) {
+        checker.unhealthy.set(endpoint, reason);
+        checker.adopted.add(endpoint);
+      }
       return { settings, key, checker, pools: new Set() };
     });
+    this.dropForeignVerdicts(check, former);
     if (former !== null) this.leaveCheck(pool, former);
     pool.check = check;
     check.pools.add(pool);
@@ -218,6 +222,18 @@ export class PoolMonitor implements Disposable {
     if (check.checker.unhealthy.size + (former?.checker.unhealthy.size ?? 0) > 0)
       this.deps.post(verdictOf(check, [pool]));
     return check;
+  }
+
+  /** The verdicts of one pool's earlier check must not close a pool that joins without having had them. */
+  private dropForeignVerdicts(check: SharedCheck, former: SharedCheck | null): void {
+    const { adopted, unhealthy } = check.checker;
+    const before = unhealthy.size;
+    for (const endpoint of adopted) {
+      if (former?.checker.unhealthy.has(endpoint) === true) continue;
+      adopted.delete(endpoint);
+      unhealthy.delete(endpoint);
+    }
+    if (unhealthy.size !== before) this.deps.post(verdictOf(check));
   }
 
   private onChecked(check: SharedCheck, endpoint: string, reason: string | null): void {

@@ -42,6 +42,8 @@ interface Member {
 export class HealthChecker implements Disposable {
   /** Reasons by endpoint. */
   readonly unhealthy = new Map<string, string>();
+  /** The unhealthy endpoints whose verdict comes from an earlier check, and that have not failed this check. */
+  readonly adopted = new Set<string>();
   readonly results = { passed: 0, failed: 0 };
   /** The address and the reason of the last failure. Null once any address has passed. */
   neverPassed: string | null = '';
@@ -140,12 +142,12 @@ export class HealthChecker implements Disposable {
     protocol: UpstreamProtocol | undefined,
   ): Promise<string | null> {
     const { scheme = server.scheme, port = server.port } = probe;
-    const { title, tls, proxyProtocol, health } = content;
+    const { title, proxyProtocol, health } = content;
     const upstream = createUpstream(
       title,
       {
         title,
-        tls,
+        tls: tlsOfCheck(content, server),
         proxyProtocol,
         protocol,
         servers: [{ ...server, scheme, port, path: '', keepHost: true }],
@@ -171,6 +173,7 @@ export class HealthChecker implements Disposable {
   private record(member: Member, failure: string | null): void {
     const { endpoint, content } = member;
     const passed = failure === null;
+    if (!passed) this.adopted.delete(endpoint);
     this.results[passed ? 'passed' : 'failed']++;
     if (this.neverPassed !== null) this.neverPassed = passed ? null : `${endpoint}: ${failure}`;
     const agrees = passed !== this.unhealthy.has(endpoint);
@@ -180,6 +183,16 @@ export class HealthChecker implements Disposable {
     else this.unhealthy.set(endpoint, failure);
     if (!agrees) this.changed(endpoint, failure);
   }
+}
+
+/**
+ * A cleartext Service has no CA or name by which a check with `scheme: https` could verify a Pod. Like the kubelet, the
+ * check then accepts any certificate.
+ */
+function tlsOfCheck({ tls, servers }: UpstreamContent, server: Server): UpstreamContent['tls'] {
+  const statesTrust = tls.ca !== '' || tls.serverName !== undefined || tls.subjectAltNames !== undefined;
+  const isCleartextPod = servers.length === 0 && server.scheme === 'http' && tls.mesh !== true;
+  return isCleartextPod && !statesTrust ? { ...tls, verify: false } : tls;
 }
 
 function addressesOf(content: UpstreamContent, endpoints: EndpointsContent | null, resolved: Addresses) {

@@ -2,11 +2,14 @@
 
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { createAuthority, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
 import { edgeGateway, edgeRoute } from '#test/support/fixtures/attached.ts';
 import { ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
+import { validFor } from '#test/support/fixtures/tls.ts';
 import { nginxIngress, type NginxWorld, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 
 type Fields = Record<string, unknown>;
@@ -118,4 +121,33 @@ it('runs equal health checks once, and names a check that never passes, which cl
   await expect
     .poll(() => checks.filter((check) => check.startsWith('a ')).toSorted())
     .toEqual(['a /health named', 'a /health shared', 'a /health/wrong shared']);
+});
+
+const checkResults = () => gateway.world.proxy().runtime.pools.all()[0]?.check?.checker.results;
+
+it('does not pass the verdicts of a corrected health check on to a route that gets the same check', async () => {
+  const healthCheck = { uri: '/health/wrong', interval: '1h', timeout: '1m', passes: 3 };
+  const sites = [site('corrected'), site('bystander')];
+  await serve(...sites, policy('Ingress', 'corrected', { healthCheck }));
+  await expect.poll(() => statusOf('/', 'corrected')).toBe(503);
+  await serve(...sites, policy('Service', 'pods', { healthCheck: { ...healthCheck, uri: '/health' } }));
+  await expect.poll(checkResults).toEqual({ passed: 2, failed: 0 });
+  await expect.poll(() => statusOf('/', 'bystander')).toBe(200);
+});
+
+it('checks a cleartext Service on a management port with TLS and a certificate of its own', async () => {
+  const { certificate: cert, key } = issueServer(createAuthority('pods', validFor(9)), 'pods', ['pod'], validFor(9));
+  const management = createTlsServer({ cert, key }, (_, response) => response.end());
+  await once(management.listen(0, '127.0.0.1'), 'listening');
+  rest.defer(() => management.close().closeAllConnections());
+  const { port } = management.address() as AddressInfo;
+  const healthCheck = { uri: '/health', interval: '1h', timeout: '1m', scheme: 'https', port };
+  await serve(route('r'), site('plain'), policy('Service', 'pods', { healthCheck }));
+  const results = () =>
+    gateway.world
+      .proxy()
+      .runtime.pools.all()
+      .map(({ check }) => check?.checker.results);
+  await expect.poll(results).toEqual(Array.from({ length: 5 }, () => ({ passed: 2, failed: 0 })));
+  expect([await statusOf('/', 'plain'), await statusOf('/r/0')]).toEqual([200, 200]);
 });
