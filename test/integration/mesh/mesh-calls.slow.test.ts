@@ -35,6 +35,11 @@ spec:
   - {name: audit, tenant: global, loadBalance: {policy: ${auditPolicy}}}
   - {name: down, tenant: t1}
   - {name: grpc, tenant: t1, protocol: http2}
+  - name: grpc-broken
+    tenant: t1
+    protocol: http2
+    resilience:
+      circuitBreaker: {slidingWindowSize: 3, minimumNumberOfCalls: 3, waitDurationInOpenState: 1h}
   - {name: chat, tenant: t1}
   - {name: dying, tenant: t1}
   - {name: copying, tenant: t1}
@@ -87,15 +92,16 @@ async function repeat(times: number, call: () => Promise<MeshAnswer>): Promise<R
 
 const statusOf = async (answer: Promise<MeshAnswer>): Promise<number> => (await answer).status;
 
-/** An instance whose application speaks HTTP/2, and ends each call with the gRPC status 5. */
-async function startGrpc() {
+/** An instance whose application speaks HTTP/2, and ends each call with this gRPC status in the trailers. */
+async function startGrpc(service = 'grpc', status = '5') {
   const application = createServer((_, response) => {
-    response.addTrailers({ 'grpc-status': '5' });
+    response.setHeader('content-type', 'application/grpc');
+    response.addTrailers({ 'grpc-status': status });
     response.end('a');
   });
   await once(application.listen(0, '127.0.0.1'), 'listening');
   const flags = [`--port=${(application.address() as AddressInfo).port}`, '--heartbeat=10m'];
-  const instance = await mesh.instance('grpc', { namespace: 'shop', flags });
+  const instance = await mesh.instance(service, { namespace: 'shop', flags });
   onTestFinished(async () => {
     await instance.stop();
     application.close();
@@ -298,6 +304,12 @@ describe('resilience in the mesh', () => {
     );
     expect(await statusOf(orders.call('flaky'))).toBe(200);
     expect(flaky.seen).toHaveLength(3);
+  });
+
+  it('opens the circuit on gRPC errors in trailers', async () => {
+    await startGrpc('grpc-broken', '13');
+    for (let n = 0; n < 3; n++) expect(await callGrpc('grpc-broken')).toMatchObject({ 'grpc-status': '13' });
+    expect(await callGrpc('grpc-broken')).toMatchObject({ 'grpc-status': '14' });
   });
 
   it('opens the circuit on failures counted across a change to another service, and closes it after the trial calls', async () => {
