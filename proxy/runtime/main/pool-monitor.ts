@@ -43,8 +43,9 @@ export interface MonitoredPool {
 }
 
 interface SharedCheck {
-  /** A digest of the settings, and that digest with the list of servers. */
+  /** The result of checkDigestOf(). */
   readonly settings: string;
+  /** The key in `checks`: `settings` and the list of servers. */
   key: string;
   readonly checker: HealthChecker;
   readonly pools: Set<MonitoredPool>;

@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import { Server, ServerCredentials, type ServerUnaryCall } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { edge, edgeGateway, edgeRoute } from '#test/support/fixtures/attached.ts';
-import { service } from '#test/support/fixtures/ingress-manifests.ts';
+import { ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { type NginxWorld, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 import { EchoClient, EchoServer, endOf, Metadata, status } from '#test/support/servers/grpc-echo.ts';
@@ -105,4 +105,28 @@ it('checks the health of a gRPC server on a port that only speaks HTTP/1.1', asy
   await serve(good, { healthCheck: { uri: '/health', port } });
   const results = () => gateway.world.proxy().runtime.pools.all()[0]?.check?.checker.results;
   await expect.poll(results, { timeout: 20_000 }).toEqual({ passed: 3, failed: 0 });
+});
+
+it.each([
+  ['head', false],
+  ['trailers', true],
+])('opens the circuit of parallel branches whose calls have UNAVAILABLE in their %s', async (name, sendsHeaders) => {
+  const servers = [{ url: `http://127.0.0.1:${await startBadPod(sendsHeaders)}` }];
+  const pipeline = object('Pipeline', name, {
+    filters: [
+      { name: 'pods', kind: 'Proxy', pools: [{ servers, protocol: 'http2', circuitBreakerPolicy: 'two' }] },
+      { name: 'pass', kind: 'ResponseBuilder', sourceNamespace: 'a' },
+    ],
+    resilience: [{ name: 'two', kind: 'CircuitBreaker', slidingWindowSize: 2, minimumNumberOfCalls: 2 }],
+    flow: [
+      { parallel: { branches: ['a', 'b'].map((namespace) => [{ filter: 'pods', namespace }]) } },
+      { filter: 'pass' },
+    ],
+  });
+  const backend = { resource: { apiGroup: 'easegress.megaease.com', kind: 'Pipeline', name } };
+  const rules = [{ host: 'one', http: { paths: [{ path: '/', pathType: 'Prefix', backend }] } }];
+  await gateway.world.write('routes.yaml', manifest(pipeline, ingress('one', { rules })));
+  await failures(4);
+  const states = await gateway.world.proxy().runtime.states.collect();
+  expect(JSON.stringify(states)).toMatch(new RegExp(`${name}.*"open"|"open".*${name}`));
 });
