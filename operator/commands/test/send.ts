@@ -47,7 +47,11 @@ export async function send(request: TestRequest, { port, token, jars, signal, co
     connected(socket.localPort ?? 0);
     const { protocol, hostname } = proxy ?? url;
     const servername = isIP(unbracketed(hostname)) === 0 ? hostname : '';
-    if (protocol === 'https:') socket = connectTls({ socket, servername, ...request.identity });
+    if (protocol === 'https:') {
+      socket = connectTls({ socket, servername, ...request.identity });
+      // Node ends a request whose socket has unread bytes, and the server's part of the handshake counts as such.
+      await once(socket, 'secureConnect', { signal });
+    }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const sent = httpRequest({ method, path, headers, signal, createConnection: () => socket }, resolve);
       sent.on('upgrade', resolve).on('connect', resolve).on('error', reject).end(request.body);

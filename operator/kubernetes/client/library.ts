@@ -1,7 +1,11 @@
 // The parts of a kubeconfig that @kubernetes/client-node handles for us. Loading it takes time and memory, so only
 // kubeconfig.ts imports this file, and only for a kubeconfig that needs it.
 
+import { once } from 'node:events';
+import type { ClientRequest } from 'node:http';
 import type { Agent, RequestOptions } from 'node:https';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { type Cluster, KubeConfig } from '@kubernetes/client-node';
 import { type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { ClusterError } from './cluster.ts';
@@ -23,12 +27,33 @@ export function providerToken(provider: Mapping): () => Promise<string> {
   };
 }
 
+/** A request's own timeouts cannot end it while it waits for its socket. */
+const handshakeMs = 10_000;
+
+interface SocksAgent extends Agent {
+  connect(request: ClientRequest, target: unknown): Promise<Socket>;
+}
+
 export async function socksAgent(proxy: string, tls: RequestOptions): Promise<Agent> {
   const options = { ...tls };
   // As in kubectl, the proxy resolves the name of the server.
   await configOf({ proxyUrl: proxy.replace(/^socks5:/i, 'socks5h:') }).applyToHTTPSOptions(options);
-  // The library always sets an agent.
-  return options.agent as Agent;
+  // The library always sets an agent of socks-proxy-agent.
+  const agent = options.agent as SocksAgent;
+  const connect = agent.connect.bind(agent);
+  // Node ends a request whose socket has unread bytes, and the server's part of a running TLS handshake counts as such.
+  agent.connect = async (request, target) => {
+    const socket = await connect(request, target);
+    try {
+      if (socket instanceof TLSSocket)
+        await once(socket, 'secureConnect', { signal: AbortSignal.timeout(handshakeMs) });
+      return socket;
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
+  };
+  return agent;
 }
 
 function configOf(cluster: Partial<Cluster>, authProvider?: Mapping): KubeConfig {
