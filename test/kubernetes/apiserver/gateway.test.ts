@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { debugPage, until } from '#test/support/gateway/fleet.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 describe('a gateway over an API server', () => {
   it('serves what is applied, an update, and what an operator finds when it comes back', async () => {
@@ -30,6 +31,7 @@ describe('a gateway over an API server', () => {
   });
 
   it('serves nothing while it may not read a kind, logs which kind in one line, and then continues', async () => {
+    allowLoggedError('cannot be read: not allowed (403)');
     await using gateway = await Gateway.create({ limited: true });
     await gateway.serve('one');
     await gateway.listen();
@@ -59,6 +61,7 @@ describe('a gateway over an API server', () => {
   });
 
   it('shuts down cleanly on request while it still waits for its objects', async () => {
+    allowLoggedError('cannot be read: not allowed (403)');
     await using gateway = await Gateway.create({ limited: true });
     const operator = await gateway.fleet.launchOperator();
     await until('it waits', async () => (await gateway.log('operator').catch(() => '')).includes('cannot be read'));

@@ -85,7 +85,7 @@ describe('the Kubernetes source', () => {
       spec: { port: 80 },
       location: '',
       imported: false,
-      manager: expect.any(String),
+      lastWrite: { manager: 'test', time: expect.any(String) },
     });
     expect(createdAt).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/);
     expect(opened.source.observed(key)).toMatchObject({ uid: expect.stringMatching(/^[0-9a-f-]{36}$/), status: {} });
