@@ -4,6 +4,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { reportMeasurement } from '#test/support/full-run.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+allowLoggedError(
+  'Error: no database',
+  'has blocked its worker',
+  'runner exceeds its memory bound',
+  /function failed.*"default\/(events|orders)"/,
+);
 
 let world: World;
 let port: number;

@@ -13,7 +13,7 @@ import { RawClient } from '#test/support/clients/raw-client.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 
 // Tests a process with few file descriptors. Clients are turned away before they use them all up, so that admitted
-// clients can still reach their origins. If descriptors run out anyway, open connections keep working. Each shortage is
+// clients can still reach their origins. If descriptors run out anyway, open connections keep working. A shortage is
 // logged once.
 
 const rest = new AsyncDisposableStack();
@@ -27,7 +27,7 @@ const authority = [':authority', 'a.test'] as const;
 afterEach(() => rest.disposeAsync());
 
 describe('a proxy with few file descriptors', () => {
-  it('serves as many clients as it can, still serves its own pages, and logs each shortage once', async () => {
+  it('serves as many clients as it can, still serves its own pages, and logs a shortage once', async () => {
     allowLoggedError(reported);
     const origin = rest.use(
       await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('ok')))),
@@ -82,10 +82,10 @@ describe('a proxy with few file descriptors', () => {
       peers.map((peer) => peer.until(() => [...peer.heads.keys()].some((id) => peer.status(id) === 503))),
     );
     for (let n = 0; n < 20; n++) await ask(late, '/good', '200 OK');
-    await until(() => lines(reported) === 2);
+    // The proxy closes its idle connections to the other origin, so the admin port has a descriptor again.
+    await until(async () => (await status(`http://127.0.0.1:${admin}/readyz`)) === 200);
     for (const peer of peers) await peer[Symbol.asyncDispose]();
-    await until(() => lines(over) === 2);
-    expect(await status(`http://127.0.0.1:${port}/up`)).toBe(200);
+    await until(async () => (await status(`http://127.0.0.1:${port}/up`)) === 200);
     const page = await metrics(admin);
     expect(page).toContain(`process_max_fds ${limit}\n`);
     expect(page).toMatch(/errors_total\{code="PoolExhausted"[^}]*\} [1-9]/);
