@@ -10,7 +10,7 @@ allowLoggedError(
   'Error: no database',
   'has blocked its worker',
   'runner exceeds its memory bound',
-  /function failed.*"default\/(events|orders)"/,
+  /function failed.*"default\/events"/,
 );
 
 let world: World;
