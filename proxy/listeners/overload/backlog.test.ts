@@ -206,3 +206,28 @@ describe('a thread in a rush', () => {
     expect([thread.refused.size, thread.longestWait('shop') > 1000]).toEqual([0, true]);
   });
 });
+
+it('keeps the turns of an overloaded thread short although most of the cost of a request comes after its beginning', () => {
+  // Under a quota, a response takes 4 ms of wall time in the turn after its request has begun.
+  let [now, begun] = [1000, 0];
+  const turns: (() => void)[] = [];
+  const backlog = new Backlog(
+    true,
+    () => now,
+    (turn) => void turns.push(turn),
+  );
+  const lengths: number[] = [];
+  while (now < 30_000) {
+    const turnMs = 20 + 4 * begun;
+    lengths.push(turnMs);
+    [now, begun] = [now + turnMs, 0];
+    for (let arrived = 0; arrived < turnMs; arrived++) {
+      const work = { since: now, isGone: false, begin: () => void begun++, refuse() {}, abort() {} };
+      if (backlog.admits(now, requestMs)) work.begin();
+      else backlog.add('shop', work);
+    }
+    turns.shift()?.();
+  }
+  expect(Math.max(...lengths.slice(-20))).toBeLessThan(300);
+  expect(Math.min(...lengths.slice(-20))).toBeGreaterThan(150);
+});

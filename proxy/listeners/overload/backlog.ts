@@ -39,6 +39,12 @@ export const handshakeQueue = '(TLS handshakes)';
 const sliceMs = 10;
 /** An overloaded thread takes longer turns, because each turn costs a read and a write for every busy connection. */
 const overloadedSliceMs = 20;
+/**
+ * A request needs two or three turns. Under a CPU quota, or while V8 compiles, a full slice can make a turn last half
+ * a second, and clients then give up on the requests that were begun. So the slice shrinks until turns are this short.
+ */
+const longTurnMs = 250;
+const leastSliceMs = 2;
 /** A host counts as one of the busiest for this long after a refusal. */
 const busyMs = 1000;
 /** Estimates of CPU time, from the benchmarks. Only their proportions matter. */
@@ -115,6 +121,8 @@ export class Backlog {
   private size = 0;
   /** When the last turn with a backlog ended. */
   private workedAt = 0;
+  /** The slice of an overloaded thread. */
+  private fittedSliceMs = overloadedSliceMs;
   private isScheduled = false;
   private turnBeganAt = 0;
   private admittedMs = 0;
@@ -205,7 +213,8 @@ export class Backlog {
     const refuses = this.isRefusing;
     const unrouted = this.queues.get(unroutedQueue);
     if (refuses && unrouted !== undefined) this.refuseOlder(unrouted, from);
-    const now = this.beginSlice(from, refuses ? overloadedSliceMs : sliceMs);
+    if (refuses) this.fitSlice(from - this.workedAt);
+    const now = this.beginSlice(from, refuses ? this.fittedSliceMs : sliceMs);
     this.workedAt = now;
     let oldest = now;
     for (const queue of this.round) {
@@ -222,6 +231,11 @@ export class Backlog {
     this.lostClients = 0;
   }
 
+  private fitSlice(turnMs: number): void {
+    const factor = turnMs > longTurnMs ? longTurnMs / turnMs / 1.25 : 1.1;
+    this.fittedSliceMs = Math.max(leastSliceMs, Math.min(overloadedSliceMs, this.fittedSliceMs * factor));
+  }
+
   private countRefusal(queue: HostQueue): void {
     queue.refused++;
     this.lateness.refused((queue.refusedAt = this.workedAt));
@@ -231,7 +245,7 @@ export class Backlog {
   private limitQueues(now: number): void {
     for (const queue of this.limited) {
       const isBusy = now - queue.refusedAt < busyMs;
-      queue.maxLength = isBusy ? (2 * overloadedSliceMs) / queue.costMs / this.limited.size : Number.POSITIVE_INFINITY;
+      queue.maxLength = isBusy ? (2 * this.fittedSliceMs) / queue.costMs / this.limited.size : Number.POSITIVE_INFINITY;
       if (!isBusy) this.limited.delete(queue);
     }
   }
