@@ -15,6 +15,7 @@ import { PushClient } from '#test/support/clients/push-client.ts';
 import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 let server: OwnApiServer;
 beforeAll(async () => {
@@ -186,6 +187,7 @@ describe('replicas and a proxy in a cluster', () => {
   });
 
   it('keep serving while operators may not read EndpointSlices: no request fails', async () => {
+    allowLoggedError('cannot be read: not allowed (403)');
     await using pod = await PodServer.start('hello');
     await using fleet = await create(2);
     const { namespace } = fleet;

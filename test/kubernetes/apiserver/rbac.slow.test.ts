@@ -15,6 +15,9 @@ import { reservePort } from '#test/support/ports.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { addressesOf, eventsIn, programmed } from '#test/support/kubernetes/written-status.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+allowLoggedError('not allowed (403)', /easegress-ca cannot be (?:read|written)/, 'cannot be read; grant');
 
 let server: OwnApiServer;
 

@@ -15,6 +15,7 @@ import { deployOperator } from '#test/support/kubernetes/operator-deployment.ts'
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 it('keeps a host with the namespace that holds it, and serves the rest of what the other tenant states', async () => {
   using other = await TestNamespace.create();
@@ -46,6 +47,7 @@ it('keeps a host with the namespace that holds it, and serves the rest of what t
 });
 
 it('records the holders once it may, keeps them across replicas and restarts, and obeys an administrator', async () => {
+  allowLoggedError(/easegress-hosts-\d+ cannot be read/, 'cannot write the record of host holders');
   const { kubeconfig } = inject('apiServer');
   using older = await TestNamespace.create();
   using holder = await TestNamespace.create();
