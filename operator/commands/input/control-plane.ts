@@ -46,11 +46,9 @@ async function troubleInCluster(
   using client = await openClient(cluster, terminal);
   const { deployment, place } = await readOperatorFlags(client, cluster.release);
   if (deployment === undefined || place === undefined) return [];
-  const [leader, accounts] = await Promise.all([
-    leaderTrouble(client, deployment, `${place.release}-leader`),
-    recreatedAccounts(client, deployment).catch(() => []),
-  ]);
-  return [leader, ...accounts];
+  const leader = await leaderTrouble(client, deployment, `${place.release}-leader`);
+  // Some kubelets replace the tokens within seconds, so a new ServiceAccount only explains trouble and is none itself.
+  return leader === '' ? [] : [leader, ...(await recreatedAccounts(client, deployment).catch(() => []))];
 }
 
 async function leaderTrouble(client: ApiClient, deployment: Deployment, name: string): Promise<string> {
@@ -75,10 +73,10 @@ const metadata = z.object({
 const podList = z.object({
   items: z.array(z.object({ metadata, spec: z.object({ serviceAccountName: z.string() }) })),
 });
-/** Within this time the kubelet replaces a Pod's token with one of the new ServiceAccount. */
+/** At the latest after this time, the kubelet replaces a Pod's token with one of the new ServiceAccount. */
 const tokenLifetimeMs = 3_600_000;
 
-/** A token names the uid of its ServiceAccount, so Pods that are older than their ServiceAccount are locked out. */
+/** A token names the uid of its ServiceAccount, so Pods that are older than their ServiceAccount may be locked out. */
 async function recreatedAccounts(client: ApiClient, { namespace, release }: Deployment): Promise<string[]> {
   const base = `/api/v1/namespaces/${encodeURIComponent(namespace)}`;
   const labelSelector = `app.kubernetes.io/name=easegress,app.kubernetes.io/instance=${release},app.kubernetes.io/component in (operator,proxy)`;

@@ -137,24 +137,17 @@ it('a proxy restarts while the API server is down, and serves logins and quotas 
   expectNothingLost(result);
 });
 
-it('the ServiceAccounts are created again: status and the metric of the alert name the cause', async () => {
-  const status = () => runCommand(statusCommand, ['--kubeconfig', kubeconfig]);
-  onTestFinished(async () => {
-    for (const component of ['operator', 'proxy']) await restart(component);
-    await until('an operator leads again', async () => !(await status()).out.includes('OUTDATED'));
-  }, 300_000);
+// The kubelet of this cluster soon gives the Pods new tokens. apiserver/control-plane.slow.test.ts has no kubelet, and
+// shows what is reported while the operators are locked out.
+it('the ServiceAccounts are created again: status reports no trouble once the Pods have new tokens', async () => {
   const accounts = await kubectl('get', 'serviceaccounts', 'easegress-operator', 'easegress-proxy', '-o', 'json');
   await command('kubectl', ['replace', '--force', '--field-manager=helm', '-f', '-'], accounts);
   // Open watches would last for up to ten more minutes.
   await restartApiServer();
-  await untilMetric(
-    'operator',
-    /watch_failing_seconds\{kind="\w+",reason="unauthorized"\} (3[1-9]|[4-9]\d|\d{3,})$/m,
-    120,
-  );
-  // The watches may have been failing since the previous test, so the Lease can look fresh for up to 30 s more.
-  const causes = /^OUTDATED: no operator has led since .*\nOUTDATED: ServiceAccount \S+ was created again/;
-  await expect
-    .poll(status, { timeout: 45_000, interval: 1000 })
-    .toMatchObject({ code: 1, out: expect.stringMatching(causes) });
+  const restartedAt = new Date().toISOString();
+  const renewedAt = () => kubectl('get', 'lease/easegress-leader', '-o', 'jsonpath={.spec.renewTime}');
+  await expect.poll(async () => (await renewedAt()) > restartedAt, { timeout: 180_000, interval: 1000 }).toBe(true);
+  await untilMetric('operator', /watch_failing_seconds 0$/m, 120);
+  const status = async () => (await runCommand(statusCommand, ['--kubeconfig', kubeconfig])).out;
+  await expect.poll(status, { interval: 1000 }).not.toContain('OUTDATED');
 });
