@@ -1,3 +1,5 @@
+// Isolated: the boundary's destinations and counters belong to the whole process.
+
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,5 @@
+// Isolated: the closer reads the pressure of its thread, which the gateways of other test files also set.
+
 import { afterEach, describe, expect, it } from 'vitest';
 import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { errorCode } from '#proxy/protocols/http2/frames.ts';

@@ -1,3 +1,5 @@
+// Isolated: the watch counts all upstream sockets of its thread, including those that other test files have left open.
+
 import { expect, it } from 'vitest';
 import { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { Backlog } from '#proxy/listeners/overload/backlog.ts';
