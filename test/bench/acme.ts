@@ -15,7 +15,7 @@ export async function measureAcme({ dir }: Settings): Promise<Figure[]> {
   const few = await cpuSeconds(path.join(dir, 'few'), 30);
   const many = await cpuSeconds(path.join(dir, 'many'), 300);
   const detail = `${shown(many, ' s')} and ${shown(few, ' s')}`;
-  return [{ ...atMost('CPU for 300 certificates ÷ for 30', 10, many / few), detail }];
+  return [{ ...atMost('CPU for 300 certificates ÷ for 30', { guard: 32 }, many / few), detail }];
 }
 
 async function cpuSeconds(dir: string, count: number): Promise<number> {

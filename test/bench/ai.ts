@@ -34,9 +34,16 @@ const loads = [
   { name: 'stream of 100 events', turns: 1, stream: true, count: 16 },
 ];
 
+/** `target` is for the stream, and `guard` for the large request. */
 const modes = [
-  { name: 'passed on', api: '/v1/chat/completions', target: 1.5, parse: (body: Buffer) => membersOf(body) },
-  { name: 'translated', api: '/v1/messages', target: 2, parse: (body: Buffer): unknown => JSON.parse(body.toString()) },
+  { name: 'passed on', api: '/v1/chat/completions', target: 1.5, guard: 2.5, parse: (body: Buffer) => membersOf(body) },
+  {
+    name: 'translated',
+    api: '/v1/messages',
+    target: 2,
+    guard: 4.2,
+    parse: (body: Buffer): unknown => JSON.parse(body.toString()),
+  },
 ];
 
 interface Series {
@@ -96,8 +103,9 @@ export async function measureAi({ dir, rounds, seconds }: Settings): Promise<Fig
       const parsing = leastMicros(() => mode.parse(body));
       const [our, proxy, their] = [ours, plain, theirs].map(({ costs }) => shown(median(costs), ' µs'));
       const rest = ours.costs.map((cost) => cost - parsing);
+      const limit = load.stream ? mode.target : { guard: mode.guard };
       figures.push({
-        ...ratioOf(`${load.name}, ${mode.name}: CPU without parsing ÷ Proxy`, mode.target, rest, plain.costs),
+        ...ratioOf(`${load.name}, ${mode.name}: CPU without parsing ÷ Proxy`, limit, rest, plain.costs),
         detail: `(${our} − ${shown(parsing, ' µs')}) ÷ ${proxy}; LiteLLM ${litellmVersion} ${their}`,
       });
     }

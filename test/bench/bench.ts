@@ -94,6 +94,10 @@ const unknown = wanted.filter((name) => !Object.hasOwn(rows, name));
 if (unknown.length > 0)
   throw new Error(`no such row: ${unknown.join(', ')}; there are ${Object.keys(rows).join(', ')}`);
 
+// Read before the first row, so that a failure here cannot cost the results.
+const machine = `${cpus().length} cores of ${cpus()[0]?.model.trim()}, Node ${process.versions.node}`;
+const run = `${new Date().toISOString().slice(0, 10)}, commit ${commit}, ${machine}; ${versions().join(', ')}.`;
+
 const results: Result[] = [];
 for (const [name, measure] of Object.entries(rows).filter(([row]) => wanted.includes(row))) {
   const began = performance.now();
@@ -114,9 +118,10 @@ for (const [name, measure] of Object.entries(rows).filter(([row]) => wanted.incl
 }
 
 if (flags.write) {
-  const machine = `${cpus().length} cores of ${cpus()[0]?.model.trim()}, Node ${process.versions.node}`;
-  const run = `${new Date().toISOString().slice(0, 10)}, commit ${commit}, ${machine}; ${versions().join(', ')}.`;
   writePage(run, results);
+  // The page does not show whether the comparisons with the last release have passed.
+  const misses = results.filter(({ passed }) => passed === false);
+  console.error([`${misses.length} figures missed:`, ...misses.map((miss) => tableLine(miss.row, miss))].join('\n'));
 }
 
 /**

@@ -12,7 +12,7 @@ import { makeCertificate } from './compare/certificates.ts';
 import { startContestant } from './compare/contestant.ts';
 import { atMost, type Figure, type Settings, shown } from './figures.ts';
 import { caddy } from './peers/caddy.ts';
-import { easegress, released } from './peers/easegress.ts';
+import { easegress } from './peers/easegress.ts';
 import { envoy } from './peers/envoy.ts';
 import { nginx } from './peers/nginx.ts';
 import { plainTask } from './peers/peer.ts';
@@ -22,7 +22,7 @@ const roundTripMs = 200;
 const bodyBytes = 12 * 2 ** 20;
 /** The uploads mostly wait, so they overlap. They start this far apart, so that the fast ones do not compete for CPU. */
 const staggerMs = 3000;
-const peers = [released, caddy, traefik, nginx, envoy, easegress];
+const peers = [caddy, traefik, nginx, envoy, easegress];
 
 export async function measureDistance({ dir }: Settings): Promise<Figure[]> {
   await using parts = new AsyncDisposableStack();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ratioOf, shareOf, tableLine } from './figures.ts';
+import { atMost, ratioOf, shareOf, tableLine } from './figures.ts';
 
 it('takes ratios within a round, so that a noisy round counts once', () => {
   expect(ratioOf('cpu', 1.3, [12, 120, 20], [10, 100, 10])).toMatchObject({ value: '1.20 (1.20–2)', passed: true });
@@ -8,6 +8,13 @@ it('takes ratios within a round, so that a noisy round counts once', () => {
 
 it('misses a target if nothing was answered or measured', () => {
   expect([ratioOf('cpu', 2, [0 / 0], [10]).passed, ratioOf('cpu', 2, [], []).passed]).toEqual([false, false]);
+});
+
+it('never shows a guard as a goal that is met', () => {
+  expect([1.5, 2.5].map((value) => tableLine('base', atMost('CPU', { guard: 2 }, value)))).toEqual([
+    '| `base` | CPU | 1.50 | guard ≤ 2 | held |  |',
+    '| `base` | CPU | 2.50 | guard ≤ 2 | missed |  |',
+  ]);
 });
 
 it('writes a miss as .ci/run looks for it', () => {

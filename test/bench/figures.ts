@@ -5,7 +5,11 @@ export interface Figure {
   readonly value: string;
   /** Absent if the figure is only informative. */
   readonly target?: string;
+  /** The target is a guard (see `Limit`). */
+  readonly isGuard?: true;
   readonly passed?: boolean;
+  /** The figure compares with the last release. Such figures check the run, and are left off the page. */
+  readonly isReleaseCheck?: true;
   /** What the value was made from, or is best read beside. */
   readonly detail?: string;
   readonly headline?: Headline;
@@ -30,16 +34,24 @@ export interface Settings {
 /** CPU of one of our plain HTTP/1.1 requests in this run, in microseconds. */
 export type PlainCost = number;
 
+/**
+ * A number is a goal. A guard is no goal: it is the value that we measure today, with room for noise, and only reveals
+ * that the figure has become worse. README.md says how much room a guard gets.
+ */
+export type Limit = number | { readonly guard: number };
+
 export function noted(what: string, value: number, unit = ''): Figure {
   return { what, value: shown(value, unit) };
 }
 
-export function atMost(what: string, target: number, value: number, unit = ''): Figure {
+export function atMost(what: string, limit: Limit, value: number, unit = ''): Figure {
+  const most = typeof limit === 'number' ? limit : limit.guard;
   return {
     what,
-    target: `≤ ${target.toLocaleString('en')}${unit}`,
+    target: `≤ ${most.toLocaleString('en')}${unit}`,
+    ...(typeof limit !== 'number' && { isGuard: true }),
     value: shown(value, unit),
-    passed: value <= target,
+    passed: value <= most,
   };
 }
 
@@ -50,7 +62,7 @@ export function exactly(what: string, target: number, value: number): Figure {
 /** The median of ratios that were each taken within one round, so that a noisy round counts once. */
 export function ratioOf(
   what: string,
-  target: number | undefined,
+  target: Limit | undefined,
   own: readonly number[],
   other: readonly number[],
 ): Figure {
@@ -59,8 +71,16 @@ export function ratioOf(
   return { ...figure, value: `${figure.value} (${shown(Math.min(...ratios))}–${shown(Math.max(...ratios))})` };
 }
 
+/** In runs without a regression, the medians of these ratios were between 0.93 and 1.09. */
+const maxRatioToRelease = 1.15;
+
+/** `own` and `released` are costs in the same rounds. */
+export function releaseCheck(what: string, own: readonly number[], released: readonly number[]): Figure {
+  return { ...ratioOf(what, maxRatioToRelease, own, released), isReleaseCheck: true };
+}
+
 /** CPU that a feature adds, in percent of a plain request. */
-export function shareOf(what: string, micros: number, plain: PlainCost, target?: number): Figure {
+export function shareOf(what: string, micros: number, plain: PlainCost, target?: Limit): Figure {
   const [title, percent] = [`CPU of ${what}, in plain requests`, (100 * micros) / plain];
   const figure = target === undefined ? noted(title, percent, ' %') : atMost(title, target, percent, ' %');
   return { ...figure, detail: shown(micros, ' µs') };
@@ -79,9 +99,10 @@ export function quantile(values: readonly number[], share: number): number {
 
 export const median = (values: readonly number[]): number => quantile(values, 0.5);
 
-export function tableLine(row: string, { what, value, target = '', passed, detail = '' }: Figure): string {
-  const verdict = passed === undefined ? '' : passed ? 'met' : 'missed';
-  return `| ${[`\`${row}\``, what, value, target, verdict, detail].join(' | ')} |`;
+export function tableLine(row: string, { what, value, target = '', isGuard, passed, detail = '' }: Figure): string {
+  const [limit, success] = isGuard === true ? [`guard ${target}`, 'held'] : [target, 'met'];
+  const verdict = passed === undefined ? '' : passed ? success : 'missed';
+  return `| ${[`\`${row}\``, what, value, limit, verdict, detail].join(' | ')} |`;
 }
 
 /** For rows that run as programs of their own. bench.ts reads these lines. */

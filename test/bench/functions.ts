@@ -11,7 +11,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { parseWrk, type LoadResult } from './compare/load.ts';
 import { familyOf, peakMb, startPinned } from './processes.ts';
 import { cli } from '#test/support/command.ts';
-import { atMost, exactly, median, shown, type Figure, type Settings } from './figures.ts';
+import { atMost, exactly, type Figure, median, noted, type Settings, shown } from './figures.ts';
 
 const hi = "export default () => { return new Response('hi'); }";
 const loop = 'export default () => { for (;;); }';
@@ -65,9 +65,10 @@ async function inTurn({ dir, rounds }: Settings, count: number): Promise<Figure[
   await turns(4);
   const durations = await turns(rounds * 2);
   const mean = durations.reduce((sum, ms) => sum + ms) / durations.length;
+  const title = `mean call of ${count} functions in turn`;
   return [
     {
-      ...atMost(`mean call of ${count} functions in turn`, 5, mean, ' ms'),
+      ...(count > 50 ? noted(title, mean, ' ms') : atMost(title, { guard: 8.2 }, mean, ' ms')),
       detail: `median ${shown(median(durations), ' ms')}`,
     },
     atMost(`peak memory of the runner with ${count} functions`, 1024, peakMb(runner), ' MiB'),

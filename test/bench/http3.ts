@@ -1,6 +1,6 @@
-// The row `http3`: the gateway beside Caddy and our latest release, each with one worker, an upstream server and an access
-// log. It measures CPU, and the time of single transfers over a distant and over a lossy path. It runs in a network
-// namespace whose loopback has an MTU of 1,500, so it needs root.
+// The row `http3`: the gateway beside Caddy, each with one worker, an upstream server and an access log. It measures CPU,
+// and the time of single transfers over a distant and over a lossy path. It runs in a network namespace whose loopback has
+// an MTU of 1,500, so it needs root.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ import { startUdpPath } from '#test/support/servers/udp-path.ts';
 import { makeCertificate } from './compare/certificates.ts';
 import { median, ratioOf, report, shown } from './figures.ts';
 import { caddy } from './peers/caddy.ts';
-import { easegress, released } from './peers/easegress.ts';
+import { easegress } from './peers/easegress.ts';
 import { type Peer, plainTask } from './peers/peer.ts';
 import { cpuMicros, startPinned } from './processes.ts';
 
@@ -44,7 +44,7 @@ const upstream = createServer((request, response) => {
 await once(upstream.listen(9000, '127.0.0.1'), 'listening');
 parts.defer(() => upstream.close().closeAllConnections());
 
-const gateways = [await start(easegress, 8443), await start(caddy, 8444), await start(released, 8445)];
+const gateways = [await start(easegress, 8443), await start(caddy, 8444)];
 await sleep(1000);
 
 // The first rounds warm up. V8 needs about six seconds of small requests to compile their path.
@@ -55,9 +55,7 @@ const large = await inTurn(
   async (gateway) => (await cpuPerRequest(gateway, 16 * mib, { connections: 1, streams: 1 })) / 16,
 );
 compare('per MiB: CPU', 3, ' µs', large.slice(1));
-// The release may take much longer, so it runs in the first round only.
-const uploads = [...(await inTurn(1, distantUpload)), ...(await inTurn(2, distantUpload, gateways.slice(0, 2)))];
-compare('upload of 12 MiB, 200 ms round trip: time', 1, ' s', uploads);
+compare('upload of 12 MiB, 200 ms round trip: time', 1, ' s', await inTurn(3, distantUpload));
 // These downloads need little CPU, so all rounds run at once.
 const lossy = [1, 2, 3, 4, 5].map((seed) => Promise.all(gateways.map((gateway) => lossyDownload(gateway, seed))));
 compare('download of 2 MiB, 2 % loss, 50 ms round trip: time', 1.1, ' s', await Promise.all(lossy));
@@ -84,20 +82,16 @@ async function start(peer: Peer, port: number): Promise<Gateway> {
 }
 
 /** Returns the results by round and gateway. */
-async function inTurn(
-  rounds: number,
-  measure: (gateway: Gateway) => Promise<number>,
-  among = gateways,
-): Promise<number[][]> {
+async function inTurn(rounds: number, measure: (gateway: Gateway) => Promise<number>): Promise<number[][]> {
   const results = Array.from({ length: rounds }, (): number[] => []);
-  for (const round of results) for (const gateway of among) round.push(await measure(gateway));
+  for (const round of results) for (const gateway of gateways) round.push(await measure(gateway));
   return results;
 }
 
 function compare(what: string, target: number, unit: string, rounds: readonly (readonly number[])[]): void {
   const resultsOf = (gateway: number): number[] => rounds.flatMap((round) => round[gateway] ?? []);
-  const [ours, theirs, before] = gateways.map((_, index) => shown(median(resultsOf(index)), unit));
-  const detail = `${ours} ÷ ${theirs}; ${released.name}: ${before}`;
+  const [ours, theirs] = gateways.map((_, index) => shown(median(resultsOf(index)), unit));
+  const detail = `${ours} ÷ ${theirs}`;
   report({ ...ratioOf(`HTTP/3, ${what} ÷ caddy`, target, resultsOf(0), resultsOf(1)), detail });
 }
 

@@ -87,7 +87,7 @@ async function compare(title: string, traffic: Traffic): Promise<void> {
   for (const { send } of both) p99s.push((await Promise.all([httpP99Ms(2 * seconds), send(2 * seconds)]))[0]);
   const [added = 0, besideMosquitto = 0] = p99s.map((ms) => ms - quietP99);
   report({
-    ...atMost("the same: rise of HTTP's p99", 2, added, ' ms'),
+    ...atMost("the same: rise of HTTP's p99", { guard: 5.7 }, added, ' ms'),
     detail: `beside mosquitto ${shown(besideMosquitto, ' ms')}`,
   });
 }

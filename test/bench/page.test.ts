@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { releaseCheck } from './figures.ts';
 import { drawChart, withResults } from './page.ts';
 
 const headline = { title: 'CPU', unit: ' µs', values: { traefik: 40, nginx: 10, easegress: 20, envoy: 30, caddy: 80 } };
@@ -10,6 +12,16 @@ it('replaces both tables and keeps the text around them', () => {
     /^top\n.*\| CPU \| 20 µs \| 10 µs \| 30 µs \| 40 µs \|.*today.*method.*\| `base` \| ratio \| 2 \|/s,
   );
   expect(page).not.toContain('stale');
+});
+
+it('leaves no figure of an earlier run on the real page, and no comparison with the last release', () => {
+  const results = [
+    { row: 'overload', what: 'capacity', value: '2' },
+    { row: 'base', ...releaseCheck('CPU ÷ the release', [1], [1]) },
+  ];
+  const page = withResults(readFileSync(new URL('README.md', import.meta.url), 'utf8'), 'today', results);
+  expect(page).toContain('| `overload` | capacity | 2 |');
+  expect(page).not.toMatch(/÷ the release|\| (met|held|missed) \||commit [\da-f]{8}/);
 });
 
 it('draws bars in proportion to their values', () => {

@@ -28,9 +28,9 @@ export function withResults(page: string, run: string, results: readonly Result[
       run,
     ],
     results: [
-      '| Row | Figure | Result | Target | | Detail |',
+      '| Row | Figure | Result | Target or guard | | Detail |',
       '|---|---|---|---|---|---|',
-      ...results.map((result) => tableLine(result.row, result)),
+      ...results.filter(({ isReleaseCheck }) => isReleaseCheck !== true).map((result) => tableLine(result.row, result)),
     ],
   };
   return Object.entries(sections).reduce(

@@ -63,12 +63,21 @@ export function cpuMicros(pid: number): number {
 
 /** Resident memory of one process, in MB. */
 export function residentMb(pid: number): number {
-  return Number(/^VmRSS:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1] ?? Number.NaN) / 1024;
+  return statusMb(pid, 'VmRSS');
+}
+
+/** The resident memory of one process without the pages of files, which the kernel can share and reclaim. In MB. */
+export function anonymousMb(pid: number): number {
+  return statusMb(pid, 'RssAnon');
 }
 
 /** The peak resident memory of a process, in MB. */
 export function peakMb(pid: number): number {
-  return Number(/^VmHWM:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1] ?? Number.NaN) / 1024;
+  return statusMb(pid, 'VmHWM');
+}
+
+function statusMb(pid: number, field: string): number {
+  return Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(read(`/proc/${pid}/status`))?.[1] ?? Number.NaN) / 1024;
 }
 
 /** The CPU time of all threads of one process, at a finer resolution than the ticks of /proc/PID/stat. */

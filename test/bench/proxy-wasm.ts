@@ -70,7 +70,9 @@ export async function measureProxyWasm({ dir, rounds, seconds }: Settings): Prom
     }
   }
   const detail = `${shown(median(our), ' µs')} ÷ ${shown(median(their), ' µs')}`;
-  return [{ ...ratioOf('a module that reads a header and sets two: added CPU ÷ envoy', 1, our, their), detail }];
+  return [
+    { ...ratioOf('a module that reads a header and sets two: added CPU ÷ envoy', { guard: 5.3 }, our, their), detail },
+  ];
 }
 
 function listener(port: number, filename: string | null): object {

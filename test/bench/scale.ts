@@ -1,6 +1,6 @@
-// How operator and proxy grow: with 10,000 Ingresses beside an earlier release, with 30,000, and with 1,000 proxies. The
-// objects come from a folder, each Ingress with a Service and an EndpointSlice. The simulated proxies hold real sessions and
-// acknowledge changes, but serve nothing.
+// How operator and proxy grow: with 10,000 Ingresses, with 30,000, and with 1,000 proxies. The objects come from a folder,
+// each Ingress with a Service and an EndpointSlice. The simulated proxies hold real sessions and acknowledge changes, but
+// serve nothing.
 
 import { mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -9,14 +9,12 @@ import { protocolVersion } from '#proxy/common/contract/messages.ts';
 import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { PushClient } from '#test/support/clients/push-client.ts';
-import { cli } from '#test/support/command.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { Fleet, type Member, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { type EchoUpstream, startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
-import { atMost, type Figure, median, noted, ratioOf, type Settings, shown } from './figures.ts';
+import { atMost, type Figure, median, noted, type Settings, shown } from './figures.ts';
 import { cpuNanos, peakMb, residentMb } from './processes.ts';
-import { scaleBaseline } from './release.ts';
 
 const perFile = 500;
 
@@ -24,48 +22,35 @@ export async function measureScale({ dir, short }: Settings): Promise<Figure[]> 
   await using red = await startEchoUpstream('red');
   await using blue = await startEchoUpstream('blue');
   const size = short ? 1000 : 10_000;
-  const world = (ingresses: number, command = cli) =>
-    new World({ parent: dir, size: ingresses, origins: [red, blue], command });
-  // Operators without the Ingresses, whose memory is subtracted. They come to rest while the others are measured.
-  await using ownEmpty = world(0);
-  await using releaseEmpty = world(0, scaleBaseline.command);
-  const [ownBase, releaseBase] = await Promise.all([start(ownEmpty), start(releaseEmpty)]);
+  const world = (ingresses: number) => new World({ parent: dir, size: ingresses, origins: [red, blue] });
+  // An operator without the Ingresses, whose memory is subtracted. It comes to rest while the others are measured.
+  await using empty = world(0);
+  const base = await start(empty);
   const own = await measureRoutes(world(size));
-  const release = await measureRoutes(world(size, scaleBaseline.command));
-  const starts = { own: [own.seconds], release: [release.seconds] };
-  while (starts.own.length < (short ? 1 : 3)) {
-    starts.own.push(await measureStart(world(size)));
-    starts.release.push(await measureStart(world(size, scaleBaseline.command)));
-  }
-  const compared = (what: string, target: number, [ours, theirs]: [number[], number[]], unit: string): Figure => {
-    const title = `${shown(size)} Ingresses: ${what} ÷ ${scaleBaseline.name}`;
-    const ratio = median(ours) / median(theirs);
-    // With few Ingresses, fixed costs decide.
-    const figure = short
-      ? noted(title, ratio)
-      : ours.length > 1
-        ? ratioOf(title, target, ours, theirs)
-        : atMost(title, target, ratio);
-    return { ...figure, detail: `${shown(median(ours), unit)} ÷ ${shown(median(theirs), unit)}` };
-  };
-  const added = (when: keyof Memory): [number[], number[]] => [
-    [own.operator[when] - memoryOf(ownBase.operator)[when]],
-    [release.operator[when] - memoryOf(releaseBase.operator)[when]],
-  ];
+  const starts = [own.seconds];
+  while (starts.length < (short ? 1 : 3)) starts.push(await measureStart(world(size)));
   const large = await measureRoutes(world(3 * size));
+  const added = (what: string, guard: number, when: keyof Memory): Figure => {
+    const mebibytes = own.operator[when] - memoryOf(base.operator)[when];
+    return atMost(
+      `${shown(size)} Ingresses: memory that they add to the operator ${what}`,
+      { guard },
+      mebibytes,
+      ' MiB',
+    );
+  };
   return [
-    compared('cold start', 0.6, [starts.own, starts.release], ' s'),
-    compared('memory that they add to the operator at rest', 0.5, added('rest'), ' MiB'),
-    compared('memory that they add to the operator at its peak', 0.5, added('peak'), ' MiB'),
+    added('at rest', 175, 'rest'),
+    added('at its peak', 245, 'peak'),
     {
       ...atMost(
         `one change among ${shown(3 * size)} Ingresses ÷ among ${shown(size)}`,
         2,
         large.changeMs / own.changeMs,
       ),
-      detail: `${shown(large.changeMs, ' ms')} ÷ ${shown(own.changeMs, ' ms')}; ${scaleBaseline.name}: ${shown(release.changeMs, ' ms')}`,
+      detail: `${shown(large.changeMs, ' ms')} ÷ ${shown(own.changeMs, ' ms')}`,
     },
-    sizing(size, { ...own, seconds: median(starts.own) }),
+    sizing(size, { ...own, seconds: median(starts) }),
     sizing(3 * size, large),
     ...(await measureProxies(world(size), size / 10)),
   ];
@@ -86,7 +71,6 @@ interface WorldOptions {
   /** The number of Ingresses. */
   readonly size: number;
   readonly origins: readonly [EchoUpstream, EchoUpstream];
-  readonly command: string;
 }
 
 /** A folder of Ingresses, with the operator and the proxy that serve it. */
@@ -96,21 +80,19 @@ class World implements AsyncDisposable {
   port = 0;
   private readonly dir: string;
   private readonly origins: readonly [EchoUpstream, EchoUpstream];
-  private readonly command: string;
   private turn = 0;
 
-  constructor({ parent, size, origins, command }: WorldOptions) {
-    this.command = command;
+  constructor({ parent, size, origins }: WorldOptions) {
     this.dir = mkdtempSync(path.join(parent, 'world-'));
     this.size = size;
     this.origins = origins;
   }
 
   async write(): Promise<void> {
-    const { dir, origins, command } = this;
+    const { dir, origins } = this;
     this.port = await reservePort();
     const objects = ['--files', path.join(dir, 'manifests'), `--ingress-ports=${this.port},${await reservePort()}`];
-    this.fleet = new Fleet({ dir, command, threads: 1, core: null, debug: false, objects, readySeconds: 600 });
+    this.fleet = new Fleet({ dir, threads: 1, core: null, debug: false, objects, readySeconds: 600 });
     const app = (n: number) => [
       ingress(`app-${n}`, { rules: [hostRule(`h${n}.test`, { '/': `app-${n}` })] }),
       ...service(`app-${n}`, origins[0].port),

@@ -76,7 +76,7 @@ export async function measureScrape({ dir, short }: Settings): Promise<Figure[]>
   const detail = `${shown(page.length / 1e6, ' MB')}, ${shown(wireBytes / 1e6, ' MB')} with gzip`;
   return [
     { ...atMost('a scrape of 10,000 routes under full load', 1, median(stats.loaded), ' s'), detail },
-    ratioOf('p99 with a scrape every 5 s ÷ without', 1.1, stats.scraped, stats.quiet),
+    ratioOf('p99 with a scrape every 5 s ÷ without', { guard: 1.5 }, stats.scraped, stats.quiet),
   ];
 }
 

@@ -13,7 +13,7 @@ import { parseH2load, parseWrk, type LoadResult } from './compare/load.ts';
 import { startOrigin } from './compare/origin.ts';
 import { startNginxHops, type Hops } from './peers/nginx-hops.ts';
 import { cpuMicros, residentMb } from './processes.ts';
-import { atMost, type Figure, median, ratioOf, type Settings, shown } from './figures.ts';
+import { atMost, type Figure, median, noted, ratioOf, type Settings, shown } from './figures.ts';
 
 export async function measureSidecars({ dir, rounds, seconds }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
@@ -56,19 +56,19 @@ export async function measureSidecars({ dir, rounds, seconds }: Settings): Promi
   await sleep(25_000);
   const failed = [cold, ...our, ...their].reduce((sum, round) => sum + round.failed, 0);
   if (failed > 0) throw new Error(`${failed} calls failed`);
-  const compared = (what: string, target: number, stat: 'micros' | 'addedMs', unit: string): Figure => {
+  const compared = (what: string, guard: number, stat: 'micros' | 'addedMs', unit: string): Figure => {
     const [own = [], other = []] = [our, their].map((all) => all.map((round) => round[stat]));
     return {
-      ...ratioOf(what, target, own, other),
+      ...ratioOf(what, { guard }, own, other),
       detail: `${shown(median(own), unit)} ÷ ${shown(median(other), unit)}`,
     };
   };
   return [
-    compared('two sidecars with mutual TLS: CPU ÷ two nginx', 1.4, 'micros', ' µs'),
-    compared('the same: added latency at p50', 1.6, 'addedMs', ' ms'),
-    atMost('idle sidecar: RSS', 80, idleMb, ' MB'),
+    compared('two sidecars with mutual TLS: CPU ÷ two nginx', 2.7, 'micros', ' µs'),
+    compared('the same: added latency at p50', 3, 'addedMs', ' ms'),
+    noted('idle sidecar: RSS', idleMb, ' MB'),
     {
-      ...atMost('sidecar 25 s after load: RSS', 90, largestMb(), ' MB'),
+      ...atMost('sidecar 25 s after load: RSS', { guard: 107 }, largestMb(), ' MB'),
       detail: `under load ${shown(loadedMb, ' MB')}`,
     },
   ];

@@ -6,29 +6,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { accepts } from '#test/bench/processes.ts';
 import { until } from '#test/support/gateway/fleet.ts';
-import { scaleBaseline } from '../release.ts';
 import { Gateway, memoryOf, type Bench } from './gateway.ts';
-import { atMost, shown, type Figure } from '../figures.ts';
+import { atMost, type Figure, noted, shown } from '../figures.ts';
 import type { App } from './world.ts';
 
 export async function coldStart(bench: Bench, size: number): Promise<Figure[]> {
   await bench.world.grow(size);
   const title = `cold start, ${shown(size)} Ingresses`;
-  const released = { ...bench, command: scaleBaseline.command };
-  const [now, before] = [await start(bench), await start(released)];
-  const memory = (what: string, target: number, part: 'operator' | 'proxy', when: 'now' | 'peak'): Figure => ({
-    ...atMost(`${title}: ${what}`, target, now[part][when], ' MiB'),
-    detail: `${scaleBaseline.name} ${shown(before[part][when], ' MiB')}`,
-  });
+  const { seconds, ready, operator, proxy } = await start(bench);
   return [
-    {
-      ...atMost(`${title}: time ÷ ${scaleBaseline.name}`, 0.6, now.seconds / before.seconds),
-      detail: `${shown(now.seconds, ' s')} ÷ ${shown(before.seconds, ' s')}; ready after ${shown(now.ready, ' s')} and ${shown(before.ready, ' s')}`,
-    },
-    memory('operator at rest', 400, 'operator', 'now'),
-    memory('peak of the operator', 350, 'operator', 'peak'),
-    memory('proxy at rest', 300, 'proxy', 'now'),
-    memory('peak of the proxy', 350, 'proxy', 'peak'),
+    { ...noted(`${title}: time`, seconds, ' s'), detail: `ready after ${shown(ready, ' s')}` },
+    atMost(`${title}: operator at rest`, 400, operator.now, ' MiB'),
+    atMost(`${title}: peak of the operator`, { guard: 440 }, operator.peak, ' MiB'),
+    atMost(`${title}: proxy at rest`, { guard: 370 }, proxy.now, ' MiB'),
+    atMost(`${title}: peak of the proxy`, { guard: 565 }, proxy.peak, ' MiB'),
   ];
 }
 

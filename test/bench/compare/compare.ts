@@ -1,6 +1,15 @@
 // Turns the rounds of the rows in rows.ts into figures.
 
-import { type Figure, median, type PlainCost, ratioOf, type Settings, shown } from '../figures.ts';
+import {
+  type Figure,
+  type Limit,
+  median,
+  type PlainCost,
+  ratioOf,
+  releaseCheck,
+  type Settings,
+  shown,
+} from '../figures.ts';
 import { easegress, released } from '../peers/easegress.ts';
 import type { Peer } from '../peers/peer.ts';
 import { runRow, type Round } from './contest.ts';
@@ -28,7 +37,7 @@ async function measureRow(row: Row, others: readonly Peer[], settings: Settings)
   const results = await runRow(row, turns, settings);
   if (row === baseRow) plain = median(cpuOf(results[0] ?? []));
 
-  const compare = (what: string, unit: string, valuesOf: typeof cpuOf, target?: number): Figure => {
+  const compare = (what: string, unit: string, valuesOf: typeof cpuOf, target?: Limit): Figure => {
     const series = results.map(valuesOf);
     const medians = peers.map(({ name }, index) => [name, median(series[index] ?? [])] as const);
     const title = `${row.title}: ${what}`;
@@ -42,11 +51,7 @@ async function measureRow(row: Row, others: readonly Peer[], settings: Settings)
   const hasLatency = row.traffic === 'steady' || row.p99Target !== undefined;
   const latency = hasLatency ? [compare('p99', ' ms', p99Of, row.p99Target)] : [];
 
-  if (row.own !== easegress) return [cpu, ...latency];
-  const change = await compareWithRelease(row, settings);
-  return row.releaseTarget === undefined
-    ? [{ ...cpu, detail: `${cpu.detail}; ÷ ${released.name}: ${change.value}` }, ...latency]
-    : [cpu, change, ...latency];
+  return [cpu, ...latency, ...(row.own === easegress ? [await compareWithRelease(row, settings)] : [])];
 }
 
 /**
@@ -56,7 +61,7 @@ async function measureRow(row: Row, others: readonly Peer[], settings: Settings)
 async function compareWithRelease(row: Row, settings: Settings): Promise<Figure> {
   const rounds = settings.rounds + (settings.short ? 0 : 4);
   const [now = [], before = []] = await runRow(row, [[easegress, released]], { ...settings, rounds });
-  return ratioOf(`the same ÷ ${released.name}`, row.releaseTarget, cpuOf(now), cpuOf(before));
+  return releaseCheck(`${row.title}: CPU ÷ ${released.name}`, cpuOf(now), cpuOf(before));
 }
 
 const cpuOf = (rounds: readonly Round[]): number[] => rounds.map(({ cpuPerRequest }) => cpuPerRequest);

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '#test/support/gateway/fleet.ts';
 import { atMost, type Figure, median, type Settings, shown } from '../figures.ts';
-import { easegress, released } from '../peers/easegress.ts';
+import { easegress } from '../peers/easegress.ts';
 import { type Peer, plainTask } from '../peers/peer.ts';
 import { startContestant } from './contestant.ts';
 import { load } from './load.ts';
@@ -14,7 +14,7 @@ const seconds = 3;
 
 export async function measureFirstSeconds({ dir, rounds, short }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
-  const peers = short ? [easegress] : [easegress, released, ...headlinePeers];
+  const peers = short ? [easegress] : [easegress, ...headlinePeers];
   const p99s = new Map(peers.map((peer) => [peer, { cold: [] as number[], warm: [] as number[] }]));
   for (let round = 1; round <= rounds; round++) {
     for (const [peer, { cold, warm }] of p99s) {
@@ -40,10 +40,7 @@ export async function measureFirstSeconds({ dir, rounds, short }: Settings): Pro
   return [
     {
       ...atMost(`${title} ÷ warm`, 5, ratio),
-      detail: peers
-        .filter(({ isCompiled }) => isCompiled !== true)
-        .map((peer) => `${peer.name} ${shown(p99(peer, 'cold'), ' ms')} ÷ ${shown(p99(peer, 'warm'), ' ms')}`)
-        .join('; '),
+      detail: `${shown(p99(easegress, 'cold'), ' ms')} ÷ ${shown(p99(easegress, 'warm'), ' ms')}`,
       headline: { title, unit: ' ms', values: Object.fromEntries(peers.map((peer) => [peer.name, p99(peer, 'cold')])) },
     },
   ];

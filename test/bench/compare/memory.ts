@@ -1,4 +1,4 @@
-// Resident memory of each gateway with one route: after one request, and under load.
+// Resident and anonymous memory of each gateway with one route: after one request, and under load.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -7,10 +7,10 @@ import { cli } from '#test/support/command.ts';
 import { manifest, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { atMost, type Figure, noted, type Settings, shown } from '../figures.ts';
+import { type Figure, noted, releaseCheck, type Settings, shown } from '../figures.ts';
 import { easegress, released } from '../peers/easegress.ts';
 import { plainTask } from '../peers/peer.ts';
-import { familyOf, residentMb, startPinned } from '../processes.ts';
+import { anonymousMb, familyOf, residentMb, startPinned } from '../processes.ts';
 import { answerOf } from './answer.ts';
 import { type Contestant, startContestant } from './contestant.ts';
 import { load } from './load.ts';
@@ -18,6 +18,12 @@ import { startOrigin } from './origin.ts';
 import { baseRow, browserRow, headlinePeers } from './rows.ts';
 
 const restMs = 12_000;
+
+/** In MB, of all processes of a gateway. */
+interface Memory {
+  readonly resident: number;
+  readonly anonymous: number;
+}
 
 export async function measureMemory({ dir, short }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
@@ -31,34 +37,47 @@ export async function measureMemory({ dir, short }: Settings): Promise<Figure[]>
     gateways.push(gateway);
   }
   // The other gateways rest meanwhile.
-  const proxyMb = await idleProxyMb(dir, origin.port);
-  const idle = Object.fromEntries(gateways.map(({ peer, pid }) => [peer.name, familyMb(pid)]));
-  const loaded: Record<string, number> = {};
+  const proxy = await idleProxyMemory(dir, origin.port);
+  const idle = new Map(gateways.map(({ peer, pid }) => [peer.name, memoryOf(pid)]));
+  const loaded = new Map<string, Memory>();
   for (const { peer, pid, port } of gateways) {
     await load({ row: browserRow, port, dir }, peer.isCompiled === true ? 3 : 10);
-    loaded[peer.name] = familyMb(pid);
+    loaded.set(peer.name, memoryOf(pid));
   }
   return [
-    compared('idle with one route: RSS', idle),
-    compared('saturated: RSS', loaded),
-    atMost('idle `easegress proxy` with one route: RSS', 90, proxyMb, ' MB'),
+    ...compared('idle with one route', idle),
+    ...compared('saturated', loaded),
+    noted('idle `easegress proxy` with one route: RSS', proxy.resident, ' MB'),
+    noted('idle `easegress proxy` with one route: anonymous memory', proxy.anonymous, ' MB'),
   ];
 }
 
-function compared(title: string, values: Readonly<Record<string, number>>): Figure {
-  const before = values[released.name];
-  return {
-    ...noted(title, values[easegress.name] ?? Number.NaN, ' MB'),
-    detail: before === undefined ? '' : `${released.name} ${shown(before, ' MB')}`,
-    headline: { title, unit: ' MB', values },
+/** `memories` is by the name of the gateway. */
+function compared(situation: string, memories: ReadonlyMap<string, Memory>): Figure[] {
+  const figure = (title: string, kind: keyof Memory): Figure => {
+    const mbOf = (name: string): number => memories.get(name)?.[kind] ?? Number.NaN;
+    const peers = headlinePeers.map(({ name }) => name).filter((name) => memories.has(name));
+    const values = Object.fromEntries([easegress.name, ...peers].map((name) => [name, mbOf(name)]));
+    return {
+      ...noted(title, mbOf(easegress.name), ' MB'),
+      detail: peers.map((name) => `${name} ${shown(mbOf(name), ' MB')}`).join('; '),
+      headline: { title, unit: ' MB', values },
+    };
   };
+  const title = `${situation}: anonymous memory`;
+  const figures = [figure(`${situation}: RSS`, 'resident'), figure(title, 'anonymous')];
+  const [now, before] = [memories.get(easegress.name), memories.get(released.name)];
+  if (now === undefined || before === undefined) return figures;
+  return [...figures, releaseCheck(`${title} ÷ ${released.name}`, [now.anonymous], [before.anonymous])];
 }
 
-function familyMb(pid: number): number {
-  return familyOf(pid).reduce((sum, member) => sum + residentMb(member), 0);
+function memoryOf(pid: number): Memory {
+  const total = (mbOf: (member: number) => number): number =>
+    familyOf(pid).reduce((sum, member) => sum + mbOf(member), 0);
+  return { resident: total(residentMb), anonymous: total(anonymousMb) };
 }
 
-async function idleProxyMb(dir: string, originPort: number): Promise<number> {
+async function idleProxyMemory(dir: string, originPort: number): Promise<Memory> {
   await using fleet = new Fleet({ dir, threads: 0, core: null, debug: false });
   const [port, state] = [await reservePort(), path.join(dir, 'proxy')];
   writeFileSync(
@@ -84,7 +103,7 @@ async function idleProxyMb(dir: string, originPort: number): Promise<number> {
   await using proxy = await startPinned(command, '0,1', port, path.join(dir, 'proxy.log'));
   await answers(port);
   await sleep(restMs);
-  return residentMb(proxy.pid);
+  return memoryOf(proxy.pid);
 }
 
 function answers(port: number): Promise<void> {

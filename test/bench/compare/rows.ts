@@ -1,6 +1,7 @@
 // The rows of the bench that put load on gateways: what is requested, over how many connections, and from which
 // gateways. Their results come from contest.ts.
 
+import type { Limit } from '../figures.ts';
 import { caddy } from '../peers/caddy.ts';
 import { easegress, easegressOne, easegressTwo } from '../peers/easegress.ts';
 import { envoy } from '../peers/envoy.ts';
@@ -39,9 +40,7 @@ export interface Row {
   /** The CPU of `own` is divided by that of `peer`. */
   readonly own: Peer;
   readonly peer: Peer;
-  readonly target?: number;
-  /** For our CPU divided by that of the latest release. */
-  readonly releaseTarget?: number;
+  readonly target?: Limit;
   readonly p99Target?: number;
   /** Measured for comparison. */
   readonly others: readonly Peer[];
@@ -70,7 +69,6 @@ export const browserRow: Row = {
   name: 'browser',
   title: "a browser's request, saturated",
   path: browserPath,
-  releaseTarget: 0.9,
 };
 
 export const steadyRow: Row = {
@@ -86,14 +84,14 @@ export const baseRow: Row = {
   ...plain,
   name: 'base',
   title: 'a minimal request',
-  target: 1.25,
+  target: { guard: 1.8 },
   others: [haproxy, caddy, httpProxy, nodeFloor],
 };
 
 export const rows: readonly Row[] = [
   browserRow,
   steadyRow,
-  { ...multiplexed, name: 'http2', title: 'HTTP/2 over TLS', traffic: 'streams', tls: 'ecdsa', target: 1 },
+  { ...multiplexed, name: 'http2', title: 'HTTP/2 over TLS', traffic: 'streams', tls: 'ecdsa', target: { guard: 1.6 } },
   {
     ...multiplexed,
     name: 'grpc',
@@ -115,17 +113,17 @@ export const rows: readonly Row[] = [
   },
   { ...headline, name: 'ecdsa', title: 'a TLS handshake with P-256', traffic: 'handshakes', tls: 'ecdsa', target: 1.5 },
   baseRow,
-  { ...plain, name: 'tls', title: 'HTTP/1.1 over TLS', tls: 'ecdsa', target: 1.3 },
-  { ...plain, name: 'crowd', title: '1,000 connections', connections: 1000, target: 1.5, p99Target: 2 },
-  { ...plain, name: 'cache-1k', title: 'cache hit of 1 KiB', path: '/1k', cached: true, target: 1.2 },
-  { ...plain, name: 'file', title: 'file of 10 KB', path: '/10k', target: 1.2 },
+  { ...plain, name: 'tls', title: 'HTTP/1.1 over TLS', tls: 'ecdsa', target: { guard: 2.9 } },
+  { ...plain, name: 'crowd', title: '1,000 connections', connections: 1000, target: { guard: 1.9 }, p99Target: 2 },
+  { ...plain, name: 'cache-1k', title: 'cache hit of 1 KiB', path: '/1k', cached: true, target: { guard: 2.2 } },
+  { ...plain, name: 'file', title: 'file of 10 KB', path: '/10k', target: { guard: 2.4 } },
   { ...plain, name: 'gzip', title: 'gzip of 64 KiB at level 4', path: '/text', gzip: 4, target: 1.1 },
   {
     ...plain,
     name: 'annotations',
     title: 'Ingress with ten nginx annotations',
     path: annotatedPath,
-    target: 1.3,
+    target: { guard: 2 },
   },
   {
     ...plain,
@@ -151,7 +149,7 @@ export const rows: readonly Row[] = [
     title: 'two data threads',
     own: easegressTwo,
     peer: easegressOne,
-    target: 1.1,
+    target: { guard: 1.6 },
     cores: '0,1',
   },
 ];

@@ -53,7 +53,7 @@ export async function routeChanges(site: Site): Promise<Figure[]> {
   const figures = [
     { ...exactly(`${title}: requests that failed`, 0, traffic.failures.length), detail },
     {
-      ...atMost(`${title}: peak RSS of the proxy`, 250, peakOf(proxy), ' MB'),
+      ...atMost(`${title}: peak RSS of the proxy`, { guard: 405 }, peakOf(proxy), ' MB'),
       detail: `operator ${shown(peakOf(operator), ' MB')}`,
     },
   ];

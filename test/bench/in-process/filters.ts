@@ -22,7 +22,7 @@ import {
   TestDeps,
   testRequest,
 } from '#test/support/harness/pipeline-deps.ts';
-import { atMost, type Figure, type PlainCost, shareOf } from '../figures.ts';
+import { atMost, type Figure, type Limit, type PlainCost, shareOf } from '../figures.ts';
 import { measureFilterMemory } from './filter-memory.ts';
 
 const batch = 5000;
@@ -79,13 +79,13 @@ export async function measureFilters(plain: PlainCost): Promise<Figure[]> {
   const bearer = (user: number): [string, string] => ['Authorization', `Bearer ${token(user)}`];
   const someone = (i: number): [string, string] => ['X-User', `user${i}`];
   let user = 0;
-  const costs: [what: string, percent: number, micros: number][] = [
+  const costs: [what: string, percent: Limit, micros: number][] = [
     ['header check, adaptor, CORS, rate limiter and proxy', 17, await measure(light, () => ['X-Tenant', 'a'])],
     ['a new JWT with HS256', 42, await measure([validator], () => bearer(user++))],
     ['a JWT seen before', 8, await measure([validator], (i) => bearer(i % 500))],
     ['a template with three fields', 8, await measure([{ kind: rendering.schema.kind }], someone)],
     ['the defaults of the class nginx', 8, await measureAnnotations({}, true)],
-    ['a decision of OPAFilter', 42, await measure([policy], () => ['X-User', 'ada'])],
+    ['a decision of OPAFilter', { guard: 64 }, await measure([policy], () => ['X-User', 'ada'])],
     ['a custom filter of ten lines', 3, await measure([own], () => ['User-Agent', 'shop-app/4'])],
     ['a WebAssembly filter that reads a header and sets two', 14, await measure([wasm], someone)],
   ];

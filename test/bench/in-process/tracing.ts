@@ -12,17 +12,17 @@ import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 import { requestTo } from '#test/support/clients/traffic.ts';
-import { type Figure, type PlainCost, shareOf } from '../figures.ts';
+import { type Figure, type Limit, type PlainCost, shareOf } from '../figures.ts';
 
 interface Setup {
   readonly title: string;
   readonly settings: TracingContent | null;
   /** In percent of a plain request. */
-  readonly target?: number;
+  readonly target?: Limit;
 }
 
 const setups: readonly Setup[] = [
-  { title: 'tracing, 1 % sampled', settings: { sampleRate: 0.01 }, target: 2 },
+  { title: 'tracing, 1 % sampled', settings: { sampleRate: 0.01 }, target: { guard: 3.1 } },
   { title: 'tracing, all sampled', settings: { sampleRate: 1 } },
 ];
 

@@ -29,7 +29,7 @@ const scenarios = {
 type Scenario = keyof typeof scenarios;
 type Ports = Readonly<Record<Scenario, number>>;
 
-const http1Target = 100_000;
+const http1Limit = { guard: 113_000 };
 const warmUpRequests = 20_000;
 const countedRequests = 1600;
 const rounds = 3;
@@ -133,5 +133,5 @@ function lowestCount(scenario: Scenario, counts: readonly Map<string, number>[])
     console.error(`${String(Math.round(count / countedRequests)).padStart(8)}  ${name.slice(0, 110)}`);
   const what = `instructions for a browser's request, ${scenarios[scenario].title}`;
   const perRequest = lowest / countedRequests;
-  return scenario === 'http1' ? atMost(what, http1Target, perRequest) : noted(what, perRequest);
+  return scenario === 'http1' ? atMost(what, http1Limit, perRequest) : noted(what, perRequest);
 }

@@ -5,11 +5,11 @@ import path from 'node:path';
 import { cli } from '#test/support/command.ts';
 import { ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
-import { lastRelease } from '../release.ts';
 import {
   annotatedPath,
   functionCode,
   functionPath,
+  installed,
   secondHost,
   tenAnnotations,
   type Peer,
@@ -21,7 +21,8 @@ import {
 export const easegress: Peer = gateway('easegress', cli);
 export const easegressOne: Peer = gateway('one', cli, 1);
 export const easegressTwo: Peer = gateway('two', cli, 2);
-export const released: Peer = gateway(lastRelease.name, lastRelease.command);
+/** The last release, which hack/install/bench-peers.sh builds. The comparison with it finds regressions. */
+export const released: Peer = gateway('0.5.0', installed('release-29c93689/easegress.js'));
 
 function gateway(name: string, command: string, threads?: number): Peer {
   return {

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Fleet, until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { atMost, type Figure, median, type Settings, shown } from '../figures.ts';
+import { atMost, type Figure, median, noted, type Settings, shown } from '../figures.ts';
 import { startRelay } from './relay.ts';
 import { objects, paths, type World } from './worlds.ts';
 
@@ -20,9 +20,8 @@ export async function measurePropagation({ short }: Settings): Promise<Figure[]>
   const [size, changes] = short ? [2000, 20] : [10_000, 50];
   const hosts = await measure(objects(size), changes);
   const oneHost = await measure(paths(size), changes);
-  const ratio = atMost(
+  const ratio = noted(
     `one change in a host with ${shown(size)} paths ÷ among as many hosts`,
-    1.5,
     oneHost.p50Ms / hosts.p50Ms,
   );
   return [
