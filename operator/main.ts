@@ -24,7 +24,7 @@ import type { PushServer } from '#operator/fleet/publish/server.ts';
 import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
 import type { OperatorSettings } from '#operator/startup/settings/settings.ts';
 import { registerWatchMetrics } from '#operator/control/sources/watch-metrics.ts';
-import { registerFaultMetrics } from '#operator/control/compile-faults.ts';
+import { registerBugMetrics } from '#operator/control/compile-bugs.ts';
 import { registerChangeMetrics } from '#operator/control/changes/change-metrics.ts';
 import { startControl, type Control, type ControlOptions } from '#operator/control/control.ts';
 import { registerPages, registerUnitsPage } from './startup/debug-pages.ts';
@@ -169,7 +169,7 @@ function openMonitoring({ defaultCertificate }: OperatorSettings, fleet: OpenedF
   if (client !== null && cluster !== null) registerWatchMetrics(metrics, cluster, client);
   if (control.writer !== null) registerWriterMetrics(metrics, control.writer);
   registerChangeMetrics(metrics, control.history);
-  registerFaultMetrics(metrics, control.compiler);
+  registerBugMetrics(metrics, control.compiler);
   const wallClock = (): number => client?.serverClock.now() ?? Date.now();
   const certificateDeps = { store: control.store, metrics, clock: systemClock, wallClock, log };
   if (defaultCertificate !== '') run.use(watchDefaultCertificate(defaultCertificate, certificateDeps));

@@ -31,7 +31,7 @@ import { lostHostsOf } from './tenancy/hosts.ts';
 import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 import { FileReaders } from './engine/file-readers.ts';
-import { changedKey, type CompileChange, faultHandlers, HeldChanges } from './faults.ts';
+import { changedKey, type CompileChange, bugHandlers, HeldChanges } from './bugs.ts';
 import { unreadChanges } from './unread.ts';
 
 export type { CompileChange };
@@ -66,9 +66,9 @@ export function compile(all: readonly RawObject[], options: CompilerOptions): Co
 }
 
 export function createCompiler(options: CompilerOptions): Compiler {
-  const { kinds, hooks, onFault } = options;
+  const { kinds, hooks, onBug } = options;
   const provided = [provide(knownKinds, kinds), ...hooks.flatMap(({ provides = [] }) => provides)];
-  if (onFault !== undefined) provided.push(provide(faultHandlers, onFault));
+  if (onBug !== undefined) provided.push(provide(bugHandlers, onBug));
   const graph = new Graph({ ...options, provided });
   const outputs = createOutputs();
   const cells = new Map(
@@ -127,7 +127,7 @@ export function createCompiler(options: CompilerOptions): Compiler {
   const take = (change: CompileChange): void => {
     const key = changedKey(change);
     try {
-      if (change.type === 'upsert' && change.object.faulty) throw new Error('the source could not read the object');
+      if (change.type === 'upsert' && change.object.hitBug) throw new Error('the source could not read the object');
       setInputs(change, key);
     } catch (error) {
       throw error instanceof StepError ? error : new StepError(`read ${key}`, error);
@@ -139,12 +139,10 @@ export function createCompiler(options: CompilerOptions): Compiler {
   };
   const isLive = (kind: string): boolean =>
     kind === hostRecordKind || inputs.has(kind) || kinds.get(kind)?.live === true;
-  /** Null without `onFault`, so that exceptions reach the caller. */
+  /** Null without `onBug`, so that exceptions reach the caller. */
   const held =
-    onFault === undefined
-      ? null
-      : new HeldChanges({ take, current, run: () => graph.advance(Infinity) }, kinds, onFault);
-  /** The next update repeats the work that has thrown, and then finds the object that is at fault. */
+    onBug === undefined ? null : new HeldChanges({ take, current, run: () => graph.advance(Infinity) }, kinds, onBug);
+  /** The next update repeats the work that has thrown, and then finds the object that triggers the bug. */
   const ahead = (work: () => boolean | void): boolean => {
     try {
       return work() === true;

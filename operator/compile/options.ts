@@ -5,7 +5,7 @@ import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { ParseResult } from '#operator/resources/validation/parse-object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Source, Output } from './engine/emit.ts';
-import type { FaultHandler } from './faults.ts';
+import type { BugHandler } from './bugs.ts';
 import type { FleetSettings } from './listeners/fleet.ts';
 import { type Provided, type InputKind, Graph, type CellKind } from './engine/graph.ts';
 import { Group } from './engine/group.ts';
@@ -31,10 +31,10 @@ export type CompilerOptions = ReadOptions &
     /** Called for each step that runs, with `<kind of step> <key>`. Tests measure the cost of changes by it. */
     readonly trace?: (step: string) => void;
     /**
-     * If set, compile catches its exceptions and reports them here (faults.ts). Otherwise it throws, as commands and
+     * If set, compile catches its exceptions and reports them here (bugs.ts). Otherwise it throws, as commands and
      * tests expect.
      */
-    readonly onFault?: FaultHandler;
+    readonly onBug?: BugHandler;
     /** Called when a step looks for an object, a claim or a setting that is not there. */
     readonly onMiss?: (input: string, key: string) => void;
   };

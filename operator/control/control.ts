@@ -23,7 +23,7 @@ import type { StatusWriter } from '#operator/control/status/writing/status-write
 import { createStore, type Store } from './store.ts';
 import { ChangeHistory } from './changes/history.ts';
 import { eventText, verdictText } from './changes/verdict-text.ts';
-import { containingFaults, deliver } from './compile-faults.ts';
+import { containingBugs, deliver } from './compile-bugs.ts';
 import { RecentChanges } from './recent-changes.ts';
 import type { UsageRow } from './usage/usage-rows.ts';
 
@@ -93,7 +93,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
   await using run = new AsyncDisposableStack();
   run.use(logBugsTo(log));
   const store = createStore();
-  const compiler = createCompiler(containingFaults(compiling));
+  const compiler = createCompiler(containingBugs(compiling));
   const sessions = new Sessions({ log, build, onAcks: (acks, units) => loop.acked(acks, units) });
   // An extension can ask for a refresh while later extensions are still starting, before the reporter exists. That
   // request is dropped, because the initial compile computes the status of every object.

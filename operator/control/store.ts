@@ -174,7 +174,7 @@ function meaning(object: RawObject): readonly unknown[] {
     spec,
     refusedEdit,
     owned,
-    object.faulty === true,
+    object.hitBug === true,
     object.version ?? '',
     object.unread ?? false,
   ];

@@ -39,7 +39,7 @@ export interface RawObject extends ObjectKey {
   /** It has `ownerReferences`. Only set for kinds that are selected by a label. */
   readonly owned?: true;
   /** A bug threw while the source read the object. Compile treats the object as if that had happened in compile. */
-  readonly faulty?: true;
+  readonly hitBug?: true;
   /** The resourceVersion of a Secret or ConfigMap. Only set by the operator's own source. */
   readonly version?: string;
   /** The object exists in this `version`, but the API server does not return it. `spec` is then empty. */

@@ -5,7 +5,7 @@ import { soleLeadership } from '#operator/kubernetes/election/leadership.ts';
 import { compilerOptionsOf } from './settings/compiler.ts';
 import type { OperatorSettings } from './settings/settings.ts';
 import { RunningExtensions } from './combine.ts';
-import { containingFaults } from '#operator/control/compile-faults.ts';
+import { containingBugs } from '#operator/control/compile-bugs.ts';
 import { type ControlOptions, startControl, type Control } from '#operator/control/control.ts';
 import { extensions } from './extensions.ts';
 import { folderSource } from './open-source.ts';
@@ -22,6 +22,6 @@ export async function startFolderControl(
     cluster: null,
     proxy,
   });
-  const source = await folderSource(settings.files, containingFaults(compiling));
+  const source = await folderSource(settings.files, containingBugs(compiling));
   return { control: await startControl({ source, compiling, extend: extended.start, ...output }), extended };
 }

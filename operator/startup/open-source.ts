@@ -4,7 +4,7 @@ import { access } from 'node:fs/promises';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { containingFaults } from '#operator/control/compile-faults.ts';
+import { containingBugs } from '#operator/control/compile-bugs.ts';
 import { editValidator } from '#operator/control/admission/edit-validator.ts';
 import { neededObjects } from '#operator/control/admission/needed-objects.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
@@ -27,7 +27,7 @@ export async function openSource(
   deps: OperatorDeps,
 ): Promise<ObjectSource> {
   const { client, cluster } = deps;
-  if (client === null || cluster === null) return folderSource(settings.files, containingFaults(compiling));
+  if (client === null || cluster === null) return folderSource(settings.files, containingBugs(compiling));
   const objects = withCompiledPolicies(cluster, 'affected objects');
   const needsCertificate = compiling.portMode === 'fleet' && compiling.fleet.selfMade;
   return needsCertificate ? withDefaultCertificate(objects, settings, { ...deps, client }) : objects;

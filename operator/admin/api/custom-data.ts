@@ -7,7 +7,7 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { storedForm } from './forms.ts';
-import { save, sentIn, type ObjectDeps } from './objects.ts';
+import { save, readSubmittedObject, type ObjectDeps } from './objects.ts';
 
 export const dataKind = z.object({
   name: z.string().regex(/^[a-zA-Z0-9][\w.-]{0,252}$/, 'expected up to 253 letters, digits, `-`, `_` and `.`'),
@@ -130,7 +130,7 @@ export class CustomData {
         ? { apiVersion: 'v1', kind, metadata: { name }, ...spec }
         : storedForm({ ...holder, spec }, this.deps.compiling.kinds),
     );
-    await save(sentIn({ body, query: {} }, this.deps.compiling.kinds), this.deps);
+    await save(readSubmittedObject({ body, query: {} }, this.deps.compiling.kinds), this.deps);
   }
 }
 

@@ -109,8 +109,8 @@ export class ManifestFolder {
     return file ?? path.join(folder, `${parts.join('-').slice(0, 200)}.yaml`);
   }
 
-  private async takesEffect(file: string, isRead: () => boolean): Promise<void> {
-    if (!(await until(isRead, readBackMs))) {
+  private async takesEffect(file: string, isInStore: () => boolean): Promise<void> {
+    if (!(await until(isInStore, readBackMs))) {
       throw new Refusal(409, `the change is saved in ${file}, but not in effect; \`easegress validate\` shows why`);
     }
     await until(this.deps.isServed, servedMs);

@@ -5,7 +5,7 @@ import { locationOf } from '#operator/control/sources/field-lines.ts';
 import type { StatusTable } from '#operator/control/status/status.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { shownForm } from './forms.ts';
-import { isTrue, named, save, selected, sentIn, type ObjectDeps } from './objects.ts';
+import { isTrue, named, save, selected, readSubmittedObject, type ObjectDeps } from './objects.ts';
 import { route, type Answer, type Call, type Route } from './route.ts';
 
 export interface ObjectRouteDeps extends ObjectDeps {
@@ -69,29 +69,29 @@ async function list({ query }: Call, deps: ObjectDeps): Promise<Answer> {
 }
 
 async function create(call: Call, deps: ObjectDeps): Promise<Answer> {
-  const sent = sentIn(call, deps.compiling.kinds);
-  const { name } = sent.object;
-  const known = deps.store.get(keyOf(sent.object)) ?? namesake(sent.object, call, deps);
+  const submitted = readSubmittedObject(call, deps.compiling.kinds);
+  const { name } = submitted.object;
+  const known = deps.store.get(keyOf(submitted.object)) ?? namesake(submitted.object, call, deps);
   if (known !== undefined) {
     throw new Refusal(409, `conflict name: ${name}; ${known.location} has a ${known.kind} of that name`);
   }
-  await save(sent, deps);
+  await save(submitted, deps);
   return { created: name };
 }
 
 async function update(call: Call, deps: ObjectDeps): Promise<Answer> {
-  const sent = sentIn(call, deps.compiling.kinds);
-  const { kind, name } = sent.object;
+  const submitted = readSubmittedObject(call, deps.compiling.kinds);
+  const { kind, name } = submitted.object;
   if (name !== call.params['name']) {
     throw new Refusal(400, `the URL names ${call.params['name']}, and the object ${name}; use the same name in both`);
   }
-  if (deps.store.get(keyOf(sent.object)) === undefined) {
-    const other = namesake(sent.object, call, deps);
+  if (deps.store.get(keyOf(submitted.object)) === undefined) {
+    const other = namesake(submitted.object, call, deps);
     throw other === undefined
       ? new Refusal(404, `not found: ${name}; create it with POST /apis/v2/objects`)
       : new Refusal(400, `different kinds: ${other.kind}, ${kind}; delete ${name} first, or choose another name`);
   }
-  await save(sent, deps);
+  await save(submitted, deps);
   return null;
 }
 

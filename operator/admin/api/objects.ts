@@ -22,7 +22,8 @@ export interface ObjectDeps {
   readonly compiling: CompilerOptions;
 }
 
-export interface Sent {
+/** The object in the body of a request, and the text under which it is stored. */
+export interface SubmittedObject {
   readonly object: RawObject;
   readonly document: string;
 }
@@ -73,7 +74,7 @@ export function documentIn(body: string): { readonly value: unknown; readonly te
   return { value: first.value, text: /^(?:---|\.\.\.|%)|^\s*\{/m.test(text) ? writeYaml(first.value) : text };
 }
 
-export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kinds): Sent {
+export function readSubmittedObject({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kinds): SubmittedObject {
   const { value, text } = documentIn(body);
   const { objects, findings } = readDocument(value, '', kinds);
   const [object] = objects;
@@ -87,13 +88,13 @@ export function sentIn({ body, query }: Pick<Call, 'body' | 'query'>, kinds: Kin
   if (typeof written === 'string' && written !== '') {
     throw new Refusal(400, `the object has the namespace ${written}, and the request ${namespace}; remove one of them`);
   }
-  return sentIn({ body: writeYaml(storedForm({ ...object, namespace }, kinds)), query: {} }, kinds);
+  return readSubmittedObject({ body: writeYaml(storedForm({ ...object, namespace }, kinds)), query: {} }, kinds);
 }
 
 /** Validates and stores an object. As in a cluster, an update may keep errors that the object had before. */
-export async function save(sent: Sent, { store, folder, compiling }: ObjectDeps): Promise<void> {
-  const known = store.get(keyOf(sent.object));
-  const { object, document } = known === undefined ? sent : asUpdateOf(known, sent, compiling.kinds);
+export async function save(submitted: SubmittedObject, { store, folder, compiling }: ObjectDeps): Promise<void> {
+  const known = store.get(keyOf(submitted.object));
+  const { object, document } = known === undefined ? submitted : asUpdateOf(known, submitted, compiling.kinds);
   const title = `${object.kind} ${object.name}`;
   const placeholder = placeholderIn(object.spec) ?? placeholderIn(object.annotations);
   if (placeholder !== null) {
@@ -115,12 +116,15 @@ export async function save(sent: Sent, { store, folder, compiling }: ObjectDeps)
 }
 
 /** A manifest stays a manifest, because Easegress's form has weaker defaults, such as unverified certificates. */
-function asUpdateOf(known: RawObject, sent: Sent, kinds: Kinds): Sent {
-  const changesForm = sent.object.imported && !known.imported;
-  if (!changesForm && placeholderIn([sent.object.spec, sent.object.annotations]) === null) return sent;
+function asUpdateOf(known: RawObject, submitted: SubmittedObject, kinds: Kinds): SubmittedObject {
+  const changesForm = submitted.object.imported && !known.imported;
+  if (!changesForm && placeholderIn([submitted.object.spec, submitted.object.annotations]) === null) return submitted;
   const kept = changesForm ? { imported: false, annotations: known.annotations, createdAt: known.createdAt } : {};
-  return sentIn(
-    { body: writeYaml(storedForm({ ...withStoredSecrets(sent.object, known, kinds), ...kept }, kinds)), query: {} },
+  return readSubmittedObject(
+    {
+      body: writeYaml(storedForm({ ...withStoredSecrets(submitted.object, known, kinds), ...kept }, kinds)),
+      query: {},
+    },
     kinds,
   );
 }

@@ -19,7 +19,7 @@ import { consoleFault, consoleFields } from '#operator/startup/settings/console.
 import { tlsFields } from '#operator/startup/settings/fleet.ts';
 import { withDefaults } from '#operator/startup/settings/settings.ts';
 import { flagFieldsOf } from '#operator/startup/combine.ts';
-import { registerFaultMetrics } from '#operator/control/compile-faults.ts';
+import { registerBugMetrics } from '#operator/control/compile-bugs.ts';
 import { registerChangeMetrics } from '#operator/control/changes/change-metrics.ts';
 import type { Control } from '#operator/control/control.ts';
 import { registerPages } from '#operator/startup/debug-pages.ts';
@@ -118,7 +118,7 @@ export async function openBesideProxy(options: BesideProxyOptions): Promise<Besi
       proxyMetrics.resolve(metrics);
       web?.register(admin, metrics);
       registerChangeMetrics(metrics, control.history);
-      registerFaultMetrics(metrics, control.compiler);
+      registerBugMetrics(metrics, control.compiler);
       registerPages(admin, control);
       await started.extended.open({ control, admin, metrics, run: opened, fleet: null });
       let late: Promise<OpenConsole> | null = null;

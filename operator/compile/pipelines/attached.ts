@@ -6,7 +6,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type Output, sameOutput } from '../engine/emit.ts';
 import { type CellKind, levels, type Reader } from '../engine/graph.ts';
 import { find, objects, type Place } from '../engine/inputs.ts';
-import { isFault } from '../faults.ts';
+import { isInternalError } from '../bugs.ts';
 import { hasErrors } from '../tenancy/references.ts';
 import { compilePipeline, pipelineCell, pipelineOf } from './pipelines.ts';
 
@@ -62,6 +62,6 @@ export const filterCell: CellKind<Output & { readonly findings: readonly Diagnos
     const findings = diagnostics.map((one) => ({ ...one, path: one.path.replace('.filters[0]', '') }));
     // Objects that use the Filter only quote its errors, so an internal error is also reported here, where the metric
     // counts it.
-    return { units, diagnostics: findings.filter(isFault), findings };
+    return { units, diagnostics: findings.filter(isInternalError), findings };
   },
 };

@@ -20,7 +20,7 @@ import { flowWarnings, type Stage } from './flow-warnings.ts';
 import { compileFlow } from './flow.ts';
 import { compileSteps } from './steps.ts';
 import { type CellKind, type Reader, levels, StepError } from '../engine/graph.ts';
-import { faultFinding, faultHandlers } from '../faults.ts';
+import { internalErrorFinding, bugHandlers } from '../bugs.ts';
 import { consumerDirectories, expandFilter } from '../hooks.ts';
 import { objects, type Parsed, type Place } from '../engine/inputs.ts';
 import { forwarderRetry } from '../upstreams/policies.ts';
@@ -266,14 +266,14 @@ export function compilePipeline(read: Reader, input: PipelineInput): PipelineOut
   try {
     return compileFiltersAndFlow(read, input);
   } catch (error) {
-    const [onFault] = read.provided(faultHandlers);
+    const [onBug] = read.provided(bugHandlers);
     // Another step has failed and has no value to depend on, so this step would never run again after a correction.
-    if (onFault === undefined || error instanceof StepError) throw error;
+    if (onBug === undefined || error instanceof StepError) throw error;
     const { origin } = input.source;
-    onFault(error, keyOf(origin));
+    onBug(error, keyOf(origin));
     return {
       ...nothing,
-      diagnostics: [faultFinding(origin, input.path || 'spec', 'the requests that need this part are refused')],
+      diagnostics: [internalErrorFinding(origin, input.path || 'spec', 'the requests that need this part are refused')],
     };
   }
 }

@@ -1,6 +1,6 @@
 import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 
-/** An owner without settings of its own, whose longest path wins. */
+/** The content of an owner unit with default settings. Among its rules, the longest matching path gets a request. */
 export function ownerContent(
   listener: string,
   precedence: OwnerContent['precedence'],

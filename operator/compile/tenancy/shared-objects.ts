@@ -9,7 +9,9 @@ import { operatorNamespace } from './options.ts';
 export function sharedObjectHint(read: Reader, value: string): string {
   if (read.get(fleetInput, '') === null) return '';
   const watched = read.get(watchedNamespaces, '');
-  const isRead = watched.length === 0 || watched.includes(read.get(operatorNamespace, ''));
-  const unread = isRead ? '' : " (one in the operator's namespace is not seen, because `--namespace` leaves that out)";
+  const watchesOwnNamespace = watched.length === 0 || watched.includes(read.get(operatorNamespace, ''));
+  const unread = watchesOwnNamespace
+    ? ''
+    : " (one in the operator's namespace is not seen, because `--namespace` leaves that out)";
   return `, and set \`${value}\` in the values of the chart${unread}`;
 }

@@ -36,8 +36,8 @@ export function editValidator(compiling: CompilerOptions): EditValidator {
     try {
       return validate(known, edited);
     } catch (error) {
-      if (compiling.onFault === undefined) throw error;
-      compiling.onFault(error, keyOf(edited));
+      if (compiling.onBug === undefined) throw error;
+      compiling.onBug(error, keyOf(edited));
       // The compiler meets the same exception, holds the edit back and reports it in the object's status.
       return [];
     }

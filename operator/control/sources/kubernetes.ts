@@ -16,7 +16,7 @@ import {
   type ListWatchCounts,
   type ListWatchOptions,
 } from '#operator/kubernetes/watch/list-watch.ts';
-import { readFaulty, readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
+import { readAfterBug, readKept, type KeptObject, type Observed } from '#operator/kubernetes/watch/read-object.ts';
 import { ReferencedObjects } from '#operator/kubernetes/watch/referenced-objects.ts';
 import { troubleOf, type Trouble } from '#operator/kubernetes/watch/trouble.ts';
 import { readApiObject, type ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
@@ -273,7 +273,7 @@ class ClusterSource implements KubernetesSource {
       contain(
         { work: 'object', object: `${kind.kind}/${object.metadata.namespace ?? ''}/${object.metadata.name}` },
         () => readKept(kind, object),
-        () => readFaulty(kind, object),
+        () => readAfterBug(kind, object),
       );
     return new ListWatch({ ...shared, keep, onChange: (changes) => this.objectsChanged(kind, changes) });
   }
@@ -314,8 +314,8 @@ class ClusterSource implements KubernetesSource {
       () => null,
     );
     // After a bug, compile keeps the previous version of the object, which needs its previous references.
-    const raw: RawObject = references === null ? { ...read, faulty: true } : read;
-    if (references !== null && !raw.faulty) this.referenced.refer(key, references);
+    const raw: RawObject = references === null ? { ...read, hitBug: true } : read;
+    if (references !== null && !raw.hitBug) this.referenced.refer(key, references);
     if (this.synced && !this.referenced.isSettled(key)) {
       this.held.set(key, raw);
       return;

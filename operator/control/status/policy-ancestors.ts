@@ -3,7 +3,7 @@
 
 import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { isHeldBack } from '#operator/compile/faults.ts';
+import { isHeldBack } from '#operator/compile/bugs.ts';
 import type { Ancestor } from '#operator/compile/targets.ts';
 import { type Condition, conditionReasons, conditionsOf } from './conditions.ts';
 import type { KindStatus } from './status.ts';

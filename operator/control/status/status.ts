@@ -6,7 +6,7 @@ import { Compactor } from '#proxy/common/primitives/compact.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue, sharedValue } from '#proxy/common/primitives/same-value.ts';
 import { contain, containBug } from '#proxy/common/process/contain.ts';
-import { faultFinding } from '#operator/compile/faults.ts';
+import { internalErrorFinding } from '#operator/compile/bugs.ts';
 import { noFindings } from '#operator/compile/engine/emit.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
@@ -202,7 +202,7 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
           status = statusOf(key, entry, before);
         } catch (error) {
           containBug({ work: 'object', object: key }, error);
-          status = faultStatus(entry, before);
+          status = statusAfterBug(entry, before);
         }
         if (before !== undefined && sameStatus(before, status)) continue;
         statuses.set(key, status);
@@ -222,8 +222,8 @@ function affectedIn(status: KindStatus, change: StatusChange): string[] {
 }
 
 /** The status of an object whose real status cannot be computed because of a bug. */
-function faultStatus({ key: object, generation }: Entry, before: ObjectStatus | undefined): ObjectStatus {
-  const finding = faultFinding(object, 'status', 'the status of this object is unknown');
+function statusAfterBug({ key: object, generation }: Entry, before: ObjectStatus | undefined): ObjectStatus {
+  const finding = internalErrorFinding(object, 'status', 'the status of this object is unknown');
   const diagnostics = sharedValue(before?.diagnostics, [finding]);
   const input = { generation, diagnostics, units: new Map(), idle: false, acks: noAcks, previous: [] };
   return { object, diagnostics, conditions: conditionsOf(input) };

@@ -23,7 +23,7 @@ import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/common/proces
 import { TimeShares, type TimeShare } from '#proxy/common/process/time-shares.ts';
 import { contain, containBug } from '#proxy/common/process/contain.ts';
 import { ThrottledLog, handshakeReason } from './throttled-log.ts';
-import { proxyHandler, type StreamHandler, type Talk } from './stream-handler.ts';
+import { proxyHandler, type StreamHandler, type StreamSession } from './stream-handler.ts';
 import type { Outlet } from './sessions/session.ts';
 import type { Sessions } from './sessions/sessions.ts';
 import type { IdentityVerifier, VerifiedIdentity } from './verifier.ts';
@@ -235,7 +235,7 @@ class PushConnection {
   private carry(
     stream: ServerHttp2Stream,
     handler: StreamHandler,
-    open: (outlet: Outlet<{ readonly type: string }>) => Talk | null,
+    open: (outlet: Outlet<{ readonly type: string }>) => StreamSession | null,
   ): boolean {
     const { counts } = this.deps;
     const outlet: Outlet<{ readonly type: string }> = {
@@ -252,8 +252,8 @@ class PushConnection {
         this.late ??= setTimeout(() => this.session.destroy(), this.deps.times.goodbye);
       },
     };
-    const talk = open(outlet);
-    if (talk === null) {
+    const streamSession = open(outlet);
+    if (streamSession === null) {
       this.refuse(stream, 503);
       return false;
     }
@@ -262,13 +262,13 @@ class PushConnection {
     const reading = new TimeShares(() => performance.now(), readingShare, 1);
     stream.on('data', (chunk: Buffer) => {
       counts.bytesIn += chunk.length;
-      if (talk.over) return;
+      if (streamSession.over) return;
       const begun = performance.now();
       try {
-        talk.take(chunk);
+        streamSession.take(chunk);
       } catch (error) {
         counts.broken++;
-        if (error instanceof FramingError) talk.end(error.message);
+        if (error instanceof FramingError) streamSession.end(error.message);
         else {
           containBug({ work: 'connection' }, error);
           this.session.destroy();
@@ -278,10 +278,10 @@ class PushConnection {
       if (handler.paced) this.pause(stream, reading.waitMs(''));
     });
     const guarded = (work: () => void): void => contain({ work: 'connection' }, work, () => this.session.destroy());
-    stream.on('drain', () => guarded(() => talk.writable()));
-    stream.on('end', () => guarded(() => talk.closed()));
+    stream.on('drain', () => guarded(() => streamSession.writable()));
+    stream.on('end', () => guarded(() => streamSession.closed()));
     stream.on('close', () => {
-      guarded(() => talk.closed());
+      guarded(() => streamSession.closed());
       this.session.close();
     });
     this.pings = setInterval(() => this.ping(), this.deps.times.ping);

@@ -8,7 +8,7 @@ import type { Sessions } from './sessions/sessions.ts';
 import type { IdentityVerifier, VerifiedIdentity } from './verifier.ts';
 
 /** The operator's side of one stream. */
-export interface Talk {
+export interface StreamSession {
   readonly over: boolean;
   /** Throws a FramingError if the bytes cannot be decoded. */
   take(chunk: Buffer): void;
@@ -29,7 +29,7 @@ export interface StreamHandler {
     identity: VerifiedIdentity,
     outlet: Outlet<{ readonly type: string }>,
     renew: (token: string) => Promise<VerifiedIdentity | null>,
-  ) => Talk | null;
+  ) => StreamSession | null;
 }
 
 /** `unready`: a replica that may be stale refuses proxies. */

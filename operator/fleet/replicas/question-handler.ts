@@ -1,7 +1,7 @@
 // Handles other replicas' queries to this replica's proxies. A query is never forwarded to a third replica.
 
 import type { AskFleet, FleetProxy } from '#operator/fleet/publish/ask-fleet.ts';
-import type { StreamHandler, Talk } from '#operator/fleet/publish/stream-handler.ts';
+import type { StreamHandler, StreamSession } from '#operator/fleet/publish/stream-handler.ts';
 import type { Outlet } from '#operator/fleet/publish/sessions/session.ts';
 import type { IdentityVerifier } from '#operator/fleet/publish/verifier.ts';
 import { MessageDecoder } from '#proxy/common/contract/framing.ts';
@@ -21,11 +21,11 @@ export function questionHandler(deps: QuestionHandlerDeps): StreamHandler {
   return {
     verifier: deps.verifier,
     paced: false,
-    open: ({ validForMs }, outlet) => new QuestionTalk(deps, outlet, validForMs),
+    open: ({ validForMs }, outlet) => new QuestionSession(deps, outlet, validForMs),
   };
 }
 
-class QuestionTalk implements Talk {
+class QuestionSession implements StreamSession {
   over = false;
   private readonly deps: QuestionHandlerDeps;
   private readonly outlet: Outlet<ToAsker>;

@@ -59,11 +59,11 @@ export function readKept(kind: ResourceKind, object: ApiObject): KeptObject {
   return kind.numerous ? compactor.compact(kind.kind, kept) : kept;
 }
 
-/** For an object on which readKept() has hit a bug. Runs none of the kind's own code, and marks the object as faulty. */
-export function readFaulty(kind: ResourceKind, object: ApiObject): KeptObject {
+/** For an object on which readKept() has hit a bug. Runs none of the kind's own code, and sets `hitBug`. */
+export function readAfterBug(kind: ResourceKind, object: ApiObject): KeptObject {
   const { project: _project, trim: _trim, numerous: _numerous, ...plainKind } = kind;
   const { raw, observed } = readKept(plainKind, object);
-  return { raw: { ...raw, faulty: true }, observed };
+  return { raw: { ...raw, hitBug: true }, observed };
 }
 
 function servedVersionOf({ group, otherVersions }: ResourceKind, object: ApiObject): Pick<Observed, 'servedVersion'> {

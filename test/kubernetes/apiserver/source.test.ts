@@ -277,7 +277,7 @@ describe('a bug that one object of a list triggers', () => {
     });
     const objects = [...witness.objects.values()];
     expect(objects.map(({ name }) => name).toSorted()).toEqual(names.filter((name) => name !== 'site-003'));
-    expect(objects.filter(({ faulty }) => faulty).map(({ name }) => name)).toEqual(['site-001', 'site-002']);
+    expect(objects.filter(({ hitBug }) => hitBug).map(({ name }) => name)).toEqual(['site-001', 'site-002']);
     expect(logged).toContain(`HTTPServer/${namespace.name}/site-001`);
   });
 });

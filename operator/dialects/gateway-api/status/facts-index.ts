@@ -3,7 +3,7 @@
 import { mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { type GatewayApiFacts, gatewayFactsIn } from '../compile/facts.ts';
 import { gatewayApiKinds } from '../resources/shared.ts';
-import { isHeldBack } from '#operator/compile/faults.ts';
+import { isHeldBack } from '#operator/compile/bugs.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import type { ConditionInput } from '#operator/control/status/conditions.ts';
 import type { KindStatus, StatusChange } from '#operator/control/status/status.ts';

@@ -50,7 +50,7 @@ function groupWarnings(read: Reader, object: Origin, { rules, filters }: Ingress
 }
 
 /** The fields of a path that runs these pipelines in order. If one is null, the path answers 503. */
-export function chained(pipelines: readonly (string | null)[]): Pick<PathContent, 'pipeline' | 'through'> {
+export function pipelineChain(pipelines: readonly (string | null)[]): Pick<PathContent, 'pipeline' | 'through'> {
   if (!pipelines.every((name) => name !== null)) return { pipeline: null };
   const pipeline = pipelines.at(-1) ?? null;
   return pipelines.length > 1 ? { pipeline, through: pipelines.slice(0, -1) } : { pipeline };

@@ -22,7 +22,7 @@ import { hostRefusal, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { withTenantsFormat } from '#operator/compile/tenancy/log-formats.ts';
 import { autoCertUnits } from './auto-cert.ts';
 import { type Cover, covered } from '#operator/compile/pipelines/global-filters.ts';
-import { attachmentsOf, chained } from './attached.ts';
+import { attachmentsOf, pipelineChain } from './attached.ts';
 import { ingressBackend, isOwnBackend, ownBackend } from './backends.ts';
 import { anyHost, challengeKey, hostMatches, type HostPath, hostsOfIngress } from './claims.ts';
 import { servedCell } from './class.ts';
@@ -105,7 +105,7 @@ function compileIngress(
       const contents = kept.map((place) => pathContent(spec, place, backends));
       if (fallback !== null && share.fallbackLost === null) contents.push(fallback);
       const filtered =
-        own.length === 0 ? contents : contents.map((path) => ({ ...path, ...chained([...own, path.pipeline]) }));
+        own.length === 0 ? contents : contents.map((path) => ({ ...path, ...pipelineChain([...own, path.pipeline]) }));
       made = { contents: filtered, plain: filtered };
     }
     served += made.contents.length;

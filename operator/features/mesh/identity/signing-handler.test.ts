@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { silent } from '#test/support/gateway/push-operator.ts';
-import type { Talk } from '#operator/fleet/publish/stream-handler.ts';
+import type { StreamSession } from '#operator/fleet/publish/stream-handler.ts';
 import { signingBounds, signingHandler } from './signing-handler.ts';
 
 const nobody = () => Promise.resolve(null);
@@ -14,11 +14,11 @@ function openHandler() {
     now: Date.now,
     log: silent,
   });
-  const open = (uid: string): Talk | null => {
+  const open = (uid: string): StreamSession | null => {
     const identity = { name: uid, audiences: [], validForMs: null, pod: { namespace: 'shop', name: uid, uid } };
-    const talk = handler.open(identity, { send: () => true, close() {} }, nobody);
-    onTestFinished(() => talk?.closed());
-    return talk;
+    const session = handler.open(identity, { send: () => true, close() {} }, nobody);
+    onTestFinished(() => session?.closed());
+    return session;
   };
   return { counts: handler.counts, open };
 }

@@ -61,7 +61,8 @@ export interface WatcherOptions extends Pick<TransportOptions, 'spec' | 'credent
 interface Known {
   /** Null until there is a certain result from the registry. */
   instances: readonly Instance[] | null;
-  isRead: boolean;
+  /** The registry has answered for this service at least once. */
+  wasListed: boolean;
   dropped: number;
   /** A loss that is not confirmed yet. */
   doubt: { readonly cancel: () => void; reports: number } | null;
@@ -118,7 +119,7 @@ export class RegistryWatcher implements AsyncDisposable {
     }
     for (const service of services) {
       if (this.known.has(service)) continue;
-      this.known.set(service, { instances: null, isRead: false, dropped: 0, doubt: null });
+      this.known.set(service, { instances: null, wasListed: false, dropped: 0, doubt: null });
       this.session?.awaited.add(service);
     }
     if (services.size > 0) this.running ??= this.run();
@@ -128,11 +129,11 @@ export class RegistryWatcher implements AsyncDisposable {
 
   counts(): Counts {
     const counts = { instances: 0, dropped: 0, expired: 0, empty: [] as string[] };
-    for (const [service, { instances, dropped, isRead }] of this.known) {
+    for (const [service, { instances, dropped, wasListed }] of this.known) {
       counts.instances += instances?.length ?? 0;
       counts.dropped += dropped;
       for (const { expired } of instances ?? []) if (expired) counts.expired++;
-      if (isRead && (instances?.length ?? 0) === 0 && !this.failedServices.has(service)) counts.empty.push(service);
+      if (wasListed && (instances?.length ?? 0) === 0 && !this.failedServices.has(service)) counts.empty.push(service);
     }
     return counts;
   }
@@ -227,9 +228,9 @@ export class RegistryWatcher implements AsyncDisposable {
       const fields = { registry: this.options.name, service, instances: dropped };
       this.options.log.warn(fields, 'ignoring instances without a usable address and port, or above the limit');
     }
-    if (dropped !== known.dropped || !known.isRead) this.options.onChange?.();
+    if (dropped !== known.dropped || !known.wasListed) this.options.onChange?.();
     known.dropped = dropped;
-    known.isRead = true;
+    known.wasListed = true;
     const before = known.instances;
     if (isFirst && session.afterFailure && before !== null && instances.length * 2 < before.length) {
       this.missing.set(service, this.missing.get(service) ?? before);

@@ -9,7 +9,7 @@ import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.t
 import { type BackendScope, identityOf } from '#operator/compile/backend-policies/apply.ts';
 import { digest, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
-import { isFault } from '#operator/compile/faults.ts';
+import { isInternalError } from '#operator/compile/bugs.ts';
 import { compilePipeline, placeholderService, sharedProxySpec } from '#operator/compile/pipelines/pipelines.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { ServiceReference } from '#operator/compile/tenancy/references.ts';
@@ -89,7 +89,7 @@ export class RulePipelines {
       return { ...found, path: step?.path ?? 'spec' };
     });
     if (!made.sound) {
-      this.diagnostics.push(...findings.filter(isFault));
+      this.diagnostics.push(...findings.filter(isInternalError));
       const { path = 'spec', message = 'the rule is invalid' } = findings.find(isError) ?? {};
       return { fault: { reason: 'UnsupportedValue', path, message } };
     }

@@ -22,7 +22,7 @@ import { pathLocations } from './snippets.ts';
 import { needsAnnotations } from './substitutes.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
-import { type Attachments, chained } from '#operator/dialects/ingress/compile/attached.ts';
+import { type Attachments, pipelineChain } from '#operator/dialects/ingress/compile/attached.ts';
 import { accessNeedsSnippets } from '../annotations/pipeline.ts';
 import { canaryObstacle } from './canary.ts';
 
@@ -77,7 +77,9 @@ export class NginxRoutes {
     const plain: PathContent[] = [];
     const contentOf = (wanted: Omit<Wanted, 'route' | 'www' | 'host' | 'mayBePlain'>): PathContent => ({
       ...openPath,
-      ...chained(closed ? [null] : this.pipelines.chainOf({ ...wanted, route, www, host, mayBePlain }, this.attached)),
+      ...pipelineChain(
+        closed ? [null] : this.pipelines.chainOf({ ...wanted, route, www, host, mayBePlain }, this.attached),
+      ),
       clientMaxBodySize: route.maxBodySize,
       ...(route.tracing === undefined ? {} : { tracing: route.tracing }),
     });

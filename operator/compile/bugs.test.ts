@@ -45,7 +45,7 @@ function faulty(place: string, key: string) {
     ...options,
     hooks: [...options.hooks, hooks],
     trace: (step) => (step.startsWith(`${place} `) && compiler.object(key)?.labels['broken'] ? bug() : undefined),
-    onFault: (error, about) => void faults.push({ key: about, frames: framesOf(error) }),
+    onBug: (error, about) => void faults.push({ key: about, frames: framesOf(error) }),
   });
   const statuses = createStatusTable(() => 0);
   const update = (objects: readonly CompileChange[]) =>
@@ -149,7 +149,7 @@ describe('an exception for an object without a previous version', () => {
       ...options,
       hooks: [...options.hooks, { restrict }],
       trace: (each) => (each === step ? bug() : undefined),
-      onFault: (_, key) => void faults.push(key),
+      onBug: (_, key) => void faults.push(key),
     });
     return { compiler, faults };
   }
@@ -234,11 +234,11 @@ describe('an exception for an object without a previous version', () => {
     expect(pathsOf(compiler, 'Ingress/other/web')).toEqual([]);
   });
 
-  it('closes an object that its source has marked as faulty', () => {
+  it('closes an object on which its source has hit a bug', () => {
     const { compiler, faults } = planted({});
     const odd = upserts([web('odd')]).map((change) => ({
       ...change,
-      object: { ...change.object, faulty: true as const },
+      object: { ...change.object, hitBug: true as const },
     }));
     compiler.update([...upserts(base), ...odd]);
     expect([faults, isForwarded(compiler, 'Ingress/default/odd')]).toEqual([['Ingress/default/odd'], [false]]);

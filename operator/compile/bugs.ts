@@ -29,23 +29,23 @@ export function changedKey(change: CompileChange): string {
 }
 
 /** Receives an exception that compile has caught, and the key of the object that gets the finding. */
-export type FaultHandler = (error: unknown, key: string) => void;
+export type BugHandler = (error: unknown, key: string) => void;
 
-export const faultHandlers: Hook<FaultHandler> = { name: 'fault-handlers' };
+export const bugHandlers: Hook<BugHandler> = { name: 'bug-handlers' };
 
 /** The finding does not quote the exception, whose message may contain a secret. */
-export function faultFinding(object: Origin, path: string, effect: string): Diagnostic {
+export function internalErrorFinding(object: Origin, path: string, effect: string): Diagnostic {
   const message = `the operator hit an internal error, so ${effect}; report this bug with the stack from the operator's log`;
   return diagnostic('InternalError', object, path, message);
 }
 
-export function isFault({ code }: Diagnostic): boolean {
+export function isInternalError({ code }: Diagnostic): boolean {
   return code === 'InternalError';
 }
 
 /** Whether the findings say that the object's last change is not in effect. */
 export function isHeldBack(diagnostics: readonly Diagnostic[]): boolean {
-  return diagnostics.some((one) => isFault(one) && one.path === '');
+  return diagnostics.some((one) => isInternalError(one) && one.path === '');
 }
 
 type Findings = ReadonlyMap<string, readonly Diagnostic[]>;
@@ -66,7 +66,7 @@ interface CompileSteps {
 export class HeldChanges {
   private readonly steps: CompileSteps;
   private readonly kinds: Kinds;
-  private readonly onFault: FaultHandler;
+  private readonly onBug: BugHandler;
   /** By object key. */
   private readonly held = new Map<string, CompileChange>();
   /** The keys of the held objects that are compiled in their closed form. */
@@ -75,10 +75,10 @@ export class HeldChanges {
   private reported: readonly string[] = [];
   private isInitial = true;
 
-  constructor(steps: CompileSteps, kinds: Kinds, onFault: FaultHandler) {
+  constructor(steps: CompileSteps, kinds: Kinds, onBug: BugHandler) {
     this.steps = steps;
     this.kinds = kinds;
-    this.onFault = onFault;
+    this.onBug = onBug;
   }
 
   /**
@@ -117,9 +117,9 @@ export class HeldChanges {
   private holdBack(change: CompileChange, { error }: Failure): void {
     const key = changedKey(change);
     this.held.set(key, change);
-    this.onFault(error, key);
+    this.onBug(error, key);
     if (change.type === 'delete' || (this.steps.current(key).type === 'upsert' && !this.closed.has(key))) return;
-    const { faulty: _faulty, refusedEdit: _refusedEdit, ...object } = change.object;
+    const { hitBug: _hitBug, refusedEdit: _refusedEdit, ...object } = change.object;
     const kind = this.kinds.get(object.kind);
     for (const form of kind?.closed?.(object) ?? []) {
       if (this.attempt([{ type: 'upsert', object: { ...object, annotations: {}, ...form } }]) !== null) continue;
@@ -164,10 +164,10 @@ export class HeldChanges {
     const [kind = '', namespace = '', name = ''] = key.split('/');
     // The findings of the closed form are about a spec that the user has not written.
     if (this.closed.has(key))
-      return [faultFinding({ kind, namespace, name }, '', 'the requests that need this object are refused')];
+      return [internalErrorFinding({ kind, namespace, name }, '', 'the requests that need this object are refused')];
     const effect =
       'the last change of this object is not in effect, and its previous version is served if there is one';
-    return [faultFinding({ kind, namespace, name }, '', effect), ...found];
+    return [internalErrorFinding({ kind, namespace, name }, '', effect), ...found];
   }
 
   /** Applies all of the changes and returns null, or applies none of them. */

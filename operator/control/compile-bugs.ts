@@ -1,16 +1,16 @@
-// Logs and counts the exceptions that compile catches (operator/compile/faults.ts), and contains those of the extensions
+// Logs and counts the exceptions that compile catches (operator/compile/bugs.ts), and contains those of the extensions
 // that take its results.
 
 import { reportBug, contain } from '#proxy/common/process/contain.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
-import { isFault } from '#operator/compile/faults.ts';
+import { isInternalError } from '#operator/compile/bugs.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 
 /** The options for a running gateway, whose compile must survive an exception. */
-export function containingFaults(options: CompilerOptions): CompilerOptions {
-  return { ...options, onFault: (error, object) => reportBug({ work: 'object', object }, error) };
+export function containingBugs(options: CompilerOptions): CompilerOptions {
+  return { ...options, onBug: (error, object) => reportBug({ work: 'object', object }, error) };
 }
 
 /** If a bug throws in `take`, repeats the delta in halves, so that the extension only misses one unit or one object. */
@@ -28,7 +28,7 @@ export function deliver(delta: CompileDelta, take: (delta: CompileDelta) => void
   contain({ work: 'feature' }, () => take(delta), inHalves);
 }
 
-export function registerFaultMetrics(metrics: Metrics, compiler: Compiler): void {
+export function registerBugMetrics(metrics: Metrics, compiler: Compiler): void {
   metrics.gauge(
     {
       name: 'easegress_operator_internal_error_objects',
@@ -36,7 +36,7 @@ export function registerFaultMetrics(metrics: Metrics, compiler: Compiler): void
     },
     () => {
       const all = [...compiler.diagnostics().values()];
-      return [[{}, all.filter((found) => found.some(isFault)).length]];
+      return [[{}, all.filter((found) => found.some(isInternalError)).length]];
     },
   );
 }
