@@ -19,7 +19,7 @@ import { maxEffort, maxPatternLength } from '#proxy/common/primitives/text/regex
 import { defaultEntryBytes } from '#proxy/toolkit/cache/policy.ts';
 import { defaultCacheBytes } from '#proxy/runtime/main/cache.ts';
 import { maxBytes } from '#proxy/common/process/memory-room.ts';
-import { defaultMaxBody } from '#proxy/runtime/request/request-run.ts';
+import { defaultMaxBody } from '#proxy/runtime/request/request-limits.ts';
 import { proxySettingsSchema } from '#proxy/settings.ts';
 import { connectTimeoutMs } from '#proxy/upstream/connections/connect.ts';
 import { concurrentChecks } from '#proxy/upstream/health/health-checker.ts';

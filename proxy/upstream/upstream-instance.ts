@@ -93,6 +93,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** Null until a request may be repeated. */
   private budgetOfRetries: RetryBudget | null = null;
   active = 0;
+  /** For resilience/shedding.ts. */
+  isBusy = false;
   private disposed = false;
 
   constructor(name: string, content: UpstreamContent, deps: UpstreamDeps, namespace: string) {

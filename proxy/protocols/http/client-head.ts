@@ -43,6 +43,7 @@ export function requestHead(request: RequestHead, line: RequestLine): string | n
   if (!validToken(method) || !validTarget(path) || !validTarget(line.host)) return null;
   const lines = new FieldLines(`${method} ${path} HTTP/1.1\r\nHost: ${line.host}`, request.headers);
   let upgrade = '';
+  let sentLength = '';
   const { names, values, checked } = request.headers;
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
@@ -50,8 +51,9 @@ export function requestHead(request: RequestHead, line: RequestLine): string | n
     const field = lines.nameOf(name);
     const use = fieldUse(field.lower);
     if (use === 'drop' || (use === 'credentials' && request.sendsProxyCredentials !== true)) continue;
-    if (use === 'upgrade') {
-      upgrade = value;
+    if (use === 'upgrade' || use === 'length') {
+      if (use === 'upgrade') upgrade = value;
+      else sentLength ||= value;
       continue;
     }
     if (i >= checked && (!validToken(name) || !validValue(value))) return null;
@@ -63,7 +65,7 @@ export function requestHead(request: RequestHead, line: RequestLine): string | n
   if (line.upgrade && upgrade !== '' && validValue(upgrade) && !upgrade.toLowerCase().includes('h2c')) {
     head += `\r\nConnection: Upgrade\r\nUpgrade: ${upgrade}`;
   }
-  return head + lastLines(request, line.bodyLength);
+  return head + lastLines(line.bodyLength === noBody && statesEmptyBody(method, sentLength) ? 0 : line.bodyLength);
 }
 
 /** The trailer section with its final empty line. Framing and routing fields were removed while reading. */
@@ -81,18 +83,18 @@ export function trailerSection(trailers: HeaderList | null): string {
 }
 
 /** Ends the previous line, and adds the framing field and the empty line. */
-function lastLines(request: RequestHead, length: number): string {
+function lastLines(length: number): string {
   if (length >= 0) return `\r\nContent-Length: ${length}\r\n\r\n`;
-  if (length === -1) return '\r\nTransfer-Encoding: chunked\r\n\r\n';
-  return statesEmptyBody(request) ? '\r\nContent-Length: 0\r\n\r\n' : '\r\n\r\n';
+  return length === noBody ? '\r\n\r\n' : '\r\nTransfer-Encoding: chunked\r\n\r\n';
 }
 
 /**
  * Whether a request without a body is sent with `Content-Length: 0`. Methods that normally have a body always get the
  * field (RFC 9110 8.6). Other methods keep the field if the client sent it, because it may be part of a signature.
+ * `sentLength` is the value of the field in the request's headers, or ``.
  */
-export function statesEmptyBody({ method, headers }: RequestHead): boolean {
-  return method === 'POST' || method === 'PUT' || method === 'PATCH' || headers.get('content-length') === '0';
+export function statesEmptyBody(method: string, sentLength: string): boolean {
+  return method === 'POST' || method === 'PUT' || method === 'PATCH' || sentLength === '0';
 }
 
 /** A valid target has no white space or control characters, and one byte per character. */
@@ -102,7 +104,7 @@ function validTarget(text: string): boolean {
   return targetText.test(text);
 }
 
-type FieldUse = 'keep' | 'drop' | 'upgrade' | 'credentials';
+type FieldUse = 'keep' | 'drop' | 'length' | 'upgrade' | 'credentials';
 
 /** How to treat a request field. `lower` is its lower-case name. */
 function fieldUse(lower: string): FieldUse {
@@ -112,12 +114,13 @@ function fieldUse(lower: string): FieldUse {
     case 'expect':
     case 'connection':
     case 'keep-alive':
-    case 'content-length':
     case 'http2-settings':
     case 'proxy-connection':
     case 'transfer-encoding':
     case 'proxy-authenticate':
       return 'drop';
+    case 'content-length':
+      return 'length';
     case 'upgrade':
       return 'upgrade';
     case 'proxy-authorization':

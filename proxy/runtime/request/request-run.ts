@@ -1,6 +1,6 @@
 // Takes a routed request through its pipelines. It keeps the pipelines that it started with until the exchange ends, even
-// if they are replaced meanwhile. send-response.ts and request-record.ts do the last two steps. They are functions over
-// this object's fields, so that a request allocates nothing for them.
+// if they are replaced meanwhile. request-limits.ts, send-response.ts and request-record.ts do parts of the work. They are
+// functions over this object's fields, so that a request allocates nothing for them.
 //
 //   refuse, respondEmpty, respondEarly ──────────────────────┐
 //   startListenerFilters ─▶ request.ts routes the request    │
@@ -11,38 +11,34 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
 import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, Outcome, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
-import { isGrpc, readTimeout } from '#proxy/protocols/exchange/grpc.ts';
+import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type OriginalRequest, originalRequestOf } from '#proxy/pipeline/original-request.ts';
 import { Context, defaultNamespace, type FlowEnd } from '#proxy/pipeline/context.ts';
 import type { Edge } from '#proxy/pipeline/edge.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
-import { LimitedBody, declaredOver, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
+import { declaredOver } from '#proxy/pipeline/bodies/limited-body.ts';
 import { reportUnexpected } from '#proxy/pipeline/unexpected-errors.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { anyPath, SharedState } from '#proxy/pipeline/shared-state.ts';
 import { prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
-import { contain } from '#proxy/common/process/contain.ts';
 import type { OwnerPolicy } from '#proxy/router/owner.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
 import type { AttachedPipelines, ListenerFilters } from './attached-pipelines.ts';
-import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
+import type { GrpcDeadline } from './grpc-deadline.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 import { decorate, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
 import { forwardedRequest } from './request-head.ts';
-import { OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
+import type { Counted, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
+import { bodyLimitOf, limitBody, startGrpcDeadline, startRouteTimeout } from './request-limits.ts';
 import { recordOf } from './request-record.ts';
 import type { Rerouting } from './rerouting.ts';
 import { sendResponse } from './send-response.ts';
-
-/** The limit that 0 selects, as in Easegress. gRPC calls have none by default, since they may stream forever. */
-export const defaultMaxBody = 4 * 1024 * 1024;
-const noLimit = -1;
 
 type Stage = 'listener' | 'before' | 'through' | 'main' | 'attachedAfter' | 'after';
 
@@ -53,7 +49,10 @@ interface Fallthrough {
   readonly pipeline: boolean;
 }
 
-export class RequestRun extends OpenRequest {
+export class RequestRun implements OpenRequest {
+  older: OpenRequest | null = null;
+  newer: OpenRequest | null = null;
+  counted: Counted = undefined;
   readonly realIp: string;
   /** `` if requests have no IDs. */
   requestId = '';
@@ -69,7 +68,7 @@ export class RequestRun extends OpenRequest {
    */
   head: RequestHead;
   private listenerFilters: ListenerFilters | null = null;
-  /** The rules of Envoy that the request has passed last. */
+  /** The rules of Envoy that were applied to the request most recently (envoy-edge.ts). */
   edge: Edge | null = null;
   rerouting: Rerouting | null = null;
   /** How often the request was routed again. */
@@ -109,7 +108,7 @@ export class RequestRun extends OpenRequest {
   /** Why the gateway responded itself. */
   refusal: ProxyErrorCode | null = null;
   refusalDetail = '';
-  /** Why the gateway aborted the request: the body limit or the client's deadline. */
+  /** Why the gateway aborted the request: the body limit, the route's timeout or the client's deadline. */
   ended: ProxyError | null = null;
   deadline: GrpcDeadline | null = null;
   /** Enforces the route's timeout until the main pipeline starts. */
@@ -119,7 +118,6 @@ export class RequestRun extends OpenRequest {
   translated = false;
 
   constructor(listener: ListenerRuntime, exchange: Exchange, realIp: string) {
-    super(listener.observer.openRequests);
     const { head } = exchange;
     this.listener = listener;
     this.exchange = exchange;
@@ -129,6 +127,7 @@ export class RequestRun extends OpenRequest {
     this.target = head.target;
     this.authority = head.authority;
     listener.port.requests.add();
+    listener.observer.openRequests?.add(this);
     exchange.onAbort = this.onAbort;
     exchange.onDone = this.onDone;
   }
@@ -264,7 +263,7 @@ export class RequestRun extends OpenRequest {
   startListenerFilters(request: PipelineRequest, filters: ListenerFilters): void {
     this.listenerFilters = filters;
     if (!filters.pipelines.isComplete) return this.refuse('RouteUnavailable');
-    if (request.body !== null && this.isGrpcCall) this.startGrpcDeadline(request);
+    if (request.body !== null && this.isGrpcCall) startGrpcDeadline(this, request);
     this.ctx = this.contextOf(request);
     this.ctx.shared.trace = this.trace ?? null;
     this.runListenerFilters(filters);
@@ -286,25 +285,20 @@ export class RequestRun extends OpenRequest {
 
   start(request: PipelineRequest, maxBodySize: number): void {
     const grpc = request.body !== null && this.isGrpcCall;
-    if (grpc && this.deadline === null) this.startGrpcDeadline(request);
-    const limit = maxBodySize !== 0 ? maxBodySize : grpc ? noLimit : defaultMaxBody;
+    if (grpc && this.deadline === null) startGrpcDeadline(this, request);
+    const limit = bodyLimitOf(maxBodySize, grpc);
     if (declaredOver(request.body, limit)) {
       const pipelines = [this.before, ...(this.attached?.through ?? []), this.main];
       return this.respondEarly({ code: 'PayloadTooLarge', message: requestOver(limit) }, pipelines, request);
     }
-    if (needsCounting(request.body, limit)) {
-      request.body = new LimitedBody(request.body, {
-        bytes: limit,
-        exceeded: (error) => this.endEarly(error),
-      });
-    }
+    if (request.body !== null) limitBody(this, request, limit);
     if (this.ctx === null) this.ctx = this.contextOf(request);
     else this.shareRoute(this.ctx.shared);
     const { shared } = this.ctx;
     shared.maxBodySize = limit;
     shared.originalRequest = this.originalRequest;
     shared.trace = this.trace ?? null;
-    if (this.attached !== null) this.limitEarlierPipelines();
+    if (this.attached !== null) this.earlierTimer = startRouteTimeout(this, this.main?.requestTimeout ?? 0);
     if (this.before === null) this.runRoute();
     else this.runStage('before', this.before);
   }
@@ -325,14 +319,6 @@ export class RequestRun extends OpenRequest {
     shared.routePath = this.path ?? anyPath;
     shared.routeCaptures = this.captures;
     shared.isPreflightOnly = this.isPreflightOnly;
-  }
-
-  /** A route's timeout also covers its logins and rate limits. The main pool enforces the remaining time. */
-  private limitEarlierPipelines(): void {
-    const ms = this.main?.requestTimeout ?? 0;
-    if (ms === 0) return;
-    const expire = (): void => this.endEarly(new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
-    this.earlierTimer = setTimeout(() => contain({ work: 'request' }, expire), Math.min(ms, maxTimerMs));
   }
 
   private readonly stageDone = (end: FlowEnd): void => {
@@ -432,22 +418,6 @@ export class RequestRun extends OpenRequest {
     });
   }
 
-  private endEarly(error: ProxyError): void {
-    this.ended ??= error;
-    if (error.source === 'downstream' && this.ctx?.shared.workflow?.isBegun === true) return;
-    // Once the head has been sent, the failure of the upstream body ends the response instead.
-    if (!this.answered) this.ctx?.abort(error);
-  }
-
-  /** Forwards the remaining time to the upstream server, and ends the request when the deadline passes. */
-  private startGrpcDeadline(request: PipelineRequest): void {
-    const ms = readTimeout(request.headers.get('grpc-timeout'));
-    if (ms < 0) return;
-    request.deadline = this.exchange.startedAt + ms;
-    const left = Math.max(0, request.deadline - this.listener.now());
-    this.deadline = new GrpcDeadline(left, (cause) => this.endEarly(cause));
-  }
-
   /** From now on, bytes are relayed between the sockets. The pipelines are released. */
   openTunnel(): void {
     if (this.tunnel === null || this.over) return;
@@ -481,10 +451,11 @@ export class RequestRun extends OpenRequest {
   }
 
   private done(outcome: Outcome): void {
+    // A workflow that continues without its client gets its record when the workflow ends.
     if (this.ctx?.shared.workflow?.postpones(this.onDone.bind(this, outcome)) === true) return;
     const { listener } = this;
     listener.port.requests.remove();
-    this.unlink();
+    listener.observer.openRequests?.remove(this);
     this.deadline?.stop();
     this.over = true;
     this.ctx?.runDoneHooks();

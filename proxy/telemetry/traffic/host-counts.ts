@@ -46,6 +46,13 @@ export class HostCounts {
     this.route = route;
   }
 
+  /** The short way to count most requests. Returns false, and counts nothing, if the caller must use add(). */
+  tryAddSuccess(second: number): boolean {
+    if (second !== this.second || this.tallies !== null) return false;
+    this.latest.requests++;
+    return true;
+  }
+
   add(second: number, counts: Readonly<Counts>): void {
     if (second < this.second) return this.store(second, counts);
     if (second > this.second) this.flush(second);

@@ -60,7 +60,7 @@ const shortlyBeforeSeconds = 4;
 export class HostTrafficTable {
   readonly openRequests = new OpenRequests();
   private readonly deps: HostTrafficDeps;
-  /** Reused for every request. */
+  /** Reused for every request that add() counts. */
   private readonly sample = noCounts();
   /** The counts by authority. Counts of the same authority for other routes and listeners are linked through `sibling`. */
   private readonly hosts = new Map<string, HostCounts>();
@@ -83,8 +83,10 @@ export class HostTrafficTable {
       likely?.foundAt === Math.floor(now) && likely.route === route && likely.authority === record.authority;
     const host = isSame ? likely : this.find(record, route, now);
     if (host === null) return null;
-    const { sample } = this;
     const outcome = requestOutcome(record);
+    const began = now - record.durationMs / 1000;
+    if (outcome === 'succeeded' && record.counted === undefined && host.tryAddSuccess(Math.floor(began))) return host;
+    const { sample } = this;
     const isError = outcome === 'failed' || outcome === 'refused';
     sample.requests = record.counted === undefined ? 1 : 0;
     sample.open = record.counted === 'open' ? -1 : 0;
@@ -92,7 +94,7 @@ export class HostTrafficTable {
     sample.abandoned = outcome === 'abandoned' ? 1 : 0;
     sample.cached = outcome === 'cached' ? 1 : 0;
     const cause = isError && host.tallies !== null ? causeOf(record, outcome) : null;
-    count(host, now - record.durationMs / 1000, sample, cause);
+    count(host, began, sample, cause);
     return host;
   }
 
@@ -120,7 +122,7 @@ export class HostTrafficTable {
       const { authority, listener, owner, path, exchange, answered, counted } = request;
       if (owner === '' || (counted === 'open' && !answered)) continue;
       // A response that has begun needs no further look, so streams do not add to the cost of later questions.
-      if (answered) request.unlink();
+      if (answered) this.openRequests.remove(request);
       const host = this.find({ authority, listener: listener.name, owner }, path?.key ?? noRoute, now);
       if (host === null) continue;
       const counts = counted === 'open' ? { requests: 0, open: -1 } : { requests: 1, open: answered ? 0 : 1 };

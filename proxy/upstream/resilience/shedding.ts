@@ -13,6 +13,8 @@ export interface CallHolder {
   readonly content: { readonly endpoints: string | null };
   /** Calls in progress, including response bodies and tunnels. */
   readonly active: number;
+  /** Whether the holder is in `busyPools`, which saves a lookup for each call. Only this file sets it. */
+  isBusy?: boolean;
 }
 
 export interface PoolRefusals {
@@ -39,8 +41,11 @@ export function shedCall(
   pool: CallHolder,
   callbacks: Pick<UpstreamCallbacks, 'client' | 'isNeverShed'>,
 ): ProxyError | null {
-  if (busyPools.size === 0) watchClock(counter);
-  busyPools.add(pool);
+  if (pool.isBusy !== true) {
+    pool.isBusy = true;
+    busyPools.add(pool);
+    watchClock(counter);
+  }
   if (pressure.memory === null && pressure.other === null && pressure.ports.size === 0) return null;
   const calls = callsByBackend.get(backendOf(pool));
   if (calls === undefined || callbacks.isNeverShed === true) return null;
@@ -93,7 +98,8 @@ const counter: Swept = {
   sweep() {
     const sums = new Map<string, number>();
     for (const pool of busyPools) {
-      if (pool.active === 0) busyPools.delete(pool);
+      pool.isBusy = pool.active !== 0;
+      if (!pool.isBusy) busyPools.delete(pool);
       else sums.set(backendOf(pool), (sums.get(backendOf(pool)) ?? 0) + pool.active);
     }
     callsByBackend = new Map([...sums].filter(([, calls]) => calls >= fewCalls));

@@ -11,7 +11,7 @@ import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
 import { hostTrafficQuery, routeKeyOf } from '#proxy/common/contract/reports/host-traffic.ts';
 import { type Log, logTo } from '#proxy/common/process/log.ts';
-import { OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
+import type { Counted, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { RecordedPath, RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { HostTrafficTable } from '#proxy/telemetry/traffic/host-traffic.ts';
 import { requestTo } from '../clients/traffic.ts';
@@ -27,7 +27,10 @@ const compiling = compilerOptionsOf(readOperatorSettings(['--files=.', '--nginx-
 const on = { listener: 'listener/default/*:8080', owner: 'owner/Ingress/http/shop.example', durationMs: 0 };
 
 /** A request that has begun, and will end as `record` says. */
-export class BegunRequest extends OpenRequest {
+export class BegunRequest implements OpenRequest {
+  older: OpenRequest | null = null;
+  newer: OpenRequest | null = null;
+  counted: Counted = undefined;
   readonly listener;
   readonly exchange;
   readonly authority;
@@ -37,7 +40,7 @@ export class BegunRequest extends OpenRequest {
   readonly record;
 
   constructor(table: HostTrafficTable, record: RequestRecord, startedAt: number, answered = false) {
-    super(table.openRequests);
+    table.openRequests.add(this);
     this.listener = { name: record.listener };
     this.exchange = { startedAt };
     this.authority = record.authority;
@@ -48,7 +51,7 @@ export class BegunRequest extends OpenRequest {
   }
 
   end(table: HostTrafficTable, endedAt: number): void {
-    this.unlink();
+    table.openRequests.remove(this);
     const durationMs = endedAt - this.exchange.startedAt;
     table.add({ ...this.record, durationMs, counted: this.counted }, endedAt / 1000);
   }

@@ -52,13 +52,16 @@ function putFields({ encoder }: Sender, request: RequestHead, line: RequestLine,
   else encoder.field(pathName, path);
   if (!encoder.field(authorityName, line.host)) return false;
   const { names, values } = request.headers;
+  let sentLength = '';
   for (let i = 0; i < names.length; i++) {
     const name = outgoingName(names[i] as string);
     switch (name.use) {
       case outgoing.dropped:
       case outgoing.te:
       case outgoing.host:
+        continue;
       case outgoing.contentLength:
+        sentLength ||= values[i] as string;
         continue;
       case outgoing.invalid:
         return false;
@@ -71,7 +74,7 @@ function putFields({ encoder }: Sender, request: RequestHead, line: RequestLine,
   }
   encoder.field(via, viaOf(request));
   encoder.field(te, 'trailers');
-  const length = line.bodyLength === noBody && statesEmptyBody(request) ? 0 : line.bodyLength;
+  const length = line.bodyLength === noBody && statesEmptyBody(method, sentLength) ? 0 : line.bodyLength;
   if (length >= 0) encoder.field(lengthName, String(length));
   return true;
 }

@@ -1,0 +1,65 @@
+// Enforces the limits of a running request: the size of its body, the deadline of a gRPC client, and the route's timeout
+// while other pipelines run before the route's own.
+
+import { contain } from '#proxy/common/process/contain.ts';
+import { LimitedBody, needsCounting } from '#proxy/pipeline/bodies/limited-body.ts';
+import type { Context } from '#proxy/pipeline/context.ts';
+import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
+import { readTimeout } from '#proxy/protocols/exchange/grpc.ts';
+import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
+import type { ListenerRuntime } from './listener-runtime.ts';
+
+/** The part of a RequestRun that the limits need. The fields are explained there. */
+interface LimitedRequest {
+  readonly listener: ListenerRuntime;
+  readonly exchange: Exchange;
+  readonly ctx: Context | null;
+  readonly answered: boolean;
+  ended: ProxyError | null;
+  deadline: GrpcDeadline | null;
+}
+
+/** The limit that 0 selects, as in Easegress. gRPC calls have none by default, since they may stream forever. */
+export const defaultMaxBody = 4 * 1024 * 1024;
+const noLimit = -1;
+
+/** In bytes. A negative result means that there is no limit. */
+export function bodyLimitOf(configured: number, isGrpcCall: boolean): number {
+  if (configured !== 0) return configured;
+  return isGrpcCall ? noLimit : defaultMaxBody;
+}
+
+/** Ends the request when a body of unknown length exceeds `bytes`. */
+export function limitBody(run: LimitedRequest, request: PipelineRequest, bytes: number): void {
+  if (!needsCounting(request.body, bytes)) return;
+  request.body = new LimitedBody(request.body, { bytes, exceeded: (error) => endEarly(run, error) });
+}
+
+/** Forwards the remaining time to the upstream server, and ends the request when the deadline passes. */
+export function startGrpcDeadline(run: LimitedRequest, request: PipelineRequest): void {
+  const ms = readTimeout(request.headers.get('grpc-timeout'));
+  if (ms < 0) return;
+  request.deadline = run.exchange.startedAt + ms;
+  const left = Math.max(0, request.deadline - run.listener.now());
+  run.deadline = new GrpcDeadline(left, (cause) => endEarly(run, cause));
+}
+
+/**
+ * A route's timeout also covers its logins and rate limits. The caller clears the timer when the route's own pipeline
+ * starts, whose pool enforces the remaining time. Returns undefined if `ms` is 0.
+ */
+export function startRouteTimeout(run: LimitedRequest, ms: number): NodeJS.Timeout | undefined {
+  if (ms === 0) return undefined;
+  const expire = (): void => endEarly(run, new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
+  return setTimeout(() => contain({ work: 'request' }, expire), Math.min(ms, maxTimerMs));
+}
+
+function endEarly(run: LimitedRequest, error: ProxyError): void {
+  run.ended ??= error;
+  // Nothing that the client does may stop a workflow that has already changed something at a backend.
+  if (error.source === 'downstream' && run.ctx?.shared.workflow?.isBegun === true) return;
+  // Once the head has been sent, the failure of the upstream body ends the response instead.
+  if (!run.answered) run.ctx?.abort(error);
+}
