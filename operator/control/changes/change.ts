@@ -2,7 +2,7 @@
 // hosts and of the edited routes, and derives a verdict from that traffic.
 //
 //   watching ─┬─ errors rise on a host or route ─▶ bad, and a problem until the errors stop or 15 minutes have passed
-//             └─ a minute has passed, or later changes have taken over all hosts ─▶ good or unknown
+//             └─ a minute has passed, or later changes have taken over all watches ─▶ good or unknown
 
 import { randomUUID } from 'node:crypto';
 import type { Kinds } from '#operator/resources/kind.ts';
@@ -20,7 +20,7 @@ export const changeLimits = {
   watchMs: 60_000,
   problemMs: 15 * 60_000,
   objects: 50,
-  /** The maximum number of hosts that a change keeps after its verdict. */
+  /** After its verdict, a change keeps at most this many hosts, and this many blamed hosts and routes. */
   listedHosts: 20,
 } as const;
 
@@ -159,13 +159,21 @@ export class Change {
       };
       this.verdict = 'bad';
     }
-    const listed = [...new Set([...blamed, ...this.watches.values()])].slice(0, changeLimits.listedHosts);
-    for (const one of this.watches.values()) if (!one.isBlamed) one.close();
+    this.trimWatches(blamed);
+    return true;
+  }
+
+  /** After the verdict, only blamed watches stay active, to see their recovery. Watches of hosts are kept for listings. */
+  private trimWatches(blamed: readonly HostWatch[]): void {
+    const active = blamed.slice(0, changeLimits.listedHosts);
+    const hosts = [...this.watches.values()]
+      .filter(({ route, isBlamed }) => route === null && !isBlamed)
+      .slice(0, changeLimits.listedHosts);
+    for (const one of this.watches.values()) if (!active.includes(one)) one.close();
     this.watches.clear();
     this.active.clear();
-    for (const one of listed) this.watches.set(watchKey(one.effect, one.route), one);
-    for (const one of blamed.slice(0, changeLimits.listedHosts)) this.active.add(one);
-    return true;
+    for (const one of [...active, ...hosts]) this.watches.set(watchKey(one.effect, one.route), one);
+    for (const one of active) this.active.add(one);
   }
 
   /** Chooses the edit to blame, preferring the object that defines the pipeline or rule in which the errors arise. */
@@ -184,10 +192,10 @@ export class Change {
  */
 function summaryOf(watches: readonly HostWatch[]): Summary | null {
   const busiestFirst = watches.toSorted((a, b) => b.answered - a.answered);
-  const withRoutes = new Set(watches.map(({ host }) => host));
+  const hostsWithRoutes = new Set(watches.map(({ host }) => host));
   const byOutcome = Map.groupBy(busiestFirst, (watch) => {
     const outcome = watch.outcome();
-    const isEvidence = !withRoutes.has(watch);
+    const isEvidence = !hostsWithRoutes.has(watch);
     return isEvidence || (outcome !== 'good' && outcome !== 'tooFew') ? outcome : null;
   });
   // One path of an Ingress or HTTPRoute can become two routes, of which one often has no requests.

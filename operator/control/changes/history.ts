@@ -23,7 +23,7 @@ import { RecentChanges } from '../recent-changes.ts';
 import { AffectedHosts } from './affected-hosts.ts';
 import { Change, changeLimits } from './change.ts';
 import type { Versions } from './edits.ts';
-import { type Effect, effectsOf } from './effects.ts';
+import { type Effect, effectsOf, type HostEffect } from './effects.ts';
 import { type HostWatch, watchKey } from './host-watch.ts';
 
 export interface HistoryDeps {
@@ -44,6 +44,9 @@ export const historyLimits = {
   watchesPerNamespace: 500,
   watchBytes: 500,
 } as const;
+
+/** Names the verdicts in the log line of a bug. */
+const verdictsOwner = { work: 'feature', feature: 'verdicts' } as const;
 
 const askMs = 1_000;
 /** Endpoints that changed up to this long before an edit count as having changed at the same time. */
@@ -84,7 +87,7 @@ export class ChangeHistory implements Disposable {
     return this.startedAt ?? this.now();
   }
 
-  /** The time of the last edit that may have been dropped from a namespace, or from any for ``. Null if there is none. */
+  /** The time of the last edit that the history may have dropped, or null. The namespace `` stands for all namespaces. */
   droppedUntil(namespace: string): number | null {
     const times = namespace === '' ? this.droppedFrom.values() : [this.droppedFrom.get(namespace) ?? -Infinity];
     const last = Math.max(this.droppedFromAll, ...times);
@@ -131,7 +134,7 @@ export class ChangeHistory implements Disposable {
     try {
       const added = [...effectsOf({ edited, delta, compiler }, this.hosts)].flatMap((entry) => this.record(...entry));
       // Ask at once, so that the proxies take the baseline of each host before the change affects its traffic.
-      if (added.length > 0) void this.ask(added);
+      if (added.length > 0) void this.askContained(added);
     } catch (error) {
       // Verdicts are only advice, so a bug here must not stop the control loop, which serves all tenants.
       log.error({ err: error }, 'cannot examine a change; its verdict is unknown');
@@ -152,14 +155,7 @@ export class ChangeHistory implements Disposable {
     change.hostCount += effect.omittedHosts;
     change.isProtective ||= effect.isProtective;
     for (const object of effect.edited) change.addEdit(object, this.deps.kinds);
-    const names = new Set(effect.hosts.map(({ name }) => name));
-    // Earlier changes stop watching these hosts, so that they are not blamed for this change. A very recent change of
-    // another namespace keeps watching, because either change may be the cause.
-    for (const earlier of this.changes) {
-      if (earlier.verdict !== 'watching' || earlier === change) continue;
-      if (earlier.namespace !== namespace && now - earlier.editedAt <= changeLimits.groupMs) continue;
-      for (const watch of earlier.active) if (names.has(watch.effect.name)) earlier.active.delete(watch);
-    }
+    this.takeOverWatches(change, effect.hosts);
     const active = this.activeWatches();
     const own = active.filter(([one]) => one.namespace === namespace);
     const room = Math.min(historyLimits.watches - active.length, historyLimits.watchesPerNamespace - own.length);
@@ -167,18 +163,36 @@ export class ChangeHistory implements Disposable {
     const incidents = this.endedIncidents(now);
     for (const [index, host] of effect.hosts.entries()) {
       const fits = Buffer.byteLength(JSON.stringify(host.target)) <= historyLimits.watchBytes;
-      // Routes leave room for the remaining hosts, and for the hosts of later changes.
       const left = room - added.length;
-      const spare = Math.max(
-        Math.min(left, 1),
-        left - (effect.hosts.length - index - 1) - historyLimits.watchesPerNamespace / 2,
-      );
+      // The host itself may take the last place. Its routes leave room for the remaining hosts and for later changes.
+      const reserved = effect.hosts.length - index - 1 + historyLimits.watchesPerNamespace / 2;
+      const spare = Math.max(Math.min(left, 1), left - reserved);
       for (const watch of change.addHost(host, fits ? spare : 0)) {
-        watch.beforeIncident = incidents.get(watchKey(host, watch.route))?.before ?? null;
+        watch.baseline.beforeIncident = incidents.get(watchKey(host, watch.route))?.before ?? null;
         added.push([change, watch]);
       }
     }
     return added;
+  }
+
+  /**
+   * Earlier changes stop watching what `change` affects, so that they are not blamed for its errors. They go on watching
+   * their own routes if `change` only edits other routes of the host. A very recent change of another namespace keeps all
+   * its watches, because either change may be the cause.
+   */
+  private takeOverWatches(change: Change, hosts: readonly HostEffect[]): void {
+    const routesByHost = new Map(hosts.map(({ name, routes }) => [name, routes]));
+    const isAffected = ({ effect, route }: HostWatch): boolean => {
+      const routes = routesByHost.get(effect.name);
+      if (routes === undefined) return false;
+      return route === null || routes.length === 0 || routes.some(({ key }) => key === route.key);
+    };
+    for (const earlier of this.changes) {
+      if (earlier.verdict !== 'watching' || earlier === change) continue;
+      if (earlier.namespace !== change.namespace && change.editedAt - earlier.editedAt <= changeLimits.groupMs)
+        continue;
+      for (const watch of earlier.active) if (isAffected(watch)) earlier.active.delete(watch);
+    }
   }
 
   /** Lists edits whose effects are unknown. They may have touched a protection, so they never allow a rollback. */
@@ -199,7 +213,7 @@ export class ChangeHistory implements Disposable {
     return change;
   }
 
-  /** By the `watchKey` of each host or route that has just recovered from a bad change: the watch of the latest such change. */
+  /** The watches of bad changes whose errors have just stopped, by `watchKey`. Of several changes, the latest counts. */
   private endedIncidents(now: number): Map<string, HostWatch> {
     const watches = this.changes.flatMap((change) => (change.verdict === 'bad' ? [...change.watches] : []));
     return new Map(watches.filter(([, watch]) => watch.hasJustRecovered(now)));
@@ -230,17 +244,19 @@ export class ChangeHistory implements Disposable {
 
   private async round(): Promise<void> {
     const watches = this.activeWatches();
-    const owner = { work: 'feature', feature: 'verdicts' } as const;
-    if (watches.length > 0)
-      await contain(
-        owner,
-        () => this.ask(watches),
-        () => undefined,
-      );
+    if (watches.length > 0) await this.askContained(watches);
     if (this.isDisposed) return;
-    for (const change of this.changes) contain(owner, () => this.judge(change));
+    for (const change of this.changes) contain(verdictsOwner, () => this.judge(change));
     this.cancelRound = null;
     this.schedule();
+  }
+
+  private askContained(watches: readonly [Change, HostWatch][]): Promise<void> {
+    return contain(
+      verdictsOwner,
+      () => this.ask(watches),
+      () => undefined,
+    );
   }
 
   private async ask(watches: readonly [Change, HostWatch][]): Promise<void> {

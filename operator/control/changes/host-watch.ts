@@ -7,7 +7,6 @@
 import { randomUUID } from 'node:crypto';
 import {
   addCounts,
-  addSteps,
   type Counts,
   type ErrorCause,
   type HostTraffic,
@@ -16,18 +15,9 @@ import {
   type WatchedHost,
 } from '#proxy/common/contract/reports/host-traffic.ts';
 import type { EditedRoute } from './affected-hosts.ts';
+import { Baseline, baselineMs, shortlySeconds } from './baseline.ts';
 import type { HostEffect } from './effects.ts';
-import {
-  calmSpanOf,
-  courseOf,
-  hasLostSuccesses,
-  hasRisen,
-  longestBurst,
-  minRise,
-  shareOf,
-  sumOf,
-  type Timeline,
-} from './timeline.ts';
+import { courseOf, hasLostSuccesses, hasRisen, minRise, shareOf, sumOf, type Timeline } from './timeline.ts';
 
 /**
  * `failing`: nearly all requests fail, as they did before. `unexplained`: errors rose, but too late, too briefly or with
@@ -50,10 +40,6 @@ export const thresholds = {
   maxLastingSeconds: 50,
   /** A host has recovered once its error rate has been back at the former level for this long. */
   recoverySeconds: 3,
-  /** How far back the proxies count the traffic before a change. */
-  baselineMs: 300_000,
-  /** The length of `shortlyBefore`. */
-  shortlySeconds: 4,
 } as const;
 
 export function watchKey({ name }: HostEffect, route: EditedRoute | null): string {
@@ -69,19 +55,15 @@ export class HostWatch {
   after = noCounts();
   causes: readonly ErrorCause[] = [];
   isBlamed = false;
+  /** The errors have gone on for longer than the usual bursts. */
   isLasting = false;
   hasRecovered = false;
-  /** The baseline of a recent bad change of this host, if the errors of that change have stopped. */
-  beforeIncident: Counts | null = null;
+  readonly baseline = new Baseline();
   /** For a route: the watch of its host, whose greater number of requests shows bursts more clearly. */
   host: HostWatch | null = null;
   private readonly startedAt: number;
   private askedAt: number;
-  private readonly fiveMinutes = noCounts();
-  private readonly shortlyBefore = noCounts();
-  private steps: HostTraffic['steps'] = [];
-  private burstSeconds = 0;
-  /** By the second since `startedAt`. Only those from `firstSecond` on are judged. */
+  /** The counts of each second since `startedAt`. Only the seconds from `firstSecond` on are judged. */
   private seconds: Counts[] = [];
   private firstSecond: number = thresholds.applySeconds;
 
@@ -92,21 +74,9 @@ export class HostWatch {
     this.startedAt = this.askedAt = now;
   }
 
-  /** The baseline for blame. Errors that had begun in the last seconds before the change must not be blamed on it. */
+  /** The counts with which `after` is compared. */
   get before(): Counts {
-    const { shortlyBefore, usual } = this;
-    return shortlyBefore.errors >= 3 && shareOf(shortlyBefore) >= shareOf(usual) + minRise ? shortlyBefore : usual;
-  }
-
-  /**
-   * Normally the five minutes before the change. Errors that had already ended must not hide new ones, so the last seconds
-   * then count instead. On a quiet host, those seconds cannot prove that errors have ended, but the recovery from an
-   * earlier change can.
-   */
-  private get usual(): Counts {
-    const { fiveMinutes, shortlyBefore, beforeIncident } = this;
-    const usual = beforeIncident !== null && hasRisen(beforeIncident, fiveMinutes) ? beforeIncident : fiveMinutes;
-    return hasRisen(shortlyBefore, usual) ? shortlyBefore : usual;
+    return this.baseline.forBlame;
   }
 
   private get timeline(): Timeline {
@@ -130,7 +100,7 @@ export class HostWatch {
 
   /** Whether the host has recovered from lasting errors of this change so recently that they are still in a new baseline. */
   hasJustRecovered(now: number): boolean {
-    return this.isLasting && this.hasRecovered && now - this.askedAt < thresholds.baselineMs;
+    return this.isLasting && this.hasRecovered && now - this.askedAt < baselineMs;
   }
 
   question(now: number): WatchedHost {
@@ -151,7 +121,7 @@ export class HostWatch {
   /** Frees what only an active watch needs. */
   close(): void {
     this.seconds = [];
-    this.steps = [];
+    this.baseline.close();
   }
 
   /**
@@ -167,10 +137,7 @@ export class HostWatch {
     const { timeline } = this;
     const after = sumOf(timeline);
     if (!this.isBlamed) {
-      addCounts(this.fiveMinutes, traffic.before);
-      addCounts(this.shortlyBefore, traffic.shortlyBefore);
-      addSteps(this.steps, traffic.steps);
-      if (traffic.steps.length > 0) this.burstSeconds = longestBurst(this.steps);
+      this.baseline.add(traffic);
       this.after = after;
       if (after.requests > 0) this.causes = mergeCauses(this.causes, traffic.causes);
     }
@@ -180,24 +147,28 @@ export class HostWatch {
 
   /** The result for a host or route that the change is not blamed for. */
   outcome(): HostOutcome {
-    const { after, usual, shortlyBefore, timeline } = this;
+    const { after, timeline } = this;
+    const { usual, shortlyBefore } = this.baseline;
     // Clients that fail before sending a request, as with a wrong certificate, only show as a drop in traffic.
-    const expected = (shortlyBefore.requests * this.judgedSeconds) / thresholds.shortlySeconds;
+    const expected = (shortlyBefore.requests * this.judgedSeconds) / shortlySeconds;
     const hasStopped = shortlyBefore.requests >= thresholds.minRequests && after.requests < expected / 10;
     if (hasStopped && this.route === null) return 'silent';
     const hasEnough = this.answered >= thresholds.minRequests;
     if (hasEnough && Math.min(shareOf(after), shareOf(this.before)) >= thresholds.totalShare) return 'failing';
     // A request that has waited for half of the watch is in doubt. Younger ones may be long polls.
     const unanswered = after.abandoned + Math.max(0, sumOf(timeline.slice(0, this.judgedSeconds / 2)).open);
-    const [doubts, calls] = [after.errors + unanswered, after.requests - after.cached];
+    const doubtful = after.errors + unanswered;
+    const calls = after.requests - after.cached;
     const usualShare = shareOf({ errors: usual.errors + usual.abandoned, requests: usual.requests - usual.cached });
+    // Two standard deviations of the number of errors at the usual rate.
     const chance = 2 * Math.sqrt(calls * usualShare * (1 - usualShare));
-    if (doubts >= (hasEnough ? 1 : 3) && doubts - usualShare * calls >= Math.max(minRise * calls, chance))
+    if (doubtful >= (hasEnough ? 1 : 3) && doubtful - usualShare * calls >= Math.max(minRise * calls, chance))
       return unanswered > after.errors ? 'unanswered' : 'unexplained';
     if (!hasEnough) return 'tooFew';
-    return doubts >= thresholds.totalShare * calls ? 'failing' : 'good';
+    return doubtful >= thresholds.totalShare * calls ? 'failing' : 'good';
   }
 
+  /** Decides whether errors that have risen are blamed on the change, and whether they last. */
   private judgeRise(timeline: Timeline, after: Counts, isProtective: boolean): void {
     const { before } = this;
     const [cause] = this.causes;
@@ -205,18 +176,17 @@ export class HostWatch {
     const { onset, lasted } = courseOf(timeline, shareOf(before));
     const isLate = onset + thresholds.applySeconds > thresholds.onsetSeconds;
     if (!isOwnRefusal && (isLate || (cause?.isRefusal === true && !this.replacesSuccesses(after)))) return;
-    // The errors of an earlier bad change are no usual burst.
-    const burst = this.beforeIncident === null ? Math.max(this.burstSeconds, this.host?.burstSeconds ?? 0) : 0;
+    const { beforeIncident, burstSeconds } = this.baseline;
+    // The errors of an earlier bad change do not count as a usual burst.
+    const burst = beforeIncident === null ? Math.max(burstSeconds, this.host?.baseline.burstSeconds ?? 0) : 0;
     this.isLasting = lasted >= Math.min(thresholds.lastingSeconds + burst, thresholds.maxLastingSeconds);
     this.isBlamed ||= this.isLasting || shareOf(after) >= thresholds.totalShare;
   }
 
   /** Any client can add refused requests, so refusals only count if they take the place of successes. */
   private replacesSuccesses(after: Counts): boolean {
-    const calm = calmSpanOf(this.steps);
-    const isUsable = calm.seconds > 0 && this.beforeIncident === null;
-    const before = isUsable ? calm : { ...this.shortlyBefore, seconds: thresholds.shortlySeconds };
-    if (!isUsable && before.requests === 0) return true;
+    const before = this.baseline.calmSpan;
+    if (before === null) return true;
     const extraErrors = after.errors - shareOf(this.before) * after.requests;
     return hasLostSuccesses(before, { ...after, seconds: this.judgedSeconds }, extraErrors);
   }

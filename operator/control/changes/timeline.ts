@@ -5,11 +5,14 @@ import { addCounts, type Counts, type HostTraffic, noCounts } from '#proxy/commo
 import { stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 
 export type Timeline = readonly Counts[];
+/** The requests and errors before a change, in steps of `stepSeconds`, the latest step first. */
 type Steps = HostTraffic['steps'];
 type Errors = Pick<Counts, 'requests' | 'errors'>;
 
 const minErrors = 5;
+/** The smallest rise of the error rate that counts: five percentage points. */
 export const minRise = 0.05;
+/** Chance alone reaches this ratio in about one of 50,000 comparisons. */
 const minLogLikelihoodRatio = 9;
 
 /** How the errors of a timeline are spread. */
@@ -44,12 +47,13 @@ function logLikelihood({ requests, errors }: Errors): number {
 }
 
 /**
- * For a timeline whose errors have risen above the rate `usual`. The timeline is cut into periods that are just long
- * enough to show that rise. A period whose open requests could still raise it is left out.
+ * Finds when errors rose above the rate `usual`, and how long they lasted. The timeline is cut into periods with just
+ * enough requests to show the rise. A period with few errors is left out while its open requests could still fail.
  */
 export function courseOf(timeline: Timeline, usual: number): Course {
   const share = shareOf(sumOf(timeline));
   const rise = share - usual;
+  // With this many requests, the rise is over two standard deviations of a period's error rate.
   const size = Math.max(3, (5 * share * (1 - share)) / rise ** 2);
   const raised: number[] = [];
   let [onset, quiet, start, period] = [Infinity, 0, 0, noCounts()];
@@ -64,6 +68,7 @@ export function courseOf(timeline: Timeline, usual: number): Course {
     [start, period] = [second + 1, noCounts()];
   }
   const seconds = raised.reduce((sum, length) => sum + length, 0);
+  // Errors only last if at least three periods, and four fifths of the time since the onset, have the raised rate.
   return { onset, lasted: raised.length >= 3 && seconds >= 4 * quiet ? seconds : 0 };
 }
 
@@ -85,17 +90,12 @@ export interface Span extends Errors {
 }
 
 /**
- * The last step or all steps, whichever had fewer successes a second, so that the end of a rush does not look like a loss.
- * The oldest step with requests is left out, because counting may have begun within it.
+ * Returns the latest step or all steps, whichever had fewer successes a second, so that the end of a rush does not look like
+ * a loss. The oldest step with requests is left out, because counting may have begun within it.
  */
 export function calmSpanOf(steps: Steps): Span {
-  const complete = steps.slice(
-    0,
-    Math.max(
-      0,
-      steps.findLastIndex(([requests]) => requests > 0),
-    ),
-  );
+  const oldest = steps.findLastIndex(([requests]) => requests > 0);
+  const complete = steps.slice(0, Math.max(0, oldest));
   const [last, all] = [spanOf(complete.slice(0, 1)), spanOf(complete)];
   return (last.requests - last.errors) * complete.length < all.requests - all.errors ? last : all;
 }
@@ -109,6 +109,7 @@ export function hasLostSuccesses(before: Span, after: Span, extraErrors: number)
   const ratio = after.seconds / before.seconds;
   const expected = (before.requests - before.errors) * ratio;
   const lost = expected - (after.requests - after.errors);
+  // The loss must also exceed three standard deviations, because the number of requests varies by chance.
   return lost > 3 * Math.sqrt(expected * (1 + ratio)) && lost >= Math.min(extraErrors / 2, expected / 4);
 }
 
