@@ -194,17 +194,19 @@ function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.Z
   );
   return {
     ...node,
-    properties: Object.fromEntries(listed.map(([name, one]) => [name, withoutNewest(one, fields[name])])),
+    properties: Object.fromEntries(listed.map(([name, one]) => [name, withoutLateNestedFields(one, fields[name])])),
   };
 }
 
-/** Since version 1.23, the same goes for new fields inside a mapping. */
-function withoutNewest(node: Structural, schema: z.ZodType | undefined): Structural {
+/** Leaves out the nested fields that were added in version 1.23 of the push protocol or later, to keep the CRD within its size. */
+function withoutLateNestedFields(node: Structural, schema: z.ZodType | undefined): Structural {
   const shape = schema && shapeOf(schema);
   if (shape?.type !== 'object' || node['properties'] === undefined) return node;
   const listed = Object.entries(node['properties'] as Record<string, Structural>).flatMap(([name, inner]) => {
     const field = shape.fields[name];
-    return field !== undefined && metaOf(field).since >= 23 ? [] : [[name, withoutNewest(inner, field)] as const];
+    return field !== undefined && metaOf(field).since >= 23
+      ? []
+      : [[name, withoutLateNestedFields(inner, field)] as const];
   });
   return { ...node, properties: Object.fromEntries(listed) };
 }

@@ -39,7 +39,10 @@ export function comparePorts(before: State, after: State): PortDiff[] {
   return diffs.toSorted((a, b) => a.listener.port - b.listener.port);
 }
 
-/** A function may be added together with its protection, so no request needs to lose one for a way around it to appear. */
+/**
+ * Reports the functions whose default route has become a way around their protection. Comparing requests would miss a function
+ * that is added together with its protection, because no request loses a protection then.
+ */
 export function newSideDoors(before: State, after: State): Change[] {
   return [...after.sideDoors].flatMap(([key, text]) => {
     const title = key.replace('/', ' ');

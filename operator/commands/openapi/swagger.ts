@@ -3,6 +3,7 @@
 
 import { upgradeFromTwoToThree } from '@scalar/openapi-upgrader/2.0-to-3.0';
 import { valueAt } from '#operator/features/openapi/compile/document.ts';
+import { delimitedStyles } from '#operator/features/openapi/compile/read-api.ts';
 import { mediaTypeOf } from '#proxy/common/primitives/media-type.ts';
 import {
   isMapping,
@@ -15,18 +16,11 @@ import {
 } from '#proxy/common/primitives/mapping.ts';
 
 const formTypes = ['application/x-www-form-urlencoded', 'multipart/form-data'];
-const listStyles = new Map([
-  ['ssv', 'spaceDelimited'],
-  ['tsv', 'tabDelimited'],
-  ['pipes', 'pipeDelimited'],
-]);
 
 export function upgradeSwagger(document: Mapping): unknown {
   const root = mappingOf(
     JSON.parse(JSON.stringify(document), (_, value: unknown) => (isMapping(value) ? adjusted(value) : value)),
   );
-  const resolved = (parameter: Mapping): Mapping =>
-    '$ref' in parameter ? mappingOf(valueAt(root, textOf(parameter['$ref']).slice(1))) : parameter;
   const forms = Object.entries(mappingOf(root['paths'])).flatMap(([path, item]) =>
     Object.entries(mappingOf(item)).flatMap(([method, operation]) => {
       if (!isMapping(operation) || method.startsWith('x-')) return [];
@@ -34,21 +28,25 @@ export function upgradeSwagger(document: Mapping): unknown {
       // An empty list only clears the document's types. The library would read it as a body that may be anything.
       if (declared.length === 0) Object.assign(operation, { consumes: ['application/json'] });
       const parameters = [item, operation].flatMap((holder) => mappingsIn(memberOf(holder, 'parameters')));
-      return parameters.some((one) => resolved(one)['in'] === 'formData') ? [{ path, method, declared }] : [];
+      return parameters.some((one) => resolved(root, one)['in'] === 'formData') ? [{ path, method, declared }] : [];
     }),
   );
   const upgraded: unknown = upgradeFromTwoToThree({ ...root, swagger: '2.0' });
   for (const { path, method, declared } of forms) {
     const operation = mappingOf(['paths', path, method].reduce(memberOf, upgraded));
-    const body = mappingOf(operation['requestBody']);
-    const own = '$ref' in body ? mappingOf(valueAt(mappingOf(upgraded), textOf(body['$ref']).slice(1))) : body;
-    Object.assign(operation, { requestBody: withTypes(own, declared) });
+    const body = resolved(upgraded, mappingOf(operation['requestBody']));
+    Object.assign(operation, { requestBody: withTypes(body, declared) });
   }
   return upgraded;
 }
 
+function resolved(root: unknown, value: Mapping): Mapping {
+  return '$ref' in value ? mappingOf(valueAt(root, textOf(value['$ref']).slice(1))) : value;
+}
+
+/** Rewrites the members of one mapping that the library would lose. */
 function adjusted(value: Mapping): Mapping {
-  const style = value['in'] === 'formData' ? undefined : listStyles.get(textOf(value['collectionFormat']));
+  const style = value['in'] === 'formData' ? undefined : memberOf(delimitedStyles, textOf(value['collectionFormat']));
   // Some generators have their own name for `x-nullable`.
   const { 'x-isnullable': nullable, ...rest } = value;
   return {

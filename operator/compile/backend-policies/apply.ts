@@ -35,7 +35,7 @@ export interface BackendScope {
   readonly persistence?: PersistenceContent | undefined;
 }
 
-/** The part of a scope that names a pipeline. The name must not change when a backend of the route loses its Pods. */
+/** The part of a scope that goes into a pipeline's name, which must not change when a backend of the route loses its Pods. */
 export function identityOf(scope: BackendScope): BackendScope {
   if (scope.persistence === undefined) return scope;
   const { ended: _ended, stableName: _stableName, ...persistence } = scope.persistence;
@@ -51,6 +51,8 @@ interface PoolSettings {
 export interface AppliedPolicies extends PoolSettings {
   /** The fields that the pool has from BackendPolicies. */
   readonly inherited: Mapping;
+  /** The resilience policies from BackendPolicies. They replace the policies of their kind that the pool names. */
+  readonly inheritedPolicies: readonly ResiliencePolicy[];
   /** The inherited settings that only a class, a Gateway or a listener has chosen. */
   readonly general: ReadonlySet<SettingName>;
   /** The health check is inherited, and has `useRouteHost`. */
@@ -69,12 +71,6 @@ interface OwnPool extends PoolSettings {
 
 const resilienceKinds = { retry: 'Retry', circuitBreaker: 'CircuitBreaker', timeLimiter: 'TimeLimiter' } as const;
 
-/**
- * The name of an inherited resilience policy. It is too long for users to choose, so it cannot collide with their
- * names.
- */
-const inheritedName = 'BackendPolicy'.padEnd(257, '-');
-
 /** Returns null if no policy applies. Without a `scope`, the pool is one that a user has written. */
 export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(read, own)): AppliedPolicies | null {
   if (scope.targets.length === 0) return null;
@@ -87,19 +83,14 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
   const names = settingNames.filter(
     (name) => settings[name] !== undefined && configured[name] === undefined && !isOverruled(name),
   );
-  const inherited: Record<string, unknown> = {};
-  const policies = defaults.includes('failureCodes')
-    ? own.policies.map((one) => withCodes(one, own))
-    : [...own.policies];
-  for (const name of names) {
-    if (!isResilience(name)) inherited[name] = settings[name];
-    else {
-      const kind = resilienceKinds[name];
-      inherited[policyFields[kind]] = inheritedName;
-      // Type-safe because each of these settings has the schema of its kind of policy.
-      policies.push({ ...settings[name], name: inheritedName, kind } as ResiliencePolicy);
-    }
-  }
+  const inherited = Object.fromEntries(
+    names.filter((name) => !isResilience(name)).map((name) => [name, settings[name]]),
+  );
+  // Type-safe because each of these settings has the schema of its kind of policy.
+  const inheritedPolicies = names
+    .filter(isResilience)
+    .map((name) => ({ ...settings[name], name, kind: resilienceKinds[name] }) as ResiliencePolicy);
+  const policies = defaults.includes('failureCodes') ? own.policies.map((one) => withCodes(one, own)) : own.policies;
   const loadBalance = { ...own.pool.loadBalance, ...(scope.persistence && { stickySession: undefined }) };
   const pool: Pool = {
     ...own.pool,
@@ -113,6 +104,7 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
     pool,
     policies,
     inherited,
+    inheritedPolicies,
     general: new Set(names.filter((name) => general.includes(name))),
     usesRouteHost: names.includes('healthCheck') && settings.healthCheck?.useRouteHost === true,
     fields: [...fields.filter(isEffective), ...fieldsOf(configured, own.origin)],
@@ -120,7 +112,7 @@ export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(re
   };
 }
 
-/** The fields that decide whether a setting fits a backend. Of other settings, any field does. */
+/** The fields that decide whether a setting fits a backend. For a setting that is not listed, every field decides that. */
 const decidingFields: Partial<Record<SettingName, readonly string[]>> = {
   healthCheck: ['uri', 'grpc', 'port', 'protocol', 'scheme'],
   circuitBreaker: ['slowCallDurationThreshold', 'slowCallRateThreshold'],

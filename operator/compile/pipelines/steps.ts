@@ -81,7 +81,7 @@ interface PlacedNode {
   readonly node: BranchNode;
   readonly at: string;
   readonly isInBranch: boolean;
-  /** The namespaces of the nodes that may have run before it. It is only valid until the next node is visited. */
+  /** The namespaces of the nodes that may have run before this node. The set is only valid until the next node is visited. */
   readonly filled: ReadonlySet<string>;
 }
 

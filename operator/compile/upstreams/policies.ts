@@ -19,17 +19,19 @@ export type RetryWithReserve = PolicyOf<'Retry'> & { readonly reserve?: number; 
 /** Only generated pipelines have `timesBody`. It also applies to the `timeout` of the pool. */
 export type LimiterWithBody = PolicyOf<'TimeLimiter'> & { readonly timesBody?: true };
 
-/** Unknown names are skipped; upstreams.ts reports them. */
+/** An `inherited` policy applies without being named. Unknown names are skipped; upstreams.ts reports them. */
 export function policiesOf(
   pool: Pool,
   policies: readonly ResiliencePolicy[],
+  inherited: readonly ResiliencePolicy[] = [],
 ): Pick<UpstreamContent, 'retry' | 'breaker' | 'timeLimit' | 'timesBody' | 'rate'> {
-  const named = <K extends Kind>(kind: K): PolicyOf<K> | undefined =>
+  const ofKind = <K extends Kind>(kind: K): PolicyOf<K> | undefined =>
+    inherited.find((policy): policy is PolicyOf<K> => policy.kind === kind) ??
     policyNamed(policies, kind, pool[policyFields[kind]]);
-  const retry = named('Retry');
-  const breaker = named('CircuitBreaker');
-  const rate = named('RateLimiter');
-  const limiter: LimiterWithBody | undefined = named('TimeLimiter');
+  const retry = ofKind('Retry');
+  const breaker = ofKind('CircuitBreaker');
+  const rate = ofKind('RateLimiter');
+  const limiter: LimiterWithBody | undefined = ofKind('TimeLimiter');
   const timeLimit = limiter === undefined ? 0 : durationMs(limiter.timeoutDuration);
   // Pools of GRPCProxy have no such field.
   const { failureCodes: codes = [] } = pool as Partial<Pool>;

@@ -266,7 +266,7 @@ function upstreamOf(
     maxIdleConns: around.maxIdleConns ?? 10_240,
     maxIdleConnsPerHost: around.maxIdleConnsPerHost ?? 1024,
     ...(pool.proxyProtocol === undefined ? {} : { proxyProtocol: pool.proxyProtocol }),
-    ...policiesOf(pool, applied?.policies ?? filter.policies),
+    ...policiesOf(pool, applied?.policies ?? filter.policies, applied?.inheritedPolicies),
     ...(use.redirects ? { redirects: use.redirects } : {}),
     tls: around.mtls === undefined ? (verify ? verified : unverified) : tlsOf(around.mtls, verify, filter.values),
   };

@@ -1,5 +1,5 @@
 // A replica is stale once a required watch has been failing for `staleAfterMs`, whatever the error. Metrics, the hand-over of
-// proxies and the commands all take that from here. `source` is null for a folder of manifests, which is never stale.
+// proxies and the commands all use this one definition. `source` is null for a folder of manifests, which is never stale.
 
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { staleAfterMs } from '#proxy/common/contract/messages.ts';

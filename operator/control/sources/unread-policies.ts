@@ -1,5 +1,5 @@
 // Tracks the kinds of other controllers' policies whose first list is slow or fails. The initial sync does not wait long for
-// them. They are unread instead, and proxies open no route that such a policy may close (compile/unread.ts).
+// such a list. The kind counts as unread instead, and proxies open no route that such a policy may close (compile/unread.ts).
 
 import { unreadPoliciesKey } from '#operator/compile/unread.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
@@ -8,9 +8,12 @@ import type { UnreadPolicies } from '#proxy/common/contract/units/unread.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { ObjectEvent } from './object-event.ts';
 
-/** How long the initial sync waits for these kinds alone. */
+/** How long the initial sync waits for the lists of policies once all other lists have finished. */
 const graceMs = 1_000;
-/** After this time new routes are served again, so that a broken CRD of another project cannot stop all deployments. */
+/**
+ * While a kind is unread, proxies keep closed every new route that one of its policies could cover. After this time they serve
+ * those routes without the policies, so that a broken CRD of another project cannot stop all deployments.
+ */
 const overdueMs = 60_000;
 
 interface UnreadListsDeps<T> {

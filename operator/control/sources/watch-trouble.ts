@@ -33,7 +33,7 @@ export function requiredFailures(
     const { failure, size } = listWatch;
     if (failure === null || kind.foreign) return [];
     const { trouble } = failure;
-    // An optional kind or a namespace may be missing or forbidden for good. That is harmless unless it has objects.
+    // An optional kind or a namespace may be missing or forbidden for good. That is harmless unless the watch knows objects.
     const isDispensable = (kind.optional !== undefined || mayLeaveOut(namespace)) && size === 0;
     const ms = isDispensable ? failure.unansweredMs : failure.ms;
     return ms === 0 ? [] : { kind: kind.kind, ms, reason: trouble.kind, line: lineOf(watch, trouble) };

@@ -61,7 +61,10 @@ function autoCertified(
   };
 }
 
-/** The route's own matches, and then, in case a match triggers the bug, all requests. `filters: false` is invalid. */
+/**
+ * The replacements for a route that triggers a bug in compile. The first has the route's own matches. The second matches all
+ * requests, in case a match is the trigger. `filters: false` makes the rules invalid, so their requests are refused.
+ */
 function closedRoute({ spec }: RawObject): ClosedForm[] {
   return [mappingsIn(spec['rules'] ?? [{}]), [{}]].map((rules) => ({
     spec: {

@@ -1,6 +1,6 @@
-// A replica that cannot reach the API server, is stale or has unread inputs may be worse than the others. It cannot know, so
-// it disconnects its proxies, which then try the other replicas first. It still accepts them, because often no replica is
-// better. It also tells its proxies when it becomes stale and when it is current again.
+// A replica may be worse than the others if it cannot reach the API server, is stale or has unread inputs. Such a replica
+// disconnects its proxies, which then try the other replicas first. It still accepts proxies that come back, because often no
+// replica is better. A replica also tells its proxies when it becomes stale, and when it is current again.
 
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import type { Reach } from '#operator/kubernetes/client/reach.ts';
@@ -17,8 +17,8 @@ export interface HandOverOptions {
   readonly clock: Clock;
 }
 
-const lookMs = 1_000;
-/** Longer than a restart of the API server. */
+const checkMs = 1_000;
+/** The time from the start of the trouble to the first hand-over. It is longer than a restart of the API server. */
 const firstMs = 10_000;
 const maxMs = 600_000;
 
@@ -27,10 +27,11 @@ export function handOverInTrouble({ reach, sessions, hasOthers, clock }: HandOve
   let wasStale = false;
   let handOvers = 0;
   let dueAt = clock.now() + firstMs;
-  const look = (): void => {
+  const check = (): void => {
     const { health } = sessions;
-    if (health.staleMs > 0 !== wasStale) {
-      wasStale = !wasStale;
+    const isStale = health.staleMs > 0;
+    if (isStale !== wasStale) {
+      wasStale = isStale;
       for (const session of sessions.opened('all')) session.sendHealth();
       // The back-off from earlier, lesser trouble must not keep proxies with a stale replica.
       handOvers = 0;
@@ -45,9 +46,9 @@ export function handOverInTrouble({ reach, sessions, hasOthers, clock }: HandOve
     }
   };
   const tick = (): void => {
-    cancel = clock.timer(lookMs, tick);
-    contain({ work: 'feature', feature: 'hand-over of proxies' }, look);
+    cancel = clock.timer(checkMs, tick);
+    contain({ work: 'feature', feature: 'hand-over of proxies' }, check);
   };
-  let cancel = clock.timer(lookMs, tick);
+  let cancel = clock.timer(checkMs, tick);
   return { [Symbol.dispose]: () => cancel() };
 }

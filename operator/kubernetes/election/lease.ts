@@ -34,7 +34,7 @@ export interface LeasePlace {
 
 /** `IDENTITY POD`. The identity is repeated, because an older holder leaves its predecessor's value in place. */
 const podAnnotation = 'easegress.megaease.com/holder';
-/** `IDENTITY TEXT`. */
+/** `IDENTITY TEXT`, where the text says why the holder is stale. */
 const troubleAnnotation = 'easegress.megaease.com/trouble';
 
 export class Lease {

@@ -44,7 +44,10 @@ export interface ListWatchOptions<T> {
   readonly labels?: string;
   /** Extracts the part of an object to keep. Throws AnswerError if the value is not an object of this kind. */
   readonly keep: (object: ApiObject) => T;
-  /** Receives the changes of one list or batch of events; for the first list, those of each page. Never empty, and repeated after an exception. */
+  /**
+   * Receives the changes of one list or batch of events; for the first list, those of each page. The changes are never empty.
+   * If the function throws, it is called again with each change alone.
+   */
   readonly onChange: (changes: readonly Change<T>[]) => void;
   /** Called after each list, even an empty one. */
   readonly listed: () => void;

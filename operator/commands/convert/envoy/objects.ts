@@ -45,7 +45,7 @@ export class ObjectWriter {
     for (const backend of backends) this.pipelineFor(backend);
     for (const attachment of attachments) this.attach(attachment);
     const routes = objects.filter(({ kind }) => kind.endsWith('Route')).flatMap((route) => this.route(route));
-    for (const gateway of gateways) this.equip(gateway);
+    for (const gateway of gateways) this.addGatewayFilters(gateway);
     const grants = objects.filter(({ kind }) => kind === 'ReferenceGrant').flatMap((grant) => this.grant(grant));
     return [
       ...grants,
@@ -56,7 +56,7 @@ export class ObjectWriter {
   }
 
   /** Writes the GlobalFilters of a Gateway that stand for no single policy. */
-  private equip(gateway: RawObject): void {
+  private addGatewayFilters(gateway: RawObject): void {
     const add = (prefix: string, steps: readonly Step[]): void => {
       if (steps.length > 0) this.globalFilter({ ...gateway, name: `${prefix}-${gateway.name}` }, gateway, '', steps);
     };

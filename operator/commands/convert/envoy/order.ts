@@ -38,7 +38,7 @@ type Placed = Step & { readonly attachment: Attachment };
 interface RouteOrder {
   /** The steps of Gateways and listeners that apply to the route, and whose order matters. */
   readonly inherited: readonly Placed[];
-  /** Those of `inherited` that run in the route. */
+  /** The inherited steps that run in a Pipeline of the route, instead of on the Gateway. */
   readonly moved: readonly Placed[];
   /** The CORS step of all rules, if it must also run on the Gateway. */
   readonly cors?: Step | undefined;
@@ -178,7 +178,10 @@ export class Order {
     return corsFilterOf(rule) ?? this.ownSteps(route, rule).find(({ phase }) => phase === corsPhase);
   }
 
-  /** Conditions that select the listeners that the policy does not cover, among those that reach its steps. */
+  /**
+   * Conditions that select the listeners that the policy does not cover. `seesGateway`: the steps run for all listeners of the
+   * policy's Gateway. `seesOtherGateways`: the steps also run for other Gateways, as they do in the Pipeline of a route.
+   */
   private otherListeners(attachment: Attachment, seesGateway: boolean, seesOtherGateways = false): Mapping[] {
     const { target, section } = attachment;
     const prefix = `${target.namespace}/${target.name}/`;

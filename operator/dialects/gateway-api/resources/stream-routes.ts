@@ -91,7 +91,7 @@ function readStreamRoute({ kind, spec, annotations }: RawObject): Reading<Stream
   return { value: route, findings: [...findings, ...faults] };
 }
 
-/** An unknown annotation keeps the route's port or hostnames, so that its connections reach no other route. */
+/** An unknown annotation closes the route. The route still holds its port or hostnames, so no other route gets its connections. */
 function closedStreamRoute({ spec }: RawObject): ClosedForm[] {
   const rules = [{ backendRefs: [{ name: 'closed', port: 1 }] }];
   return [{ spec: { ...pick(spec, 'parentRefs', 'hostnames'), rules }, annotations: { [`${prefix}closed`]: 'true' } }];

@@ -78,6 +78,7 @@ export const hostTableCell: CellKind<HostTable> = {
       const fallbackLost = claim.fallback ? fallback : null;
       if (claim.fallback) fallback ??= claim.id;
       const { id, secrets } = claim;
+      // Each reason to redirect is `` if it is certain, or the placeholder of an unread certificate. A certain one sorts first.
       const reasons = [
         claim.forcesRedirect === true ? '' : undefined,
         secured.get(namespaceOf(served[0])),

@@ -18,7 +18,7 @@ import { oldestOf } from './order.ts';
 import { wildcardOf } from './tls-hosts.ts';
 import { certificatePlaceholder } from '#operator/compile/unread.ts';
 
-/** The Secret with the certificate for a host, `` if there is none. Key: a host of a TLS entry. */
+/** The Ingress and the Secret with the certificate for a host, as `id secret`; `` if there is none. Key: a host of a TLS entry. */
 const tlsHostCell: CellKind<string> = {
   name: 'ingress-tls-host',
   level: levels.hosts,

@@ -1,5 +1,6 @@
 // Warns if a function that is reached through a protection is also open at `/fn/NAMESPACE/NAME`, the route that it has by
-// default. Only a function with that route and with a caller reads the routes of its namespace.
+// default. To keep edits cheap, the routes of a namespace are only examined for a function that has that default route and
+// that some object calls.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';

@@ -39,8 +39,9 @@ export interface Api {
 }
 
 const methods = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace'];
-/** Swagger 2 has these formats of lists in paths and headers too. `tabDelimited` is our name for its `tsv`. */
-const delimited = ['spaceDelimited', 'pipeDelimited', 'tabDelimited'] as const;
+/** The styles for Swagger 2's `collectionFormat`, which paths and headers have too. OpenAPI 3 lacks `tabDelimited`. */
+export const delimitedStyles = { ssv: 'spaceDelimited', pipes: 'pipeDelimited', tsv: 'tabDelimited' } as const;
+const delimited = Object.values(delimitedStyles);
 /** By location, the default first. */
 const styles = {
   path: ['simple', 'label', 'matrix', ...delimited],

@@ -66,7 +66,7 @@ export class UnreadMarks {
 
   private marked(compiled: CompiledUnit): CompiledUnit {
     const { unit } = compiled;
-    // Text of users that only looks like a placeholder is not in the table.
+    // A user's text may look like a placeholder, so only the placeholders in `this.unread` count.
     const inputs = (this.unread.size === 0 ? [] : placeholdersIn(unit.content)).flatMap((placeholder) => {
       const input = this.unread.get(placeholder);
       return input === undefined ? [] : [[placeholder, input] as const];
