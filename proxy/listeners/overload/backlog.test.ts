@@ -122,6 +122,11 @@ describe('a thread below its capacity', () => {
     expect(thread.refused).toEqual(new Map());
   });
 
+  it('does not take the load of its first seconds for a rush', () => {
+    const thread = new Thread().run(5000, shop(1.25, { costMs: 0.25 })).run(8000, shop(0.5));
+    expect(thread.refused).toEqual(new Map());
+  });
+
   it('refuses nothing while it is slower for some seconds', () => {
     const thread = warm()
       .run(2000, shop(1.6, { costMs: 0.4 }))
@@ -173,6 +178,16 @@ describe('a thread in a rush', () => {
       thread.run(1, source);
     }
     expect(thread.refused.has('shop')).toBe(true);
+  });
+
+  it('spreads the first refusals over several turns, and forgets none', () => {
+    const thread = warm();
+    while (!thread.backlog.isRefusing) thread.run(1, shop(5));
+    const inFirstTurn = thread.run(1).refused.get('shop');
+    const all = thread.run(1000).refused.get('shop') ?? 0;
+    expect(all).toBeGreaterThan(10_000);
+    expect(inFirstTurn).toBeLessThan(all / 10);
+    expect(thread.forget().run(1000).refused.size).toBe(0);
   });
 
   it('refuses requests without a route before all others', () => {

@@ -45,6 +45,8 @@ const overloadedSliceMs = 20;
  */
 const longTurnMs = 250;
 const leastSliceMs = 2;
+/** When a rush is noticed, thousands of requests are overdue. Refusing all in one turn would delay the quiet hosts. */
+const refusalsPerTurn = 200;
 /** A host counts as one of the busiest for this long after a refusal. */
 const busyMs = 1000;
 /** Estimates of CPU time, from the benchmarks. Only their proportions matter. */
@@ -118,6 +120,8 @@ export class Backlog {
   private readonly round = new Set<HostQueue>();
   /** The queues whose length is limited. */
   private readonly limited = new Set<HostQueue>();
+  /** Work that has left its queue and waits for its refusal. */
+  private readonly overdue: { readonly work: Work; readonly queue: HostQueue }[] = [];
   private size = 0;
   /** When the last turn with a backlog ended. */
   private workedAt = 0;
@@ -204,7 +208,8 @@ export class Backlog {
 
   private readonly endTurn = (): void => {
     if (this.size > 0) this.work();
-    if (this.size > 0) this.schedule();
+    if (this.overdue.length > 0) this.refuseOverdue();
+    if (this.size > 0 || this.overdue.length > 0) this.schedule();
     else this.isScheduled = false;
   };
 
@@ -212,14 +217,14 @@ export class Backlog {
     const from = this.now();
     const refuses = this.isRefusing;
     const unrouted = this.queues.get(unroutedQueue);
-    if (refuses && unrouted !== undefined) this.refuseOlder(unrouted, from);
+    if (refuses && unrouted !== undefined) this.markOverdue(unrouted, from);
     if (refuses) this.fitSlice(from - this.workedAt);
     const now = this.beginSlice(from, refuses ? this.fittedSliceMs : sliceMs);
     this.workedAt = now;
     let oldest = now;
     for (const queue of this.round) {
       // A pause of the thread during this slice must not count against work that was about to begin.
-      if (refuses && this.refuseOlder(queue, from - maxWaitMs)) {
+      if (refuses && this.markOverdue(queue, from - maxWaitMs)) {
         this.lateness.refused((queue.refusedAt = now));
         this.limited.add(queue);
       }
@@ -232,7 +237,8 @@ export class Backlog {
   }
 
   private fitSlice(turnMs: number): void {
-    const factor = turnMs > longTurnMs ? longTurnMs / turnMs / 1.25 : 1.1;
+    const growth = turnMs < longTurnMs / 2 ? 1.25 : 1.1;
+    const factor = turnMs > longTurnMs ? longTurnMs / turnMs / 1.25 : growth;
     this.fittedSliceMs = Math.max(leastSliceMs, Math.min(overloadedSliceMs, this.fittedSliceMs * factor));
   }
 
@@ -277,15 +283,23 @@ export class Backlog {
     return now;
   }
 
-  /** Refuses the work that arrived before `time`. Returns false if there was none. */
-  private refuseOlder(queue: HostQueue, time: number): boolean {
-    const before = queue.refused;
+  /** Takes the work that arrived before `time` out of its queue. Returns false if there was none. */
+  private markOverdue(queue: HostQueue, time: number): boolean {
+    const before = this.overdue.length;
     for (let work = this.oldestIn(queue); work !== undefined && work.since <= time; work = this.oldestIn(queue)) {
       this.take(queue);
+      this.overdue.push({ work, queue });
+    }
+    return this.overdue.length > before;
+  }
+
+  private refuseOverdue(): void {
+    // With a share of the list, the list stays short however fast it is filled.
+    for (const { work, queue } of this.overdue.splice(0, Math.max(refusalsPerTurn, this.overdue.length / 16))) {
+      if (work.isGone) continue;
       queue.refused++;
       run(work, 'refuse', queue);
     }
-    return queue.refused > before;
   }
 
   /** Discards work whose client has left. */

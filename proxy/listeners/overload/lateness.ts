@@ -17,7 +17,7 @@ export const maxWaitMs = 200;
 const shrinkingShare = 0.975;
 /** The factor by which a rush exceeds the rate that the thread last kept up with. */
 const rushFactor = 1.5;
-/** Until this much work has arrived, the thread's code is not fully compiled, and any load would look like a rush. */
+/** Until this much work has arrived, V8 has not compiled the thread's code, so any rate counts as the usual one. */
 const coldArrivals = 20_000;
 /** The thread stays overloaded for this long after its last refusal. */
 const calmMs = 2000;
@@ -92,13 +92,16 @@ export class Lateness {
     const hadPause = interval.longestTurnMs > Math.max(intervalMs, ms / 2);
     const isBehind = !hadPause && size > interval.size * shrinkingShare;
     const arrivals = this.arrivals - interval.arrivals;
+    if (interval.arrivals < coldArrivals) {
+      this.usual = { since: now, arrivals: this.arrivals, perMs: Math.max(this.usual.perMs, arrivals / ms) };
+    }
     // A pause changes neither the average rate of arrivals nor the patience of most clients, so these two ignore pauses.
-    const isRush =
-      size > interval.size && arrivals / ms > this.usual.perMs * rushFactor && this.arrivals > coldArrivals;
+    const isRush = size > interval.size && arrivals / ms > this.usual.perMs * rushFactor;
     const isCollapsing = interval.lostClients > arrivals / 4;
     const isUrgent = isRush || isCollapsing || (isBehind && interval.lostClients > 0);
     this.late = isBehind && waitMs > lateMs ? this.late + 1 : 0;
-    this.urgent = isUrgent && waitMs > maxWaitMs ? this.urgent + 1 : 0;
-    if (this.urgent >= lateIntervals.urgent || this.late >= lateIntervals.patient) this.refused(now);
+    this.urgent = isUrgent && waitMs > maxWaitMs / 2 ? this.urgent + 1 : 0;
+    const isLasting = this.urgent >= lateIntervals.urgent || this.late >= lateIntervals.patient;
+    if (isLasting && waitMs > maxWaitMs) this.refused(now);
   }
 }

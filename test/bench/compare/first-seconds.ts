@@ -46,7 +46,7 @@ export async function measureFirstSeconds({ dir, rounds, short }: Settings): Pro
   ];
 }
 
-function isReady(adminPort: number): Promise<boolean> {
+export function isReady(adminPort: number): Promise<boolean> {
   return fetch(`http://127.0.0.1:${adminPort}/readyz`).then(
     ({ ok }) => ok,
     () => false,

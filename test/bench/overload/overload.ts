@@ -10,6 +10,7 @@ import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { makeCertificate } from '../compare/certificates.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
+import { isReady } from '../compare/first-seconds.ts';
 import { startOrigin } from '../compare/origin.ts';
 import { exactly, type Figure, median, noted, type Settings, shown } from '../figures.ts';
 import { easegressOne, easegressTwo } from '../peers/easegress.ts';
@@ -35,6 +36,8 @@ interface Setup {
 async function startGateway(peer: Peer, { dir, upstreamPort, secondPort, cores = '1' }: Setup): Promise<Contestant> {
   const task = { ...plainTask, certificate: makeCertificate(dir), secondPort: secondPort ?? upstreamPort };
   const gateway = await startContestant(peer, { task, dir, upstreamPort, cores });
+  // A client would end the warm-up, and Kubernetes sends none before the Pod is ready.
+  if (peer.metrics === true) await until('it is ready', () => isReady(gateway.adminPort));
   await until('it responds', async () => {
     const tally = newTally();
     await once(visit(gateway.port, mainHost, tally, 1000), 'close').catch(() => null);
@@ -83,7 +86,9 @@ async function rush(peer: Peer, setup: Setup) {
   using _unlimited = { [Symbol.dispose]: () => group.limitCpu(null) };
   using crowd = new Crowd(gateway.port, mainHost);
   using neighbour = new Crowd(gateway.port, secondHost, { size: 2 });
-  await Promise.all([crowd.saturate(peer.isCompiled === true ? 1 : 6), neighbour.offer(20, 1)]);
+  // V8 needs this long to compile a process that has just started. Until then, the capacity would be measured too low.
+  const warmUpSeconds = peer.isCompiled === true ? 1 : 20;
+  await Promise.all([crowd.saturate(warmUpSeconds), neighbour.offer(20, warmUpSeconds)]);
   group.limitCpu(millicores);
   const capacity = await capacityOf(crowd, 2);
   await crowd.offer(0.4 * capacity, 2);
