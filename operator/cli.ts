@@ -149,8 +149,6 @@ async function runDataThread(): Promise<void> {
   if (role !== ('easegress-data-thread' satisfies typeof dataThreadRole)) {
     throw new Error(`the command runs in no thread of role ${String(role)}`);
   }
-  const { holdYoungGeneration } = await import('#proxy/common/process/engine-flags.ts');
-  using _young = holdYoungGeneration();
   await import('#proxy/thread.ts');
 }
 
@@ -164,12 +162,15 @@ async function runOperatorCommand(argv: readonly string[]): Promise<number> {
 }
 
 async function runProxyCommand(argv: readonly string[]): Promise<number> {
+  const { holdYoungGeneration } = await import('#proxy/common/process/engine-flags.ts');
+  const loading = holdYoungGeneration();
   const { readProxySettings } = await import('#proxy/settings.ts');
   const settings = readProxySettings(argv, process.env);
   const fault = settings.units === '' ? missing(settings) : null;
   if (fault !== null) return complain(`easegress proxy: ${fault}`, 2);
   await useJsonLog(settings);
   const { runProxy } = await import('#proxy/main.ts');
+  loading[Symbol.dispose]();
   await runProxy(settings);
   return 0;
 }

@@ -26,6 +26,7 @@ import {
   describeUnits,
   describeRequest,
 } from '#proxy/runtime/main/debug.ts';
+import { FirstLoad } from '#proxy/runtime/main/first-load.ts';
 import { backendText } from '#proxy/runtime/main/metrics/backend-metrics.ts';
 import { registerNginxMetrics } from '#proxy/runtime/main/metrics/nginx-metrics.ts';
 import { registerEasegressMetrics } from '#proxy/runtime/main/metrics/easegress-metrics.ts';
@@ -90,6 +91,7 @@ const maxUnreadWaitMs = 120_000;
 /** Resolves once the admin pages and the units from disk are served, without waiting for the operator. */
 export async function startProxyWith(settings: ProxySettings, options: ProxyOptions): Promise<Proxy> {
   await using run = new AsyncDisposableStack();
+  const firstLoad = run.use(new FirstLoad());
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
   if (settings.otel?.unused.length) {
     const remedy = '`easegress docs tracing` lists those that are read; most need OTEL_TRACES_EXPORTER=otlp';
@@ -131,6 +133,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
     },
   );
   const { runtime } = run.use(serving);
+  firstLoad.endWith(runtime, settings.threads > 0);
   for (const [question, answer] of services.flatMap(({ answers }) => Object.entries(answers)))
     runtime.fleet.answersTo(question, answer);
   const added: MainPart[] = [];

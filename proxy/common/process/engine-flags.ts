@@ -55,13 +55,20 @@ export function limitOperatorHeap(): () => void {
   };
 }
 
+let youngHolds = 0;
+
 /**
- * Until disposal, young generations keep their size. V8 doubles one whenever many objects survive, as they do while code
- * loads, and an idle thread never shrinks it again.
+ * Until the last hold is disposed, the young generations of all threads keep their size. V8 doubles one whenever many
+ * objects survive, as they do while code or units load, and an idle thread never shrinks it again. Only the main thread
+ * may call this function, because the flag belongs to the process and the count of holds to a thread.
  */
-export function holdYoungGeneration(): Disposable {
-  setFlagsFromString('--semi-space-growth-factor=1');
-  return { [Symbol.dispose]: () => setFlagsFromString('--semi-space-growth-factor=2') };
+export function holdYoungGeneration(): DisposableStack {
+  if (youngHolds++ === 0) setFlagsFromString('--semi-space-growth-factor=1');
+  const hold = new DisposableStack();
+  hold.defer(() => {
+    if (--youngHolds === 0) setFlagsFromString('--semi-space-growth-factor=2');
+  });
+  return hold;
 }
 
 export function keepHeapsSmall(): void {

@@ -78,6 +78,14 @@ export function trimAfter(size: number, trim: () => void = trimHeap, expectsWork
   watch = looking;
 }
 
+/** Like trimAfter(), but at once. For a thread whose pause delays no client. */
+export function trimIfLarge(size: number): void {
+  if (size < large) return;
+  trimHeap();
+  releaseFreedMemory();
+  isStartTrimmed = true;
+}
+
 let smallChangesSize = 0;
 
 /**

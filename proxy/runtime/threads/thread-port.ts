@@ -2,6 +2,7 @@
 
 import { Worker } from 'node:worker_threads';
 import { asError } from '#proxy/common/primitives/errors.ts';
+import { holdYoungGeneration } from '#proxy/common/process/engine-flags.ts';
 import { startLockingWorker } from '#proxy/common/process/thread-lock.ts';
 import { hostDataPlane, type DataPlane } from './thread-host.ts';
 import { packedMessage } from './packed-message.ts';
@@ -78,6 +79,9 @@ export function workerPort(workerData: object): ThreadPort {
     resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb },
   };
   const worker = startLockingWorker(() => new Worker(entry, options));
+  // The first message shows that the worker has loaded its code.
+  const loading = holdYoungGeneration();
+  for (const event of ['message', 'exit']) worker.once(event, () => loading[Symbol.dispose]());
   let failure: Error | null = null;
   const port: ThreadPort = {
     post: (message) => worker.postMessage(packedMessage(message)),
