@@ -8,7 +8,7 @@ import { build, warnOfUntestedNode } from '#proxy/common/process/build.ts';
 import { watchClockJumps } from '#proxy/common/process/clock-jumps.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import { limitOperatorHeap, scavengeAlone } from '#proxy/common/process/engine-flags.ts';
-import { logFaults } from '#proxy/common/process/faults.ts';
+import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger, linePrinter } from '#proxy/common/process/logger.ts';
 import { lineOutlet } from '#proxy/common/process/output.ts';
@@ -203,7 +203,7 @@ const firstPushMs = 10_000;
 export async function runOperator(settings: OperatorSettings, loadRouter: LoadRouter): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
-  using _faults = logFaults(log, () => process.exit(1));
+  using _crashes = logWarningsAndCrashes(log, () => process.exit(1));
   warnOfUntestedNode(log);
   // The signals that make a proxy reopen its access log must not end an operator, which has none.
   using _reopen = onReopen(() => log.info({}, 'the operator has no log file to reopen'));

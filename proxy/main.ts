@@ -1,7 +1,7 @@
 // The composition root of a proxy: the runtime with the list of features, and its life from start to shutdown.
 
 import { warnOfUntestedNode } from '#proxy/common/process/build.ts';
-import { logFaults } from '#proxy/common/process/faults.ts';
+import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onShutdown, onReopen } from '#proxy/common/process/shutdown.ts';
 import { trimAfterStart } from '#proxy/common/process/trim.ts';
@@ -18,7 +18,7 @@ export function startProxy(settings: ProxySettings, options: Partial<ProxyOption
 export async function runProxy(settings: ProxySettings, options: Partial<ProxyOptions> = {}): Promise<void> {
   using shutdown = onShutdown(() => process.exit(1));
   const log = options.log ?? createLogger({ level: settings.logLevel, format: settings.logFormat });
-  using _faults = logFaults(log, () => process.exit(1));
+  using _crashes = logWarningsAndCrashes(log, () => process.exit(1));
   warnOfUntestedNode(log);
   keepHeapsSmall();
   await using proxy = await startProxy(settings, { ...options, log, warmsUp: settings.warmUp });

@@ -41,7 +41,7 @@ function startsLike(first: Buffer, expected: Buffer): boolean {
 
 function readLine(first: Buffer): ProxyHeader | 'malformed' | null {
   const end = first.subarray(0, maxLine).indexOf(CR);
-  // The last byte of the longest line is LF.
+  // The CR and the LF after it must both be within `maxLine` bytes.
   if (end === -1 || end + 1 >= maxLine) return first.length < maxLine ? null : 'malformed';
   if (end + 1 === first.length) return null;
   if (first[end + 1] !== LF) return 'malformed';

@@ -8,8 +8,8 @@
 export const turnedAway = ['port', 'address', 'header', 'descriptors', 'cpu', 'memory'] as const;
 /**
  * `port`: too many waiting connections. `address`: too many from one address. `header`: a missing PROXY header.
- * `descriptors`: too few file descriptors left for more clients. `cpu`, `memory`: too little of these for
- * another TLS handshake.
+ * `descriptors`: too few file descriptors left for more clients. `cpu` and `memory`: the proxy was too short of
+ * that resource for a TLS handshake.
  */
 export type TurnedAway = (typeof turnedAway)[number];
 

@@ -1,8 +1,10 @@
 // The memory that counts towards the limit of the process's container, read from its cgroup (version 1 or 2). Pages of
 // files are left out, because the kernel reclaims them before it kills a process. Files in tmpfs do count.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
+import { readOptionalFile } from './optional-file.ts';
 
+/** For each version: its line in /proc/self/cgroup, its folder, its file of the usage, and the prefix in memory.stat. */
 const layouts = [
   { line: /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m, root: '/memory', usage: 'memory.usage_in_bytes', prefix: 'total_' },
   { line: /^0::(.*)$/m, root: '', usage: 'memory.current', prefix: '' },
@@ -10,7 +12,7 @@ const layouts = [
 
 /** Returns a function that reads the bytes in use. Without a cgroup, it reads the resident size of the process. */
 export function openContainerMemory(mount = '/sys/fs/cgroup', membership = '/proc/self/cgroup'): () => number {
-  const groups = textOf(membership);
+  const groups = readOptionalFile(membership);
   for (const { line, root, usage, prefix } of layouts) {
     const path = line.exec(groups)?.[1];
     if (path === undefined) continue;
@@ -20,7 +22,7 @@ export function openContainerMemory(mount = '/sys/fs/cgroup', membership = '/pro
     const filePages = new RegExp(`^${prefix}(?:in)?active_file (\\d+)$`, 'gm');
     let bytes = 0;
     return () => {
-      const [total, stat] = [textOf(`${folder}/${usage}`), textOf(`${folder}/memory.stat`)];
+      const [total, stat] = [readOptionalFile(`${folder}/${usage}`), readOptionalFile(`${folder}/memory.stat`)];
       // Reading fails while the process is out of file descriptors. The last value then stands.
       if (total === '' || stat === '') return bytes;
       bytes = [...stat.matchAll(filePages)].reduce((rest, [, size]) => rest - Number(size), Number(total));
@@ -40,13 +42,4 @@ export function residentBytes(): number {
     // The process is out of file descriptors, so the last value stands.
   }
   return resident;
-}
-
-/** Empty if the file cannot be read. */
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    return '';
-  }
 }

@@ -11,7 +11,7 @@ function run(script: string): string {
   const code = `
     import { createLogger } from './logger.ts';
     import { lineOutlet } from './output.ts';
-    import { logFaults } from './faults.ts';
+    import { logWarningsAndCrashes } from './warnings-and-crashes.ts';
     ${script}
     setTimeout(() => console.log('goes on'), 50);`;
   const { stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', code], {
@@ -27,7 +27,7 @@ describe.runIf(process.platform === 'linux')('a process whose log is on a full d
   it.each(['json', 'text'])('keeps running, with %s lines', (format) => {
     const script = `
       const log = createLogger({ level: 'info', format: '${format}' });
-      logFaults(log, () => process.exit(1));
+      logWarningsAndCrashes(log, () => process.exit(1));
       for (const line of ['one', 'two']) log.warn({}, line);`;
     expect(run(script)).toBe('goes on\n');
   });

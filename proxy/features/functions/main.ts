@@ -10,7 +10,7 @@ import { connectionLimits, requestHeadLimits } from '#proxy/protocols/http/limit
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
 import { startAdmin } from '#proxy/common/process/admin.ts';
 import { build } from '#proxy/common/process/build.ts';
-import { logFaults } from '#proxy/common/process/faults.ts';
+import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { keepHeapsSmall, keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
@@ -91,7 +91,7 @@ export async function runRunner(settings: RunnerSettings): Promise<number> {
   using shutdown = onShutdown(() => process.exit(1));
   const isChild = settings.operator.length === 0 && process.send !== undefined;
   const log = isChild ? parentLog : createLogger({ level: settings.logLevel, format: settings.logFormat });
-  using _faults = settings.logFormat === 'json' && !isChild ? logFaults(log, () => process.exit(1)) : null;
+  using _crashes = settings.logFormat === 'json' && !isChild ? logWarningsAndCrashes(log, () => process.exit(1)) : null;
   using _bugs = logBugsTo(log);
   using _reopen = onReopen(() => {});
   const self: ProxySelf = { name: settings.name, build, unitKinds: ['function'], filterKinds: [] };

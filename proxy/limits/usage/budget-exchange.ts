@@ -19,8 +19,8 @@ export class BudgetExchange {
   private lastResult = { term: '', round: 0, counted: 0 };
   private saved = 0;
   /**
-   * The use that was in no batch when the proxy last stored its state. The proxy may have sent it before it ended, which the
-   * leader's first result shows. Null once that result has arrived, and without a restart.
+   * After a restart: the use that was in no batch when the proxy last stored its state. The previous process may still have
+   * reported that use, which the leader's first result reveals. Null once that result has arrived.
    */
   private maybeSent: StoredTable['rows'] | null = null;
   private hasRestoredTotals = false;

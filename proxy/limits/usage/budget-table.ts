@@ -227,7 +227,7 @@ export class BudgetTable {
     }
   }
 
-  /** Takes back use that was restored as unsent, but that the leader has counted. */
+  /** Subtracts use that was restored from disk as unreported, after the leader has shown that it counted that use. */
   dropUnsent(rows: StoredTable['rows']): void {
     for (const [id, , restored] of rows) {
       lock(this.words, lockWord);
@@ -240,7 +240,7 @@ export class BudgetTable {
     }
   }
 
-  /** Call it once the leader's totals are complete. It no longer has the remaining totals from disk, so they are void. */
+  /** Discards the totals from disk that the leader no longer has. Call it once all of the leader's totals have arrived. */
   dropRestored(): void {
     for (const row of this.rowsInUse()) {
       lock(this.words, lockWord);

@@ -8,11 +8,11 @@ import type { ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import type { ListenerOptions } from '../listener-options.ts';
 import { statIndex, sumOf, threadsOf } from '../stats.ts';
 
-/** A client that had a response more recently is likely to be sending its next request. */
+/** A connection must be idle for this long. Before that, its client is likely to be sending the next request. */
 const leastIdleMs = 1000;
 /** Memory may stay short for a long time, during which keep-alive should still work for active clients. */
 const leastIdleForMemoryMs = 5000;
-/** The share of the connections that one sweep may close for memory, which is only freed a moment later. */
+/** While memory is short, one sweep closes only this share of the connections, because their memory is freed later. */
 const shareForMemory = 0.05;
 /** A connection that is still open this long after it was asked to close has got a new request. */
 const closingMs = 3000;
@@ -51,7 +51,10 @@ export class IdleCloser {
     }
   }
 
-  /** Waits until the loop has polled, because after a pause of the thread a connection with an unread request looks idle. */
+  /**
+   * Closes up to `share` of the connections, if they have been idle for `idleMs`. It first lets the event loop read,
+   * because after a pause of the thread a connection with an unread request looks idle.
+   */
   private closeSoon(share: number, now: number, idleMs: number): void {
     const count = Math.ceil(share * this.open.size) - this.closing.size;
     const close = (): void => {

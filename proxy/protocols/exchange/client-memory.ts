@@ -52,7 +52,7 @@ export class ConnectionMemory {
     return this.client === null;
   }
 
-  /** The client's address exceeds its share while memory is short. With room to spare, it may stand for many visitors. */
+  /** The client's address exceeds its share while memory is short. Otherwise no share applies: many visitors may have one address. */
   get over(): boolean {
     return this.client !== null && this.client.bytes > memoryBudget.share && isMemoryShort();
   }

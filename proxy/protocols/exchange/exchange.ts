@@ -47,8 +47,8 @@ export interface RequestHead {
    */
   readonly sendsProxyCredentials?: true;
   /**
-   * Set for the request of a step. `own`: the step has set `authority`, which is sent to any server. `ofPool`: the Host is
-   * the name of the pool's Service, or else that of the server.
+   * How a step of a workflow chooses its Host header. `own`: the step has set `authority`, which is sent whatever the pool's
+   * settings are. `ofPool`: the Host is the name of the pool's Service, or else that of the server.
    */
   host?: 'own' | 'ofPool' | undefined;
   /** A sidecar has received the request for its own application, which learns the caller from headers. */

@@ -7,7 +7,7 @@ import { HeaderList } from './headers.ts';
 const refusal: ResponseHead = { status: 503, reason: '', headers: HeaderList.of(['Retry-After', '1']) };
 const grpcRefusal = grpcAnswer('Overloaded', refusal.status, refusal.headers);
 
-/** The result must not be changed. `version` is that of HTTP. */
+/** The result is shared and must not be changed. `version` is the request's HTTP version. */
 export function overloadedHead(
   { method, headers }: Pick<RequestHead, 'method' | 'headers'>,
   version: string,

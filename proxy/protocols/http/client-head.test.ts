@@ -68,6 +68,11 @@ describe('the request as it goes upstream', () => {
     expect(await sent({ method: 'GET' })).not.toContain('Content-Length');
   });
 
+  it('keeps a length of 0 that the client of a GET has sent, and no other length', async () => {
+    expect(await sent({ headers: HeaderList.of(['content-length', '0']) })).toContain('\r\nContent-Length: 0\r\n\r\n');
+    expect(await sent({ headers: HeaderList.of(['content-length', '7']) })).not.toMatch(/content-length/i);
+  });
+
   it('frames a body of known length with Content-Length, even for GET', async () => {
     expect(await sent({ body: textBody('12345') })).toMatch(/\r\nContent-Length: 5\r\n\r\n12345$/);
   });

@@ -29,7 +29,7 @@ export interface ServedConnection {
   readonly madeAt: number;
   /** Since when the connection has had no request, by the connection clock. Infinite or absent if it is in use or closing. */
   readonly idleSince?: number;
-  /** Closes an idle connection sooner than close() would. */
+  /** Closes an idle connection at once, to free its descriptor. Without this method, close() is used. */
   closeIdle?(): void;
   /** The listener is closing: closes the connection if it is idle, otherwise after the next response. */
   close(): void;
@@ -43,7 +43,10 @@ export interface ServedConnection {
 /** Read for each request, so that changes apply immediately. */
 export interface ServerContext {
   handler: ExchangeHandler;
-  /** Whether a request for this authority is refused for lack of CPU. HTTP/2 asks, to save the cost of an exchange. */
+  /**
+   * Returns true if a request for this authority must be refused for lack of CPU, and counts the refusal. HTTP/2 calls it
+   * before it creates an exchange, which makes a refusal cheaper.
+   */
   readonly refusesEarly?: ((authority: string) => boolean) | undefined;
   readonly scheme: Scheme;
   limits: ConnectionLimits;

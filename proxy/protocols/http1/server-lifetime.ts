@@ -44,6 +44,7 @@ export abstract class ServerLifetime {
   /** When the current wait for the client times out; 0 if there is none. */
   protected deadline: number;
   readonly madeAt: number = clock.now;
+  /** When the connection last became idle. */
   private answeredAt: number = clock.now;
   /** The connection closes after the next response. */
   protected last = false;

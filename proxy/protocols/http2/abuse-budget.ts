@@ -5,7 +5,10 @@
 import { tickMs } from '#proxy/protocols/http/clock.ts';
 import type { Http2Limits } from './limits.ts';
 
-/** A client can cancel only 200 streams of this age a second on one connection, which is less work than it may ask for. */
+/**
+ * Cancelling a stream of this age does not count as abuse. With 100 concurrent streams, a client can cancel at most 200 such
+ * streams a second, which causes less work than its ordinary requests could.
+ */
 const timeoutMs = 500;
 
 /** Whether a stream that its client cancels now is so old that the client has simply stopped waiting. */

@@ -42,6 +42,7 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
   /** Idle timeout, or the time of the final GOAWAY. */
   private deadline: number;
   private draining = false;
+  /** When the connection last became idle. */
   private answeredAt: number = clock.now;
   /** Total size of the heads of open streams, in bytes. */
   private heads = 0;

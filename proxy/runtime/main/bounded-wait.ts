@@ -1,5 +1,6 @@
-// Keeps a new proxy unready while it lacks something, so that a rollout does not replace proxies that have it. The wait is
-// bounded, because the proxy can serve everything else. A proxy that has been ready never waits.
+// Keeps a new proxy unready while it lacks state that older proxies have, such as the totals of quotas, so that a rollout
+// does not replace those proxies. The wait is bounded, because the new proxy can serve everything else. A proxy that has
+// been ready never waits.
 
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Runtime } from './runtime.ts';

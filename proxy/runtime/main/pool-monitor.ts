@@ -34,7 +34,7 @@ export interface MonitoredPool {
   readonly namespace: string;
   content: UpstreamContent;
   check: SharedCheck | null;
-  /** The pool's own counts of checks are those of its checker plus these. */
+  /** Added to the counts of the shared checker, so that the pool's metrics continue when it moves to another checker. */
   readonly resultOffsets: Record<'passed' | 'failed', number>;
   concurrency: Concurrency | null;
   /** By endpoint. */
@@ -225,7 +225,10 @@ export class PoolMonitor implements Disposable {
     return check;
   }
 
-  /** The verdicts of one pool's earlier check must not close a pool that joins without having had them. */
+  /**
+   * A new check adopts the unhealthy endpoints of its first pool. Drops those that the joining pool did not consider
+   * unhealthy, because another pool's earlier check must not take endpoints from this one.
+   */
   private dropForeignVerdicts(check: SharedCheck, former: SharedCheck | null): void {
     const { adopted, unhealthy } = check.checker;
     const before = unhealthy.size;

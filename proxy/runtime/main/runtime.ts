@@ -7,6 +7,9 @@
 // A listener whose port is in use is retried every ten seconds. The proxy is ready once an operator has sent a change,
 // or once none has responded for five seconds and the units from disk are serving. In the second case a metric marks
 // the proxy as stale. Features can make a new proxy wait longer (addGate).
+//
+// A proxy that keeps crashing on the units from disk (crash-count.ts) starts without them. It only loads them if no
+// operator has sent a change within those five seconds.
 
 import path from 'node:path';
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
@@ -25,6 +28,7 @@ import { containEach, unitOwner } from '#proxy/common/process/contain.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
 import { addressText } from '#proxy/runtime/threads/bind-rejection.ts';
 import { Addresses } from './addresses.ts';
+import { applyPlan } from './apply-plan.ts';
 import { ChangeQueue, type QueuedChange } from './change-queue.ts';
 import { Fleet } from './fleet/fleet.ts';
 import { Breakers } from './metrics/breakers.ts';
@@ -33,13 +37,13 @@ import { FilterEvents } from './metrics/filter-events.ts';
 import type { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
 import { LiveStates } from './fleet/live-states.ts';
 import { NamesInUse } from './names.ts';
-import { planChange, type UpdatePlan, type PlanDeps } from './plan.ts';
+import { planChange, type PlanDeps } from './plan.ts';
 import { PoolMonitor } from './pool-monitor.ts';
 import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
 import type { PrepareStep } from '#proxy/runtime/threads/thread-messages.ts';
 import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
-import { isRejection, readUnit, reject } from '#proxy/runtime/worker/read-unit.ts';
+import { isRejection, readUnit } from '#proxy/runtime/worker/read-unit.ts';
 import { acceptedOf, UnitTable } from './unit-table.ts';
 import { UnreadUnits } from '#proxy/runtime/sources/unread/unread-units.ts';
 import { StoredTotals } from '#proxy/limits/usage/stored-totals.ts';
@@ -152,9 +156,12 @@ class MainRuntime implements Runtime {
   private readonly gates: ReadinessGate[] = [];
   private journal: Journal | null = null;
   private crashes: CrashCount | null = null;
-  /** After repeated crashes: the late opening of the journal, by an operator's first change or for lack of one. */
+  /** In a crash loop, the journal is opened late: by an operator's first change, or when the wait for one ends. */
   private opening: Promise<void> | null = null;
-  /** Units from disk that an operator may not know of, because they were restored after it had got the table. */
+  /**
+   * Units that were loaded from disk late. An operator that got this proxy's table earlier does not know them, and would
+   * never remove them, so its next change does.
+   */
   private unreported: ReadonlySet<string> = new Set();
   private stateLock: AddressLock | null = null;
   private fromOperator = false;
@@ -343,61 +350,11 @@ class MainRuntime implements Runtime {
     for (const name of news.removes) this.cancelTimer(releaseOf(name));
     for (const unit of news.upserts) this.cancelTimer(releaseOf(unit.name));
     const plan = await planChange(news, this.planDeps);
-    const rejected = await this.applyPlan(plan);
+    const { threads, units, resolver } = this;
+    const rejected = await applyPlan(plan, { threads, units, resolver, log: this.deps.log });
     this.settle(news, rejected);
     this.deps.applied?.(news.upserts.length);
     return this.verdict();
-  }
-
-  /**
-   * A change that crashes a thread is retried once, because the crash may be unrelated. A unit that crashes a thread
-   * again is rejected. If that unit cannot be identified, all units of the change are rejected.
-   */
-  private async applyPlan(plan: UpdatePlan): Promise<readonly Rejection[]> {
-    const refused = new Map<string, Rejection>();
-    const ended = new Set<string | null>();
-    const accept = (rejected: readonly Rejection[]): void =>
-      this.units.apply(plan.change, [...plan.rejected, ...refused.values(), ...rejected]);
-    for (let attempt = 0; ; attempt++) {
-      // With no thread running to refuse it, any change would be accepted.
-      if (attempt > 0 || this.threads.serving === 0) await this.threads.started();
-      const outcome = await this.threads.apply((index) => this.without(refused, plan.step(index)), accept);
-      if (!outcome.died) return [...plan.rejected, ...refused.values(), ...outcome.rejected];
-      const { unit: culprit } = outcome;
-      if (!ended.has(culprit)) {
-        ended.add(culprit);
-        continue;
-      }
-      const blamed = plan.change.upserts.filter(
-        ({ name }) => !refused.has(name) && (culprit === null || culprit === name),
-      );
-      if (blamed.length === 0) break;
-      const units = blamed.slice(0, 10).map(({ name }) => name);
-      this.deps.log.error({ units, count: blamed.length }, 'a change crashed a data thread; rejecting these units');
-      for (const unit of blamed) {
-        refused.set(unit.name, reject(unit, 'BuildFailed', '', 'a data thread crashed twice while building the unit'));
-      }
-    }
-    // Threads keep crashing even without new units. The table that they restart with is still correct.
-    accept([]);
-    return [...plan.rejected, ...refused.values()];
-  }
-
-  /** The step with these units rolled back to their previous versions, since some threads may already serve them. */
-  private without(refused: ReadonlyMap<string, Rejection>, step: PrepareStep): PrepareStep {
-    if (refused.size === 0) return step;
-    const { version, upserts, removes } = step.change;
-    const names = [...refused.keys()];
-    const { accepted } = this.units;
-    const change = {
-      version,
-      upserts: [
-        ...upserts.filter(({ name }) => !refused.has(name)),
-        ...names.flatMap((name) => accepted.get(name) ?? []),
-      ],
-      removes: [...removes, ...names.filter((name) => !accepted.has(name))],
-    };
-    return { ...step, change, resolved: this.resolver.current() };
   }
 
   /** Bookkeeping after a change has taken effect. */

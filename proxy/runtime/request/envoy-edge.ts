@@ -63,7 +63,7 @@ function cleanHeaders(run: RequestRun, edge: Edge): boolean {
     const isOwned = envoyHeader.test(normal) || (normal === 'x-request-id' && run.requestId === '');
     return isOwned && !isVouchedFor;
   };
-  // After the first edge, such headers come from the filters of a listener.
+  // If the request has been cleaned before, any such header was set by the filters of a listener, and stays.
   const isFirst = run.edge === null;
   const removed = headers.names
     .map((name) => name.toLowerCase())

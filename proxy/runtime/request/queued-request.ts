@@ -6,7 +6,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, ExchangeHandler, Outcome } from '#proxy/protocols/exchange/exchange.ts';
 import { overloadedHead } from '#proxy/protocols/exchange/overloaded.ts';
 
-/** The ways in which a queued request leaves a record for the access log and the metrics. */
+/** What can happen to a queued request. These handlers of request.ts also create its record for the log and the metrics. */
 export interface RequestOutcomes {
   readonly serve: ExchangeHandler;
   readonly refuse: ExchangeHandler;
@@ -41,7 +41,7 @@ export class QueuedRequest implements Work {
     if (queue.begun % sampleEvery === 0 && exchange.onDone !== null) exchange.onDone = sampling(queue, exchange.onDone);
   }
 
-  /** Only the first refusal of a host in each second has a record. */
+  /** Only the first refusal of a host in each second is logged, because a record costs more than the refusal. */
   refuse(queue: HostQueue): void {
     const { exchange } = this;
     if (queue.refused === 1) return this.outcomes.refuse(exchange);

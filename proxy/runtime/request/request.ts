@@ -53,8 +53,10 @@ export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler
   const outcomes: RequestOutcomes = {
     serve: (exchange) => guarded(serve, startRun(listener, exchange), match),
     refuse: (exchange) => guarded(refuseForCpu, startRun(listener, exchange), match),
-    // Like refusals, these requests would cost an overloaded thread too much if each had a record.
-    abandon: (exchange) => void (backlog?.isRefusing === true || startRun(listener, exchange)),
+    abandon(exchange) {
+      // The run only exists to record the request. An overloaded thread cannot afford that for every client that leaves.
+      if (backlog?.isRefusing !== true) startRun(listener, exchange);
+    },
   };
   if (backlog === undefined) return outcomes.serve;
   return (exchange) => {
@@ -105,7 +107,7 @@ function serve(run: RequestRun, reusedMatch: Match): void {
   if (!run.answered) serveRoute(run, reusedMatch, isChallenge);
 }
 
-/** `head` is what the router sees. */
+/** The request is routed by `head`, which differs from `run.head` if Envoy's rules have edited a copy of the headers. */
 function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false, head = run.head): void {
   const match = findRoute(run, reusedMatch, isChallenge, head);
   if (match === null || match.owner === null) return;
@@ -123,6 +125,7 @@ function serveRoute(run: RequestRun, reusedMatch: Match, isChallenge = false, he
   if (request !== null) run.start(request, match.clientMaxBodySize || (match.slot?.current?.maxBodySize ?? 0));
 }
 
+/** The rules of Envoy that apply on the matched route, or null. */
 function edgeOf(run: RequestRun, before: Before, { path, slot }: Match): Edge | null {
   const ofListener = run.head.listenerFilters === undefined ? null : run.edge;
   let edge = prevailingEdge(ofListener, before?.edge);
@@ -130,7 +133,7 @@ function edgeOf(run: RequestRun, before: Before, { path, slot }: Match): Edge | 
   return prevailingEdge(edge, slot?.current?.edge);
 }
 
-/** Returns false if the request has got a response, or has been routed again. */
+/** Applies the rules of Envoy. Returns false if the request has got a response, or has been routed again. */
 function passEdge(run: RequestRun, edge: Edge | null, isChallenge: boolean): boolean {
   const changed = edge === null ? null : enterEdge(run, edge);
   // After the filters of a listener, forwardedRequest() is not called again, and so cannot edit the headers.

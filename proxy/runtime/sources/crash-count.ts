@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/** One crash may have any cause, such as a lack of memory. */
+/** This many crashes in a row count as a loop. A single crash may have any cause, such as a lack of memory. */
 const crashesOfLoop = 2;
 
 export class CrashCount {
@@ -36,7 +36,7 @@ export class CrashCount {
     try {
       rmSync(this.file, { force: true });
     } catch {
-      // See the head of this file.
+      // The journal reports errors of the disk.
     }
   }
 }

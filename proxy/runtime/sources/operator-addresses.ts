@@ -24,7 +24,7 @@ export class OperatorAddresses {
   private round: string[] = [];
   private last = '';
   private count = 0;
-  /** Replicas in trouble that were skipped since the last session. */
+  /** Replicas that were skipped since the last session, because they were stale or had unread inputs. */
   private readonly avoided = new Set<string>();
 
   constructor(options: AddressesOptions) {

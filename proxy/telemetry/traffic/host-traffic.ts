@@ -131,6 +131,7 @@ export class HostTrafficTable {
     }
   }
 
+  /** Returns or creates the counts. Null if the table is full, or if the host has never had an owner on this listener. */
   private find(place: Place, route: number, now: number): HostCounts | null {
     let host = this.hosts.get(place.authority) ?? null;
     let formerOwner = '';

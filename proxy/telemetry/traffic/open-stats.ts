@@ -22,7 +22,7 @@ export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
 }
 
 export const maxStatsBytes = 64 * 1024 * 1024;
-/** The maximum number of routes of hosts with counts. They may use half as much memory as the stats, in addition to it. */
+/** The maximum number of pairs of host and route that have counts. These may add half to the memory of the stats. */
 export const maxCountedHosts = 30_000;
 const hostBytes = 1_100;
 

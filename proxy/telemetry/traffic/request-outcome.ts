@@ -39,7 +39,7 @@ function unsuccessfulCall({ upstreams }: RequestRecord): UpstreamNote | null {
   return null;
 }
 
-/** For a request whose outcome is `failed` or `refused`. */
+/** Describes the error of a request whose outcome is `failed` or `refused`, with the filter that caused it. */
 export function causeOf(record: RequestRecord, outcome: CallOutcome): ErrorCause {
   const { status, error, errorLayer, rule, pipeline, traces } = record;
   const cause = { status, error: error ?? '', rule, pipeline, filter: '', count: 1, isRefusal: outcome === 'refused' };

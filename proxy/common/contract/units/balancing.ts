@@ -49,9 +49,9 @@ const probeContent = z.strictObject({
   kind: z.enum(['http', 'websocket', 'grpc']),
   /** Absent means the port of the server. */
   port: positive.optional(),
-  /** Absent means that of the server. With `port`, a check of an HTTP/2 server then also tries HTTP/1.1. */
+  /** Absent means the server's protocol. With `port`, a check of an HTTP/2 server then also tries HTTP/1.1. */
   protocol: z.enum(['http1', 'http2']).optional().meta({ since: 23 }),
-  /** Absent means that of the server. */
+  /** Absent means the server's scheme. */
   scheme: z.enum(['http', 'https']).optional().meta({ since: 23 }),
   /** Path and query; empty means the path of the server. For `grpc`, the name of the service. */
   target: z.string(),

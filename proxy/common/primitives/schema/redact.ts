@@ -6,7 +6,7 @@
 
 import { z } from 'zod';
 import { canonicalJson } from '../canonical.ts';
-import { isMapping, textOf } from '../mapping.ts';
+import { isMapping, ownValue, textOf } from '../mapping.ts';
 import { isCredentialName } from '../text/credential-names.ts';
 import { isElsewhere } from './sourced-text.ts';
 
@@ -100,7 +100,7 @@ function redactNode(schema: SchemaNode, value: unknown, depth: number): unknown 
   const { def } = schema;
   switch (def.type) {
     case 'object':
-      return redactMembers(withoutNamedValue(value), depth, (key) => ownMember(def.shape, key) ?? def.catchall);
+      return redactMembers(withoutNamedValue(value), depth, (key) => ownValue(def.shape, key) ?? def.catchall);
     case 'record':
       return redactMembers(
         schema.meta()?.['secret'] === false ? value : withoutNamedEntries(value),
@@ -168,8 +168,4 @@ function redactItems(value: unknown, depth: number, of: (index: number) => Schem
     const schema = of(index);
     return schema === undefined ? item : redactNode(schema, item, depth + 1);
   });
-}
-
-function ownMember(shape: Readonly<Record<string, SchemaNode>> | undefined, key: string): SchemaNode | undefined {
-  return shape !== undefined && Object.hasOwn(shape, key) ? shape[key] : undefined;
 }

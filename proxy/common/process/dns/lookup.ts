@@ -7,10 +7,10 @@
 
 import type { LookupAddress, LookupOptions } from 'node:dns';
 import { lookup, Resolver } from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
 import { isIP, type LookupFunction } from 'node:net';
 import { hostname } from 'node:os';
 import { codeOf } from '../../primitives/errors.ts';
+import { readOptionalFile } from '../optional-file.ts';
 import { readResolverConfig, type ResolverConfig } from './resolver-config.ts';
 
 export interface NameService {
@@ -80,25 +80,17 @@ function nameService(): NameService {
   // The C library lets these variables override the file.
   const { LOCALDOMAIN: domains, RES_OPTIONS: options = '' } = process.env;
   const overrides = `\noptions ${options}\n${domains === undefined ? '' : `search ${domains}`}`;
+  // Like the C library, this uses the defaults for a file that cannot be read.
   const config = readResolverConfig({
-    resolvConf: readOptional('/etc/resolv.conf') + overrides,
-    hosts: readOptional('/etc/hosts'),
-    nsswitch: readOptional('/etc/nsswitch.conf'),
+    resolvConf: readOptionalFile('/etc/resolv.conf') + overrides,
+    hosts: readOptionalFile('/etc/hosts'),
+    nsswitch: readOptionalFile('/etc/nsswitch.conf'),
     hostname: hostname(),
   });
   // The Resolver shortens its timeout to 250 ms for a fast server, and doubles it with each try.
   const service = { config, dns: new Resolver({ timeout: 2000, tries: 6 }), system: systemLookup };
   current = { service, until: performance.now() + configMs };
   return service;
-}
-
-function readOptional(file: string): string {
-  try {
-    return readFileSync(file, 'latin1');
-  } catch {
-    // The C library also uses its defaults for a file that it cannot read.
-    return '';
-  }
 }
 
 /**

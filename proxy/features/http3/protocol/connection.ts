@@ -49,6 +49,7 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
   private state: 'open' | 'draining' | 'final' | 'over' | 'reported' = 'open';
   /** Idle timeout, or the time of the final GOAWAY. */
   private deadline: number;
+  /** When the connection last became idle. */
   private answeredAt: number = clock.now;
   private pingAt = 0;
   private nextStream = 0;

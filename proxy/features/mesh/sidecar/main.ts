@@ -15,7 +15,7 @@ import { sidecarHttp2Limits } from '#proxy/protocols/http2/limits.ts';
 import { TcpTunnel } from '#proxy/upstream/tcp-tunnel.ts';
 import { IdentityKeeper } from '../identity/identity-keeper.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
-import { logFaults } from '#proxy/common/process/faults.ts';
+import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
@@ -163,7 +163,7 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
     return (await import('../interception/netfilter.ts')).redirectConnections(settings);
   using shutdown = onShutdown(() => process.exit(1));
   const log = createLogger({ level: settings.logLevel, format: settings.logFormat });
-  using _faults = settings.logFormat === 'json' ? logFaults(log, () => process.exit(1)) : null;
+  using _crashes = settings.logFormat === 'json' ? logWarningsAndCrashes(log, () => process.exit(1)) : null;
   containRejections();
   keepHeapsSmall();
   const start =

@@ -14,23 +14,24 @@ import { resolvePolicies } from './resolve-policies.ts';
 import type { UnitTable } from '../source.ts';
 
 interface Resolved {
-  /** The hash of the unit with its mark. */
+  /** The hash of the unit as the operator sent it, including the mark. */
   readonly hash: string;
   /** The proxy does not serve all of the unit, although it might if the inputs were read. */
   readonly isLacking: boolean;
   readonly rejection: Rejection | null;
+  /** The IDs of the routes that stay closed until the operator has listed the policies (resolve-policies.ts). */
   readonly waiting: ReadonlySet<string>;
 }
 
 export class UnreadUnits {
   private readonly running: (name: string) => WireUnit | undefined;
-  /** By the name of their unit. */
+  /** The contents of the units of kind `stamps`, by unit name. */
   private readonly stamps = new Map<string, StampsContent>();
-  /** The units whose last version had a mark. */
+  /** By name: the units that the operator currently marks as having unread inputs, and what the proxy did with each. */
   private readonly resolved = new Map<string, Resolved>();
-  /** Units that the operator has removed only because it cannot know that they are needed. */
+  /** Units that keep running although the operator has removed them, because unread inputs may still call for them. */
   private retained = new Set<string>();
-  /** The units that must not be removed: the retained ones, and all that kept units refer to. */
+  /** The units that must not be removed: those from unread objects, long values of kept pipelines, and their references. */
   private needed = new Set<string>();
 
   constructor(running: (name: string) => WireUnit | undefined) {

@@ -5,7 +5,7 @@ import { containRejections } from './contain.ts';
 import type { Log } from './log.ts';
 import { framesOf } from './stacks.ts';
 
-export function logFaults(log: Log, end: () => void): Disposable {
+export function logWarningsAndCrashes(log: Log, end: () => void): Disposable {
   const printers = process.listeners('warning');
   const warned = (warning: Error): void => log.warn({ err: warning }, 'warning from Node.js');
   const failed = (error: unknown): void => {
