@@ -129,7 +129,10 @@ export class HeldChanges {
     if (this.isInitial && kind?.protectsOthers) throw error;
   }
 
-  /** Of several objects that only throw together, the last one is held back. That should be a route, and a new one. */
+  /**
+   * Of several objects that only throw together, the one that is applied last is held back. Protections therefore come first,
+   * and routes last.
+   */
   private rankOf(change: CompileChange): number {
     const kind = change.type === 'upsert' ? this.kinds.get(change.object.kind) : undefined;
     if (kind?.protectsOthers) return 0;

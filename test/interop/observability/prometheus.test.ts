@@ -13,6 +13,7 @@ import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate
 import { installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
 import { until } from '#test/support/gateway/fleet.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { manifest, mock, object, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { startMesh, type Mesh } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
@@ -39,6 +40,8 @@ const release = (code: number): string =>
   manifest(pipeline('release', [{ name: 'mock', kind: 'Mock', rules: [{ match: {}, code }] }]));
 
 beforeAll(async () => {
+  // The function `exits` fails on purpose.
+  allowLoggedError('process.exit(1)');
   const [port, inner, secure, closed] = [
     await reservePort(),
     await reservePort(),
@@ -193,7 +196,14 @@ function filled(query: string): string {
 }
 
 /** These queries only return values above zero, which would take an overload. Their series must still exist. */
-const onlyUnderOverload = new Set(['connection: {{reason}}', 'shed: {{what}}']);
+const onlyUnderOverload = new Set(['connection: {{reason}}', 'shed: {{what}}', 'overload: {{resource}}']);
+
+/** These metrics only have series under a memory limit, while an object cannot be read, or with an AI budget. */
+const absentAtRest = new Set([
+  'easegress_proxy_memory_limit_bytes',
+  'easegress_operator_unread_inputs',
+  'easegress_ai_budget_stale',
+]);
 
 describe.each(readdirSync(monitoringFolder).filter((name) => name.endsWith('.json')))('dashboard %s', (name) => {
   const { templating, panels } = JSON.parse(readFileSync(path.join(monitoringFolder, name), 'utf8')) as Model;
@@ -244,7 +254,7 @@ describe('Prometheus', () => {
     expect((await rules()).filter(({ health }) => health !== 'ok')).toEqual([]);
     const known = await prometheus.api<string[]>('label/__name__/values');
     const named = (await rules()).flatMap(({ query }) => query.match(/easegress_\w+/g) ?? []);
-    expect(named.filter((name) => !known.includes(name))).toEqual([]);
+    expect(named.filter((name) => !known.includes(name) && !absentAtRest.has(name))).toEqual([]);
   });
 
   it('stores the trace of a request as an exemplar of its route and its upstream', async () => {

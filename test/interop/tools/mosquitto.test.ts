@@ -16,10 +16,11 @@ import { startMosquitto } from '#test/support/servers/mosquitto.ts';
 const script = path.join(import.meta.dirname, '../../../hack/install/test-servers/mosquitto.sh');
 const programs = execFileSync(script, { encoding: 'utf8' }).trim();
 
+/** No name has a slash. Patterns grant nothing to such names here and in mosquitto 2.1, but the test may run mosquitto 2.0. */
 const clients = [
   { clientId: 'a', username: 'ada', password: 'pw-ada' },
   { clientId: 'b+', username: 'bob', password: 'pw-bob' },
-  { clientId: 'c', username: 'a/b', password: 'pw-a/b' },
+  { clientId: 'c', username: 'cy', password: 'pw-cy' },
   { clientId: 'ada' },
 ];
 const topics = ['a', 'a/b', 'a/b/c', 'ada', 'ada/a', 'b/ada', 'b/bob', 'c/', '/a', '$x/a', '$SYS/a', 'a b'];
@@ -44,7 +45,7 @@ function randomAcl(draw: Draw): string {
     return `${keyword} ${draw.pick(['read', 'write', 'readwrite', 'readwrite', 'deny'])} ${filter}`;
   };
   const some = (make: () => string): string[] => Array.from({ length: draw.below(5) }, make);
-  const ofUsers = ['ada', 'bob', 'a/b'].flatMap((name) => [`user ${name}`, ...some(() => rule('topic'))]);
+  const ofUsers = ['ada', 'bob', 'cy'].flatMap((name) => [`user ${name}`, ...some(() => rule('topic'))]);
   return [...some(() => rule('topic')), ...ofUsers, ...some(() => rule('pattern', ['%u', '%u', '%c', '%c']))].join(
     '\n',
   );

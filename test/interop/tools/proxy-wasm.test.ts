@@ -12,6 +12,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { checkModule } from '#proxy/filters/wasm-host/abi.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { reservePort } from '#test/support/ports.ts';
 
 const built = execFileSync(join(import.meta.dirname, 'plugins/build.sh'), { encoding: 'utf8' }).trim();
@@ -231,6 +232,8 @@ describe.each(['rust', 'go'])('a module in %s', (language) => {
   });
 
   it('fails closed, and starts again', async () => {
+    // Rust's SDK logs the message of a panic.
+    allowLoggedError('on purpose');
     verdictMs = 300;
     const bystander = send('ask');
     expect((await send('inject')).status).toBe(500);

@@ -47,7 +47,7 @@ it('keeps a host with the namespace that holds it, and serves the rest of what t
 });
 
 it('records the holders once it may, keeps them across replicas and restarts, and obeys an administrator', async () => {
-  allowLoggedError(/easegress-hosts-\d+ cannot be read/, 'cannot write the record of host holders');
+  allowLoggedError(/easegress-hosts-\d+ cannot be read/, /cannot (read|write) the record of host holders/);
   const { kubeconfig } = inject('apiServer');
   using older = await TestNamespace.create();
   using holder = await TestNamespace.create();
