@@ -27,10 +27,8 @@ export class Claims {
     return Buffer.from(this.encoded, 'base64').toString();
   }
 
-  /** Integers that a double would round become strings, so that the IDs of two users never become equal. */
   parse(): Mapping {
-    const { json } = this;
-    const claims: unknown = JSON.parse(json, longNumber.test(json) ? keepDigits : undefined);
+    const claims = parseClaims(this.json);
     return isMapping(claims) ? claims : {};
   }
 
@@ -45,6 +43,11 @@ export class Claims {
     const lasting = Object.entries(claims).filter(([name]) => !hasSubject || !perToken.includes(name));
     return (this.key = hash('sha256', JSON.stringify(lasting), 'base64url'));
   }
+}
+
+/** Integers that a double would round become strings, so that the IDs of two users never become equal. Throws SyntaxError. */
+export function parseClaims(json: string): unknown {
+  return JSON.parse(json, longNumber.test(json) ? keepDigits : undefined);
 }
 
 function keepDigits(_name: string, value: unknown, context?: { readonly source?: string }): unknown {

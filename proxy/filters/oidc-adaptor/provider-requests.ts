@@ -3,6 +3,7 @@
 // does not.
 
 import { withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
+import { parseClaims } from '#proxy/pipeline/claims.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
 import { statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
@@ -71,7 +72,17 @@ export class ProviderRequests {
     const { status } = answer;
     if (status === 401 || status === 403) throw new LoginRefused(`UserInfo refuses the access token with ${status}`);
     if (status !== 200) throw statusError(status);
-    return answer;
+    return { type: answer.type, body: withExactIntegers(answer.body) };
+  }
+}
+
+/** The library would round long integers, which may be the IDs of users. */
+function withExactIntegers(userInfo: string): string {
+  try {
+    return JSON.stringify(parseClaims(userInfo.trimStart()));
+  } catch {
+    // Signed UserInfo is not JSON. The caller reports any other text.
+    return userInfo;
   }
 }
 

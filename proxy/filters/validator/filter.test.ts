@@ -382,6 +382,7 @@ describe('Validator', () => {
     [ldap({ rootCertBase64: 'YQ==' }), '`rootCertBase64` is not a certificate in PEM'],
     [{ basicAuth: { users: 'a:1', userFile: 'b' } }, 'exclude each other'],
     [{ basicAuth: { users: 'a' } }, 'on line 1'],
+    [{ jwt: { ...shared, scopes: ['read write'] } }, 'list each scope separately'],
     [{ basicAuth: { users: 'a:1' }, jwt: shared }, 'state `jwt.cookieName`'],
   ])('says what is wrong with %j', (spec, message) => {
     const { schema } = validator;

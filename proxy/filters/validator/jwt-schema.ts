@@ -102,7 +102,11 @@ export function checkJwt(spec: TokenSpec, path: string): Finding[] {
     return [[`${path}.secret`, message, 'SuspiciousValue']];
   }
   const fault = keyFault(spec);
-  return fault === null ? [] : [[`${path}.${key}`, `\`${key}\` ${fault}`]];
+  if (fault !== null) return [[`${path}.${key}`, `\`${key}\` ${fault}`]];
+  const joined = spec.scopes?.find((scope) => scope.includes(' '));
+  if (joined === undefined) return [];
+  const message = `${JSON.stringify(joined)} is not one scope, so tokens are refused; list each scope separately`;
+  return [[`${path}.scopes`, message, 'SuspiciousValue']];
 }
 
 const usual: Readonly<Record<string, string>> = { secret: 'HS256', publicKey: 'RS256' };

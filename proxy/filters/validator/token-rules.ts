@@ -4,7 +4,7 @@
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
-import { claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
+import { claimsOfVerified, claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
 import type { JwtKeys } from '#proxy/toolkit/credentials/jwt/keys.ts';
 import { checkToken, isFault, type JwtClaims, jwtFaults } from '#proxy/toolkit/credentials/jwt/token.ts';
 import type { TokenSpec } from './jwt-schema.ts';
@@ -76,7 +76,8 @@ export class TokenRules {
     const claims = checkToken(token, keys, now, this.tolerance);
     if (claims === 'key' && this.source.isFailing === true) return 'unavailable';
     if (isFault(claims)) return claims;
-    const fault = this.claimFault(claims);
+    // checkToken() rounds long integers, so a condition on one ID would admit its neighbours.
+    const fault = this.claimFault(this.claims.length === 0 ? claims : claimsOfVerified(token));
     if (fault !== null) return fault;
     const { exp, sub } = claims;
     const valid = {

@@ -4,7 +4,7 @@ import { createHmac } from 'node:crypto';
 import { createServer } from 'node:http';
 import { afterAll, describe, expect, it } from 'vitest';
 import { type Answer, get } from '#test/support/clients/answers.ts';
-import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
+import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
 
@@ -69,6 +69,10 @@ const pipelines: Record<string, [filters: Record<string, unknown>[], flow?: obje
   shared: [
     [token, cached, { name: 'sign', kind: 'ResponseAdaptor', template: 'header: {set: {X-For: "{{ .claims.sub }}"}}' }],
   ],
+  condition: [[{ ...token, jwt: { ...token.jwt, claims: { id: { values: ['9007199254740992'] } } } }, proxy]],
+  consumer: [
+    [token, { name: 'who', kind: 'ConsumerAuth', keyFrom: [], identityClaim: 'id', consumerHeader: 'X-User' }, proxy],
+  ],
   verdicts: [[named, dropToken, verify, proxy]],
 };
 const world = await startWorld({
@@ -81,6 +85,8 @@ const world = await startWorld({
         port,
         Object.keys(pipelines).map((name) => route(`/${name}`, name.toLowerCase())),
       ),
+      object('Consumer', 'even', { identities: ['9007199254740992'] }),
+      object('Consumer', 'odd', { identities: ['9007199254740993'] }),
       ...Object.entries(pipelines).map(([name, [filters, flow]]) => pipeline(name.toLowerCase(), filters, { flow })),
     ),
   },
@@ -138,6 +144,15 @@ describe('.claims', () => {
   ])('has the token that was verified in DEFAULT: %s', async (path, body) => {
     expect((await ask(path, '{"sub": "ada", "id": 9007199254740993, "a.b": "c"}')).body).toBe(body);
   });
+});
+
+it.each([
+  ['/condition', '9007199254740992', 200, ''],
+  ['/condition', '9007199254740993', 401, ''],
+  ['/consumer', '9007199254740992', 200, 'X-User: even'],
+  ['/consumer', '9007199254740993', 200, 'X-User: odd'],
+])('tells apart IDs that a double would round to one number: %s %s', async (path, id, status, body) => {
+  expect(await ask(path, `{"id": ${id}}`)).toMatchObject({ status, body });
 });
 
 describe('a cache', () => {

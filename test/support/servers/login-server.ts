@@ -127,7 +127,9 @@ export class LoginServer implements AsyncDisposable {
     this.answer = (request, response) => {
       // The custom user info endpoint of providers without OpenID Connect.
       if (request.url === '/who')
-        return void response.end(`{"login": "Ada Ü.", "asks": "${request.headers.authorization}"}`);
+        return void response.end(
+          `{"id": 9007199254740993, "login": "Ada Ü.", "asks": "${request.headers.authorization}"}`,
+        );
       if (request.url !== '/log-in') return others(request, response);
       void provider.interactionFinished(request, response, { login: { accountId: 'ada' } });
     };

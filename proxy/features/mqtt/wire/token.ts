@@ -1,5 +1,6 @@
 // Reads a JSON Web Token that a client sends as its password. Nothing here verifies it.
 
+import { parseClaims } from '#proxy/pipeline/claims.ts';
 import { claimValues } from '#proxy/toolkit/credentials/jwt/claims.ts';
 
 /** The password as text, if it has the form of a JWT. Undefined for any other password. */
@@ -12,7 +13,7 @@ export function tokenOf(password: Buffer | undefined): string | undefined {
 export function claimOf(token: string, name: string): string | null {
   let claims: unknown;
   try {
-    claims = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString());
+    claims = parseClaims(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString());
   } catch {
     return null;
   }

@@ -1,9 +1,10 @@
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
+import { Claims } from '#proxy/pipeline/claims.ts';
 import type { JwtClaims } from './token.ts';
 
 /** Checks nothing: checkToken() must have accepted the token, which guarantees that its payload is a JSON object. */
 export function claimsOfVerified(token: string): JwtClaims {
-  return JSON.parse(Buffer.from(encodedPayload(token), 'base64url').toString()) as JwtClaims;
+  return new Claims(encodedPayload(token)).parse();
 }
 
 export function encodedPayload(token: string): string {
