@@ -1,6 +1,5 @@
 // The field `path` of a node in a branch. `$1` and `${name}` stand for the groups of the route's `pathRegexp`.
 
-import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { hasParentSegment, prefixEscapeMessage } from '#proxy/common/primitives/paths/path-rewrite.ts';
 import { escapeUrl, rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
@@ -14,9 +13,9 @@ export function compileBranchPath(template: string): (ctx: Context) => void {
     .split(/\$(\d|\{\w+\})/)
     .map((piece, at) => (at % 2 === 0 ? escapeUrl(piece) : piece.replace(/[{}]/g, '')));
   const hasQuery = template.includes('?');
-  return ({ request, routePath: { regexp }, settledTarget, sentTarget }) => {
+  return ({ request, routePath: { regexp }, routedPath }) => {
     if (request === null) return;
-    const groups = pieces.length === 1 ? [] : (regexp?.groups(decodedPathOf(settledTarget ?? sentTarget)) ?? []);
+    const groups = pieces.length === 1 ? [] : (regexp?.groups(routedPath) ?? []);
     const filled = pieces.map((piece, at) => {
       if (at % 2 === 0) return piece;
       const index = regexp?.groupNames[piece] ?? Number(piece);

@@ -111,6 +111,19 @@ export interface RouteCaptures {
   readonly values: readonly string[];
 }
 
+/** Something that must happen only once for a request, such as taking a permit. The filter sets `isDone`. */
+export interface SideEffect {
+  isDone: boolean;
+}
+
+/** Outlasts the routes of a request that may be routed again. */
+export interface SideEffectRecords {
+  /** `key` names the effect, and must be the same on each route. */
+  of(key: string): SideEffect;
+  /** Callbacks for onResponse() that the later routes register too, because the filter will not do so again. */
+  readonly responseHooks: ((response: PipelineResponse) => void)[];
+}
+
 /** What a filter sees of one request. Filters run one after the other, so the active namespace is unambiguous. */
 export interface RequestContext {
   /** Request of the active namespace, or null when none was built there. */
@@ -166,6 +179,10 @@ export interface RequestContext {
   readonly matchesAsSent: boolean;
   readonly routePath: RoutePath;
   readonly routeCaptures: RouteCaptures | null;
+  /** The decoded path that the route has matched. Filters of a listener or of an earlier route may have rewritten it. */
+  readonly routedPath: string;
+  /** Null unless the request may be routed again, in which case the filter may run again. */
+  readonly sideEffects: SideEffectRecords | null;
   /** The name of the rule unit that matched the request, or `` if there is none. */
   readonly ruleUnit: string;
   /** Maximum size of the client's request body in bytes; -1 = no limit. */

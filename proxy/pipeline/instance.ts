@@ -176,7 +176,7 @@ export class PipelineInstance implements RunningFlow {
       let result: string | Promise<string> | Deferred;
       try {
         node.setPath?.(ctx);
-        result = node.filter.handle(ctx);
+        result = this.replay(ctx, node) ?? node.filter.handle(ctx);
       } catch (error) {
         return this.fail(ctx, error);
       }
@@ -188,6 +188,15 @@ export class PipelineInstance implements RunningFlow {
       }
       index = this.leave(ctx, result);
     }
+  }
+
+  /** The result of a call that the node has made on an earlier route of the request. Null if the node must run. */
+  private replay(ctx: Context, { name, namespace, schema, step }: FlowNode): string | null {
+    const { sideEffects } = ctx.shared;
+    // A step makes each of its calls through a flow of its own.
+    if (sideEffects === null || namespace === defaultNamespace || schema?.role !== 'forwarder' || step !== undefined)
+      return null;
+    return sideEffects.replayCall(ctx, `${this.name} ${name}`);
   }
 
   /** Returns the result if it is already available; null if the flow resumes later or has ended. */
@@ -209,6 +218,7 @@ export class PipelineInstance implements RunningFlow {
     const node = this.nodes[index] as FlowNode;
     endTurn(ctx);
     this.record(ctx, node, result);
+    ctx.shared.sideEffects?.recordCall(ctx, result);
     const target = node.jumps?.get(result);
     if (target !== undefined) return target;
     ctx.unmapped = result !== '';

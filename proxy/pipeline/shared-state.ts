@@ -8,6 +8,7 @@ import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
+import type { SideEffects } from './side-effects.ts';
 import type { PipelineRequest, RequestContext, RouteCaptures, RoutePath } from './filter.ts';
 import type { Packet } from './packet.ts';
 import type { Operation, RequestTrace } from './request-trace.ts';
@@ -33,6 +34,8 @@ export class SharedState {
   matchesAsSent = false;
   routePath = anyPath;
   routeCaptures: RouteCaptures | null = null;
+  routedPath = '';
+  sideEffects: SideEffects | null = null;
   ruleUnit = '';
   /** See `FilterInstance.preflights`. */
   isPreflightOnly = false;
@@ -107,6 +110,14 @@ export abstract class SharedStateAccessors {
 
   get routeCaptures(): RouteCaptures | null {
     return this.shared.routeCaptures;
+  }
+
+  get routedPath(): string {
+    return this.shared.routedPath;
+  }
+
+  get sideEffects(): SideEffects | null {
+    return this.shared.sideEffects;
   }
 
   get ruleUnit(): string {

@@ -51,7 +51,7 @@ export class Workflow {
   isBegun = false;
   private readonly abandoned: AbandonedWorkflows;
   /** Set while the flow runs without its client. */
-  private overtime: { readonly ctx: WorkflowContext; readonly atEnd: (() => void)[] } | null = null;
+  private overtime: { ctx: WorkflowContext; readonly atEnd: (() => void)[] } | null = null;
 
   constructor(abandoned: AbandonedWorkflows) {
     this.abandoned = abandoned;
@@ -78,6 +78,12 @@ export class Workflow {
     this.abandoned.running.add(this);
     ctx.addTag('the workflow went on after the client had left');
     return true;
+  }
+
+  /** The request has been handed to another route, whose flows run in `ctx`. That route may repeat the calls so far. */
+  continueIn(ctx: WorkflowContext): void {
+    this.calls = 0;
+    if (this.overtime !== null) this.overtime.ctx = ctx;
   }
 
   /** Returns true if the flow runs without its client. `fn` is then called when the flow has ended. */

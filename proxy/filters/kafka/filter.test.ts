@@ -8,6 +8,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
+import { SideEffects } from '#proxy/pipeline/side-effects.ts';
 import { Producer } from '#proxy/toolkit/kafka/producer.ts';
 import { kafka } from './filter.ts';
 
@@ -63,6 +64,15 @@ describe('Kafka', () => {
     const run = (await prepare()).send('/', { method: 'POST', body });
     body.sink?.chunk(Buffer.alloc(maxWholeBody + 1));
     expect([run.result, run.response?.status]).toEqual(['parseErr', 413]);
+  });
+
+  it('queues one message for a request that passes it on several routes', async () => {
+    const [bench, effects, large] = [await prepare(), new SideEffects(), 'x'.repeat(4_000_000)];
+    // Five messages of this size would overflow the queue.
+    for (let route = 0; route < 5; route++) {
+      expect(bench.send('/', post(large), (ctx) => (ctx.shared.sideEffects = effects)).result).toBe('');
+      effects.leaveRoute();
+    }
   });
 
   it('refuses requests with 503 while too much data is queued for the broker', async () => {

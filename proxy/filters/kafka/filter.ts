@@ -49,6 +49,8 @@ export const kafka = defineFilter({
           reject(ctx, noTopic);
           return 'parseErr';
         }
+        const queued = spec.sync ? undefined : ctx.sideEffects?.of(`${scope.id} ${topic}`);
+        if (queued?.isDone === true) return '';
         const key = keyOf(request.headers);
         return withRequestBody(ctx, (error, value) => {
           if (error !== null) {
@@ -57,6 +59,7 @@ export const kafka = defineFilter({
           }
           const message = key === '' ? { value } : { key: Buffer.from(key, 'latin1'), value };
           const sent = spec.sync ? sendAndWait(ctx, topic, message) : queue.add(topic, message) ? '' : null;
+          if (queued !== undefined) queued.isDone = sent !== null;
           if (sent !== null) return sent;
           reject(ctx, full, HeaderList.of(['Retry-After', '1']));
           return 'sendErr';

@@ -16,7 +16,10 @@ export const mirror = defineFilter({
     return {
       handle(ctx) {
         const { request } = ctx;
-        if (request !== null && request.method !== 'CONNECT') copies.copy(request, ctx);
+        const copy = ctx.sideEffects?.of(scope.id);
+        if (request === null || request.method === 'CONNECT' || copy?.isDone === true) return '';
+        if (copy !== undefined) copy.isDone = true;
+        copies.copy(request, ctx);
         return '';
       },
     };

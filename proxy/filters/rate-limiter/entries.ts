@@ -20,6 +20,8 @@ export interface Entry {
   /** Null if all clients share the limit. */
   readonly clientOf: ClientOf | null;
   readonly limit: RateLimit;
+  /** Entries with the same `id` share their counters. */
+  readonly id: string;
   readonly announce: NonNullable<RateLimiterSpec['rateLimitHeaders']>;
   /** Created on first use. */
   headers: LimitHeaders | null;
@@ -38,11 +40,13 @@ export function compileEntries(spec: RateLimiterSpec, scope: FilterScope): Entry
     };
     const identity =
       group === undefined ? [scope.id, methods, url, policy] : [scope.tenant, group, { ...settings, name: '' }];
+    const id = `limit ${sha256(canonicalJson(identity)).toString('base64url', 0, 15)}`;
     return {
+      id,
       methods,
       url: compileStringMatcher(url),
       clientOf: limitBy === undefined ? null : clientBy(limitBy, scope),
-      limit: new RateLimit(settings, `limit ${sha256(canonicalJson(identity)).toString('base64url', 0, 15)}`, scope),
+      limit: new RateLimit(settings, id, scope),
       announce: spec.rateLimitHeaders ?? (policy.scope === 'fleet' ? 'always' : 'refused'),
       headers: null,
     };

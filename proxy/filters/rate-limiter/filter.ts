@@ -10,6 +10,7 @@ import {
   type FilterInstance,
   type FilterScope,
   type HandleResult,
+  type PipelineResponse,
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
@@ -56,10 +57,13 @@ class RateLimiterFilter implements FilterInstance<Result> {
       if (leave === null) return this.refuse(ctx, 0, null);
       ctx.onDone(leave);
     }
+    const permit = ctx.sideEffects?.of(`${entry.id} ${client}`);
+    if (permit?.isDone === true) return '';
     const wait = entry.limit.take(client, now);
     if (wait === refused) {
       return this.refuse(ctx, entry.limit.retryAfter(now), entry.announce === 'never' ? null : headersOf(entry));
     }
+    if (permit !== undefined) permit.isDone = true;
     if (entry.announce === 'always') announce(ctx, entry, now);
     if (wait === 0) return '';
     this.scope.count('delayed');
@@ -98,7 +102,9 @@ const goOn = (): Result => '';
 
 function announce(ctx: RequestContext, entry: Entry, now: number): void {
   const quota = entry.limit.quota(now);
-  ctx.onResponse(({ headers }) => headersOf(entry).append(headers, quota));
+  const onResponse = ({ headers }: PipelineResponse): void => headersOf(entry).append(headers, quota);
+  ctx.onResponse(onResponse);
+  ctx.sideEffects?.responseHooks.push(onResponse);
 }
 
 function headersOf(entry: Entry): LimitHeaders {

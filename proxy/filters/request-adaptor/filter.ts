@@ -6,6 +6,7 @@
 
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
 import {
   defineFilter,
   type FilterInstance,
@@ -84,7 +85,12 @@ class RequestAdaptor implements FilterInstance<Result> {
   }
 
   private change(ctx: RequestContext, request: PipelineRequest, changes: RequestChanges): ResultOrToken<Result> {
-    applyChanges(ctx, request, changes);
+    // After a snippet's rewrite within the same Ingress, the path already has this filter's edit, such as a prefix.
+    const isClientPath = changes.path !== null && ctx.namespace === defaultNamespace;
+    const pathEdit = isClientPath ? ctx.sideEffects?.of(`${this.scope.id} ${ctx.ruleUnit}`) : undefined;
+    const { target } = request;
+    applyChanges(ctx, request, pathEdit?.isDone === true ? { ...changes, path: null } : changes);
+    if (pathEdit !== undefined) pathEdit.isDone ||= request.target !== target;
     if (this.compresses) compressRequest(request);
     if (this.decompresses && decompressRequest(request)) return this.decompressed(ctx, request);
     return this.sign(ctx, request);

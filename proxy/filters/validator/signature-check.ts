@@ -5,7 +5,8 @@ import { timingSafeEqual } from 'node:crypto';
 import type { z } from 'zod';
 import { dropOtherSpellings, keepParameter } from '#proxy/protocols/exchange/copies.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import type { FilterScope, PipelineRequest } from '#proxy/pipeline/filter.ts';
+import { defaultNamespace } from '#proxy/pipeline/context.ts';
+import type { FilterScope, PipelineRequest, RequestContext } from '#proxy/pipeline/filter.ts';
 import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -55,7 +56,7 @@ export class SignatureCheck implements Check {
     this.wrong = new Refusal(scope, 401, 'the signature is wrong');
   }
 
-  check(request: PipelineRequest): Refusal | null | Promise<Refusal | null> {
+  check(request: PipelineRequest, ctx: RequestContext): Refusal | null | Promise<Refusal | null> {
     const claimed = claimedInHeaders(request, this.literal) ?? claimedInQuery(request, this.literal);
     const at = claimed === null ? Number.NaN : secondsOf(claimed.time);
     if (claimed === null || Number.isNaN(at) || !claimed.scope.startsWith(`${claimed.time.slice(0, 8)}/`)) {
@@ -65,16 +66,25 @@ export class SignatureCheck implements Check {
     if ((this.ttl > 0 && Math.abs(age) > this.ttl) || age > claimed.expires) return this.expired;
     const secret = this.secrets.get(claimed.keyId);
     if (secret === undefined) return this.unknown;
-    if (!this.readsBody) return this.checkSignature(request, claimed, secret, unsignedBody);
-    if (request.body === null) return this.checkSignature(request, claimed, secret, emptyHash);
+    // After a snippet's rewrite within the same Ingress, the request no longer has the path that the client has signed.
+    const verified =
+      ctx.namespace === defaultNamespace ? ctx.sideEffects?.of(`${this.scope.id} ${ctx.ruleUnit}`) : undefined;
+    const verdict = (bodyHash: string): Refusal | null => {
+      if (verified?.isDone !== true && !this.isSigned(request, claimed, secret, bodyHash)) return this.wrong;
+      if (verified !== undefined) verified.isDone = true;
+      this.dropUnsignedCopies(request, claimed);
+      return null;
+    };
+    if (!this.readsBody) return verdict(unsignedBody);
+    if (request.body === null) return verdict(emptyHash);
     return new Promise((done) => {
       wholeRequest(request, (error, data) => {
-        done(error === null ? this.checkSignature(request, claimed, secret, sha256Hex(data)) : this.unread(error));
+        done(error === null ? verdict(sha256Hex(data)) : this.unread(error));
       });
     });
   }
 
-  private checkSignature(request: PipelineRequest, claimed: Claimed, secret: string, bodyHash: string): Refusal | null {
+  private isSigned(request: PipelineRequest, claimed: Claimed, secret: string, bodyHash: string): boolean {
     const { scope, time, headers, signature, target } = claimed;
     const { algorithmValue: algorithm, signingKeyPrefix } = this.literal;
     const signed = { algorithm, time, scope, headers, bodyHash, plainPath: false };
@@ -85,11 +95,13 @@ export class SignatureCheck implements Check {
       return own.length === sent.length && timingSafeEqual(own, sent);
     };
     // Some signers write spaces as `+`, others as `%20`.
-    if (!isRight(false) && !(/\+|%20/.test(rawQueryOf(target)) && isRight(true))) return this.wrong;
-    // The signature covers all lines of a header and all parameters, except for copies of itself.
+    return isRight(false) || (/\+|%20/.test(rawQueryOf(target)) && isRight(true));
+  }
+
+  /** The signature covers all lines of a header and all parameters, except for copies of itself. */
+  private dropUnsignedCopies(request: PipelineRequest, { headers, target }: Claimed): void {
     for (const name of headers) dropOtherSpellings(request.headers, name);
     if (target !== request.target) request.target = keepParameter(request.target, this.literal.signature, () => true);
-    return null;
   }
 
   private unread({ status, message }: ProxyError): Refusal {

@@ -62,10 +62,7 @@ export class RequestRun implements OpenRequest {
   grpcNotFound = false;
   /** Set it before usePipelines(). */
   attached: AttachedPipelines | null = null;
-  /**
-   * The head by which the request is routed: the head of the exchange, or its changed copy once the listener's filters
-   * have run.
-   */
+  /** The head by which the request is routed: that of the exchange, or its copy after the listener's filters. */
   head: RequestHead;
   private listenerFilters: ListenerFilters | null = null;
   /** The rules of Envoy that were applied to the request most recently (envoy-edge.ts). */
@@ -85,6 +82,7 @@ export class RequestRun implements OpenRequest {
   ownerPolicy: OwnerPolicy | null = null;
   path: CompiledPath<PipelineInstance> | null = null;
   private captures: RouteMatch['captures'] = null;
+  private routedPath = '';
   settledTarget: string | null = null;
   private matchesAsSent = false;
   accessLogFormat = '';
@@ -148,6 +146,7 @@ export class RequestRun implements OpenRequest {
     this.ownerPolicy = owner?.content ?? null;
     this.path = path;
     this.captures = match.captures;
+    this.routedPath = match.text;
     this.settledTarget = match.target ?? this.settledTarget;
     this.matchesAsSent = owner?.content.matchesAsSent === true;
     this.accessLogFormat = owner?.content.accessLogFormat ?? '';
@@ -201,10 +200,7 @@ export class RequestRun implements OpenRequest {
     this.send(emptyResponse(status, headers));
   }
 
-  /**
-   * If filters of the listener have already run, their response hooks see this response too, for example to set a
-   * cookie.
-   */
+  /** If filters of the listener have run, their response hooks see this response too, for example to set a cookie. */
   private send(response: PipelineResponse): void {
     if (this.ctx === null) return sendResponse(this, response);
     this.ctx.answer = response;
@@ -318,6 +314,7 @@ export class RequestRun implements OpenRequest {
     shared.ruleUnit = this.rule;
     shared.routePath = this.path ?? anyPath;
     shared.routeCaptures = this.captures;
+    shared.routedPath = this.routedPath;
     shared.isPreflightOnly = this.isPreflightOnly;
   }
 

@@ -3,8 +3,10 @@
 //
 // Within one rule, such as the paths of one Ingress, the request keeps its variables and the URL that the client asked for.
 // For any other rule it is a request for the new path, so that no filter there judges a path that the backend does not get.
+// On any route it keeps its consumer, its workflow, and the record of what must not happen twice (pipeline/side-effects.ts).
 
 import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
+import { SideEffects } from '#proxy/pipeline/side-effects.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -14,6 +16,7 @@ import { Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
 interface RoutedRun {
   readonly head: RequestHead;
   readonly rule: string;
+  readonly ctx: Context | null;
   leaveRoute(): void;
 }
 
@@ -27,6 +30,7 @@ const bodyHeaders = ['Content-Encoding', 'Content-Length'];
 export class Rerouting {
   private readonly headers: HeaderList;
   private readonly route: () => void;
+  private readonly sideEffects = new SideEffects();
   private former: { readonly ctx: Context; readonly request: PipelineRequest; readonly rule: string } | null = null;
 
   /** `route` routes the head of the exchange, and serves the request. */
@@ -48,6 +52,7 @@ export class Rerouting {
     ctx.close(null);
     ctx.runDoneHooks();
     run.leaveRoute();
+    this.sideEffects.leaveRoute();
     run.head.target = request.target;
     run.head.headers = this.headers.clone();
     for (const name of bodyHeaders) {
@@ -56,14 +61,30 @@ export class Rerouting {
       else run.head.headers.delete(lower);
     }
     this.route();
+    if (run.ctx !== null) return;
+    // The request was answered before any flow of the new route started.
+    this.sideEffects.release();
+    ctx.shared.workflow?.end();
   }
 
-  /** Prepares the context of the next route. */
+  /** Prepares the context of each route, including the first. */
   resume(ctx: Context, request: PipelineRequest): void {
+    const { sideEffects } = this;
+    ctx.shared.sideEffects = sideEffects;
+    ctx.onResponse(() => sideEffects.release());
+    ctx.onDone(() => {
+      if (this.former?.ctx !== ctx) sideEffects.release();
+    });
     if (this.former === null) return;
     const { ctx: former, rule } = this.former;
     const isSameRule = rule === ctx.ruleUnit;
     ctx.traces.push(...former.traces);
+    for (const hook of sideEffects.responseHooks) ctx.onResponse(hook);
+    ctx.upstreamNotes = former.upstreamNotes;
+    ctx.consumer = former.consumer;
+    ctx.consumerName = former.consumerName;
+    ctx.shared.workflow = former.shared.workflow;
+    ctx.shared.workflow?.continueIn(ctx);
     ctx.loggedTarget = former.loggedTarget;
     ctx.sentTarget = isSameRule ? former.sentTarget : request.target;
     request.deadline = this.former.request.deadline;

@@ -86,10 +86,12 @@ export class PlanLimits {
       limit = window.headers;
       left = { remaining: budgets.left, resetMs: window.end - budgets.time(now) };
     }
-    ctx.onResponse((response) => {
+    const onResponse = (response: PipelineResponse): void => {
       settle(isOwnRefusal(ctx, response) ? 0 : 1);
       if (left !== undefined) limit?.append(response.headers, left);
-    });
+    };
+    ctx.onResponse(onResponse);
+    ctx.sideEffects?.responseHooks.push(onResponse);
     // A client that leaves before the response has still made the server work.
     ctx.onDone(() => settle(1));
     return null;

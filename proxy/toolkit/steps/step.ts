@@ -12,6 +12,7 @@ import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
 import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
+import { safeMethods } from '#proxy/pipeline/side-effects.ts';
 import type { FilterScope, HandleResult, PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
 import { RecentStates } from '#proxy/pipeline/recent-states.ts';
@@ -35,8 +36,6 @@ import { type PrintedRequest, RequestTemplate, StepFieldError } from './request-
 interface StepDeps extends Pick<FilterScope, 'now' | 'random'> {
   readonly abandoned: AbandonedWorkflows;
 }
-
-const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 export class StepNode implements Step {
   private readonly parts: StepParts;

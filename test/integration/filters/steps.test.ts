@@ -34,6 +34,7 @@ const filters = [
   ...Object.entries(pools).map(([name, pool]) => ({ name, kind: 'Proxy', pools: [pool] })),
   { name: 'token', kind: 'Validator', jwt: { algorithm: 'HS256', secret: key.toString('hex') } },
   { name: 'tag', kind: 'RequestAdaptor', header: { set: { 'X-Tag': 'adapted' } } },
+  { name: 'move', kind: 'Rewriter', steps: [{ do: [{ path: '/echo/7' }], reroute: true }] },
   { name: 'pass', kind: 'ResponseBuilder', sourceNamespace: 'a' },
   { name: 'created', kind: 'ResponseBuilder', template: 'statusCode: 201' },
   { name: 'tell', kind: 'ResponseBuilder', template: "body: '{{ .responses.a.StatusCode }} {{ .responses.a.Body }}'" },
@@ -64,6 +65,7 @@ const flows: Record<string, object[]> = {
     step('/users/{{ .params.id }}', {}, { query: { q: '{{ .params.id }}' }, copyHeaders: ['x-tag', 'Accept'] }),
     pass,
   ],
+  moved: [{ filter: 'move' }],
   chain: [
     step('/text/{{ .params.id }}', { namespace: 'order' }),
     step('/pay', {}, { method: 'POST', body: { amount: '{{ .responses.order.JSONBody.total }}' } }),
@@ -158,6 +160,10 @@ describe('the request of a step', () => {
 
   it('takes the captures of a RadixTree route', async () => {
     expect(JSON.parse((await world.get(radixPort, '/people/a%20b')).body).line).toBe('GET /users/a%20b?q=a%20b');
+  });
+
+  it('takes its parameters from the path that the route has matched, after a filter has rewritten it', async () => {
+    expect((await seenFor('/moved/1')).line).toBe('GET /users/7?q=7');
   });
 
   it('keeps the digits of a number from an earlier response', async () => {
