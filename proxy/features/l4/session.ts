@@ -100,6 +100,11 @@ export class Session implements OpenTunnel {
       .map(({ server }) => server);
   }
 
+  /** Whether the route was chosen by the server name, so that other hosts may use the same port. */
+  get sharesPort(): boolean {
+    return this.target.scheme === 'tls';
+  }
+
   /** The clock of the thread's upstreams. */
   now(): number {
     return this.deps.backends.connectDeps.deadlines.now();

@@ -63,7 +63,8 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
     const endpoints = this.session.admit(connection.peer.address);
     if (endpoints instanceof ProxyError) return connection.failed(endpoints);
     const load = loadOf(this.session.backend);
-    const refusal = shedCall(load, {});
+    // A route that has a port to itself may fill that port, because no other host would gain from a refusal.
+    const refusal = shedCall(load, this.session.sharesPort ? { client: connection.peer } : {});
     if (refusal !== null) return connection.failed(refusal);
     load.active++;
     loads.set(load.name, load);

@@ -6,12 +6,29 @@ import { errorCode } from '#proxy/protocols/http2/frames.ts';
 import { get as getFields } from '#test/support/clients/http2-peer.ts';
 import { answer, type Http1Options, startHttp1 } from '#test/support/harness/http1-harness.ts';
 import { clock } from '#proxy/protocols/http/clock.ts';
+import type { ListenerOptions } from '../listener-options.ts';
 import { statIndex } from '../stats.ts';
+import { IdleCloser } from './idle-closer.ts';
 
 const get = (path = '/'): string => `GET ${path} HTTP/1.1\r\nHost: a.test\r\n\r\n`;
 const handler: Http1Options['handler'] = (exchange) => void (exchange.head.target === '/' && answer(exchange, 'page'));
 
 afterEach(() => void Object.assign(pressure, { memory: null, excessDescriptors: 0 }));
+
+it('reports a full port until it has room, whatever a listener on another address with that port number finds', () => {
+  const connections = Int32Array.of(100);
+  const closers = [connections, Int32Array.of(0)].map(
+    (counts) =>
+      new IdleCloser(new Set(), { connections: counts } as ListenerOptions, new Int32Array(statIndex.perThread)),
+  );
+  const isShort = (): boolean => {
+    for (const closer of closers) closer.sweep(0, 80, 100);
+    return pressure.ports.has(80);
+  };
+  expect(isShort()).toBe(true);
+  connections[0] = 50;
+  expect(isShort()).toBe(false);
+});
 
 describe('idle connections', () => {
   it('make room for a new client, starting with the one that has been idle longest', async () => {

@@ -23,6 +23,7 @@ export class IdleCloser {
   private readonly stats: Int32Array;
   /** When each connection was asked to close. HTTP/2 and HTTP/3 wait for requests that are already on their way. */
   private readonly closing = new Map<ServedConnection, number>();
+  private wasShort = false;
 
   constructor(open: ReadonlySet<ServedConnection>, options: ListenerOptions, stats: Int32Array) {
     this.open = open;
@@ -35,8 +36,10 @@ export class IdleCloser {
     const { connections, clients } = this.options;
     const used = Atomics.load(connections, 0);
     const shortage = shortageOf('connections', used, max, Math.max(1, threadsOf(connections)));
-    if (shortage === null) pressure.ports.delete(port);
-    else pressure.ports.set(port, shortage);
+    // A listener on another address may have the same port number, and its shortage must stay.
+    if (shortage !== null) pressure.ports.set(port, shortage);
+    else if (this.wasShort) pressure.ports.delete(port);
+    this.wasShort = shortage !== null;
     for (const [connection, since] of this.closing) {
       if (!this.open.has(connection) || now - since > closingMs) this.closing.delete(connection);
     }
