@@ -160,6 +160,7 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
     const atEnd = peer.metrics === true ? await usedMebibytes(gateway) : 0;
     for (const socket of sockets) socket[Symbol.dispose]();
     if (peer.metrics === true) {
+      console.error((await metricsOf(gateway)).match(/^easegress_\w*(refused|turned_away|closed_idle)_total.* [1-9]\d*$/gm));
       await sleep(20_000);
       const later = noted('the same: memory 20 s after the clients have left', await usedMebibytes(gateway), ' MiB');
       memory.push({ ...later, detail: `${shown(atEnd, ' MiB')} before` });
@@ -182,13 +183,16 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
   return [...counts, ...memory];
 }
 
-/** NaN if the gateway has been killed. */
-async function usedMebibytes({ adminPort }: Contestant): Promise<number> {
-  const page = await fetch(`http://127.0.0.1:${adminPort}/metrics`).then(
+/** Empty if the gateway has been killed. */
+function metricsOf({ adminPort }: Contestant): Promise<string> {
+  return fetch(`http://127.0.0.1:${adminPort}/metrics`).then(
     (response) => response.text(),
     () => '',
   );
-  return Number(/^easegress_proxy_memory_bytes (\d+)/m.exec(page)?.[1]) / 2 ** 20;
+}
+
+async function usedMebibytes(gateway: Contestant): Promise<number> {
+  return Number(/^easegress_proxy_memory_bytes (\d+)/m.exec(await metricsOf(gateway))?.[1]) / 2 ** 20;
 }
 
 export async function measureBelowCapacity({ dir }: Settings): Promise<Figure[]> {
