@@ -7,6 +7,7 @@ import { Backlog, handshakeMs, handshakeQueue, requestMs, unroutedQueue } from '
 
 interface Source {
   readonly host: string;
+  readonly listener?: string;
   /** The share of the thread's capacity that its requests would take. */
   load: number;
   readonly costMs?: number;
@@ -56,26 +57,30 @@ class Thread {
     else this.spend(0.01);
   }
 
-  arrive({ host, costMs = 0.1, timeoutMs = Infinity }: Omit<Source, 'load'>, onEnd = () => {}): void {
+  arrive({ host, listener, costMs = 0.1, timeoutMs = Infinity }: Omit<Source, 'load'>, onEnd = () => {}): void {
     this.spend(0.002);
     const since = this.now;
     const begin = () => {
       this.spend(costMs);
-      getOrInsert(this.served, host, () => []).push(this.now - since);
+      getOrInsert(this.served, listener ?? host, () => []).push(this.now - since);
       onEnd();
     };
-    const refuse = () => void this.refused.set(host, (this.refused.get(host) ?? 0) + 1);
+    const refuse = () => void this.refused.set(listener ?? host, (this.refused.get(listener ?? host) ?? 0) + 1);
     if (this.backlog.admits(since, host === handshakeQueue ? handshakeMs : requestMs)) return begin();
     const isGone = () => this.now - since > timeoutMs;
-    this.backlog.add(host, {
-      since,
-      begin,
-      refuse,
-      abort() {},
-      get isGone() {
-        return isGone();
+    this.backlog.add(
+      host,
+      {
+        since,
+        begin,
+        refuse,
+        abort() {},
+        get isGone() {
+          return isGone();
+        },
       },
-    });
+      listener,
+    );
   }
 
   forget(): this {
@@ -169,6 +174,16 @@ describe('a thread in a rush', () => {
     const thread = warm().run(8000, shop(3, { costMs }), { host: 'quiet', load: 0.2 });
     expect([...thread.refused.keys()]).toEqual(['shop']);
     expect(thread.longestWait('quiet')).toBeLessThan(200);
+  });
+
+  it('tells the servers for any host apart by their listeners', () => {
+    const thread = warm().run(
+      3000,
+      { host: '*', listener: 'shop', load: 3 },
+      { host: '*', listener: 'blog', load: 0.1 },
+    );
+    expect([...thread.refused.keys()]).toEqual(['shop']);
+    expect(thread.backlog.takeReport().refused.map(([host]) => host)).toEqual(['*']);
   });
 
   it('notices the rush although its turns are long and uneven', () => {

@@ -9,7 +9,7 @@
 // Only the busiest hosts wait long, so only they are refused. From then on their queues are kept short, and further work
 // is refused on arrival, which costs less. lateness.ts decides when the thread is overloaded.
 
-import { containBug } from '#proxy/common/process/contain.ts';
+import { contain, containBug } from '#proxy/common/process/contain.ts';
 import { Lateness, maxWaitMs } from './lateness.ts';
 
 /** A request or a handshake that has not begun. Either begin() or refuse() is called, unless it is gone. */
@@ -61,6 +61,8 @@ export class HostQueue {
   /** Counts that only grow until the next report. */
   begun = 0;
   refused = 0;
+  /** Whether work has arrived since unused queues were last removed. */
+  isUsed = false;
   /** CPU time that the host may still use in this round. */
   creditMs = 0;
   refusedAt = Number.NEGATIVE_INFINITY;
@@ -159,10 +161,12 @@ export class Backlog {
     return this.mayRefuse && this.lateness.isOverloaded(this.now());
   }
 
-  /** `host` must come from the configuration, so that clients cannot create queues. */
-  add(host: string, work: Work): void {
-    let queue = this.queues.get(host);
-    if (queue === undefined) this.queues.set(host, (queue = new HostQueue(host)));
+  /** `host` and `listener` must come from the configuration, so that clients cannot create queues. */
+  add(host: string, work: Work, listener = ''): void {
+    const key = queueKey(host, listener);
+    let queue = this.queues.get(key);
+    if (queue === undefined) this.queues.set(key, (queue = new HostQueue(host)));
+    queue.isUsed = true;
     if (queue.isFull) {
       this.countRefusal(queue);
       return run(work, 'refuse', queue);
@@ -177,8 +181,8 @@ export class Backlog {
   }
 
   /** Counts a refusal and returns true if add() would refuse work for the host, unless that refusal would be logged. */
-  refusesUnlogged(host: string): boolean {
-    const queue = this.queues.get(host);
+  refusesUnlogged(host: string, listener: string): boolean {
+    const queue = this.queues.get(queueKey(host, listener));
     if (queue?.isFull !== true || queue.refused === 0) return false;
     this.lateness.arrivals++;
     this.countRefusal(queue);
@@ -191,10 +195,12 @@ export class Backlog {
     const refused: [string, number][] = [];
     const prunes = now - this.prunedAt > keepMs;
     if (prunes) this.prunedAt = now;
-    for (const queue of this.queues.values()) {
+    for (const [key, queue] of this.queues) {
       if (queue.refused > 0) refused.push([queue.host, queue.refused]);
-      if (prunes && queue.begun === 0 && queue.oldest === undefined) this.queues.delete(queue.host);
       queue.begun = queue.refused = 0;
+      if (!prunes) continue;
+      if (!queue.isUsed && queue.oldest === undefined) this.queues.delete(key);
+      queue.isUsed = false;
     }
     const waitMs = this.longestWaitMs;
     this.longestWaitMs = 0;
@@ -318,11 +324,17 @@ export class Backlog {
   }
 }
 
+/** Servers for any host are different sites if their ports differ. */
+function queueKey(host: string, listener: string): string {
+  return host === '*' ? listener : host;
+}
+
 function run(work: Work, step: 'begin' | 'refuse', queue: HostQueue): void {
   try {
     work[step](queue);
   } catch (error) {
-    containBug({ work: queue.host === handshakeQueue ? 'connection' : 'request' }, error);
-    work.abort();
+    const owner = { work: queue.host === handshakeQueue ? 'connection' : 'request' } as const;
+    containBug(owner, error);
+    contain(owner, () => work.abort());
   }
 }

@@ -65,7 +65,8 @@ export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler
     if (backlog.admits(exchange.startedAt, requestMs) || overBudget() || peer.memory?.over === true) {
       outcomes.serve(exchange);
     } else {
-      backlog.add(listener.hosts.patternOf(head.destination ?? head.authority), new QueuedRequest(exchange, outcomes));
+      const host = listener.hosts.patternOf(head.destination ?? head.authority);
+      backlog.add(host, new QueuedRequest(exchange, outcomes), listener.name);
     }
   };
 }

@@ -203,7 +203,7 @@ export class Ports {
     const { backlog, around } = this.deps;
     if (backlog === undefined || around !== undefined) return undefined;
     const hosts = this.scope.hosts(name);
-    return (authority) => backlog.limitsQueues && backlog.refusesUnlogged(hosts.patternOf(authority));
+    return (authority) => backlog.limitsQueues && backlog.refusesUnlogged(hosts.patternOf(authority), name);
   }
 
   private hostTlsOf(port: Port): HostTlsSource {
