@@ -19,7 +19,7 @@ import type { HeldFilter } from './held-filter.ts';
 import { reportUnexpected } from './unexpected-errors.ts';
 import type { NodePlace, PipelineTrace, TraceStep } from './trace.ts';
 import type { Step } from './step.ts';
-import { askForWhole, isRead, type Reader } from './bodies/whole-response.ts';
+import { askForWhole, isResponseRead, type Reader } from './bodies/whole-response.ts';
 
 /** The node index that represents END. */
 export const endOfFlow = -1;
@@ -249,11 +249,13 @@ export class PipelineInstance implements RunningFlow {
   }
 }
 
+/** If a later node reads the response, the request must ask for the whole response. */
 function serveReaders(ctx: Context, readers: readonly Reader[]): void {
   const { laterReaders } = ctx;
   if (readers.length === 0 && laterReaders.length === 0) return;
   const { request, namespace } = ctx;
-  if (request !== null && (isRead(readers, namespace) || isRead(laterReaders, namespace))) askForWhole(request);
+  if (request !== null && (isResponseRead(readers, namespace) || isResponseRead(laterReaders, namespace)))
+    askForWhole(request);
 }
 
 /** After this, nothing that the node does affects the flow. */

@@ -12,7 +12,7 @@ import type { AbortListener, Deferred, FilterInstance, FilterScope, HandleResult
 import type { PipelineInstance } from './instance.ts';
 import type { RecentStates } from './recent-states.ts';
 import type { Step } from './step.ts';
-import { isRead, noReaders, type Reader } from './bodies/whole-response.ts';
+import { isResponseRead, noReaders, type Reader } from './bodies/whole-response.ts';
 
 /** The only result of the node, other than ``. */
 export const branchFailed = 'branchFailed';
@@ -55,6 +55,7 @@ export class ParallelNode implements FilterInstance {
     for (const { flow } of this.parts.branches) for (const { step } of flow.nodes) yield* step?.states?.() ?? [];
   }
 
+  /** Whether the next node, such as a JSONMerger, deals with failed branches although no `jumpIf` names it. */
   isHandledBy({ filter, namespace }: Reader): boolean {
     const reads = (name: string): boolean => filter?.readsResponse?.(name, namespace) === true;
     return (
@@ -63,7 +64,7 @@ export class ParallelNode implements FilterInstance {
   }
 
   readsResponse(namespace: string): boolean {
-    return this.parts.branches.some(({ flow }) => isRead(flow.nodes, namespace));
+    return this.parts.branches.some(({ flow }) => isResponseRead(flow.nodes, namespace));
   }
 }
 

@@ -39,7 +39,7 @@ export function preparePipeline(
     checkOwnResults(flow, held);
     const data = Object.keys(content.data).length === 0 ? noData : deepFreeze(structuredClone(content.data));
     const pipeline = { name: unit.name, title: content.title, data, now: deps.now };
-    const steps = { createStep: deps.createStep, siblings: { readClientBody: false }, ids: nodeIds(flow) };
+    const steps = { createStep: deps.createStep, siblings: { readsClientBody: false }, ids: nodeIds(flow) };
     return new PipelineInstance({
       ...pipeline,
       hash: unit.hash,

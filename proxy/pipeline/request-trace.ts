@@ -34,7 +34,7 @@ export interface Attempt extends AttemptSpan {
   /** The node that made the attempt will be `steps[step]`. */
   readonly steps: readonly TraceStep[];
   readonly step: number;
-  /** The same for the attempts of one call. The node of a loop makes many calls. */
+  /** The attempts of one call share this object, which tells apart the many calls of a loop's node. */
   readonly call?: object;
 }
 

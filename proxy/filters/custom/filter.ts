@@ -148,12 +148,13 @@ const inUse = new Set<ModuleInUse>();
 
 /** The returned function stops the reporting. */
 function reportRejections(module: ModuleInUse): () => void {
-  claimRejections(take);
+  claimRejections(reportToModules);
   inUse.add(module);
   return () => void inUse.delete(module);
 }
 
-function take(reason: unknown): boolean {
+/** Returns false if no module has caused the rejection. */
+function reportToModules(reason: unknown): boolean {
   const known = [...inUse].filter(({ file }) => framesOf(reason, file).length > 0);
   // Errors from Node's own functions often lack the caller's stack frame. The caller was one of the modules.
   const blamed = known.length === 0 && hasNoFile(reason) ? [...inUse] : known;

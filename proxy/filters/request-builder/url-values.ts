@@ -19,16 +19,16 @@ const splitters = /^(?:base|osBase|split|splitn|splitList)$/;
 const cleaners =
   /^(?:urlquery|urlQueryEscape|urlJoin|len|int|int64|atoi|float64|add1?|sub|mul|div|mod|m(?:ax|in)|eq|ne|not|empty|b32enc|\w+sum|date\w*|(?:mustR|r)egex\w+)$/;
 
-/** A whole path is passed on deliberately, slashes included. */
+/** The field that a value comes from, or null for a harmless value. A whole path is passed on deliberately, slashes included. */
 type Origin = { readonly field: string; readonly isWholePath: boolean } | null;
 
 /** Where `.` comes from; `root` is the data of the template. */
 type Dot = Origin | 'root';
 
-/** Returns a message about the first such value, or null. */
+/** Returns a warning about the first value that `url` prints unescaped, or null if there is none. */
 export function unescapedUrlValue(tree: Tree): string | null {
   const { source } = tree;
-  for (const { field, at } of new Search(source).valuesIn(tree.root, 'root')) {
+  for (const { field, at } of new ValueTracker(source).valuesIn(tree.root, 'root')) {
     const { line, column } = positionOf(source, at);
     const step = `{ filter: PROXY, namespace: NAME, request: ${requestOf(source, source.split('\n')[line - 1] ?? '')} }`;
     return `line ${line}, column ${column}: \`${field}\` goes into \`url\` unescaped, so a value with \`/\`, \`?\`, \`&\` or \`#\` changes the URL; add \`| urlquery\`, or replace this filter and its Proxy in \`flow\` with the step \`${step}\``;
@@ -36,9 +36,10 @@ export function unescapedUrlValue(tree: Tree): string | null {
   return null;
 }
 
-class Search {
+/** Follows values from the fields of messages through pipelines and variables to the actions that print them. */
+class ValueTracker {
   private readonly source: string;
-  /** By slot. */
+  /** The origin of each template variable, by its slot. */
   private readonly variables: Origin[] = [];
 
   constructor(source: string) {

@@ -12,7 +12,8 @@ export interface Reader {
 
 export const noReaders: readonly Reader[] = [];
 
-export function isRead(readers: readonly Reader[], namespace: string): boolean {
+/** Whether any of the nodes reads the response in `namespace`. */
+export function isResponseRead(readers: readonly Reader[], namespace: string): boolean {
   return readers.some((reader) => reader.filter?.readsResponse?.(namespace, reader.namespace) === true);
 }
 

@@ -10,7 +10,7 @@ export interface StepParts {
   readonly call: PipelineInstance;
   readonly isInBranch: boolean;
   /** One object for all steps of a pipeline. A step sets the field if its templates read the client's body. */
-  readonly siblings: { readClientBody: boolean };
+  readonly siblings: { readsClientBody: boolean };
 }
 
 /** Throws if the step has a mistake. */

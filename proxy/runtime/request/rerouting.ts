@@ -44,7 +44,7 @@ export class Rerouting {
     return this.former?.request ?? null;
   }
 
-  /** The response hooks of the former route are dropped, so that only the last route changes the response. */
+  /** Drops the response hooks of the former route, except those of limits that have counted the request. */
   leave(run: RoutedRun, ctx: Context): void {
     const request = ctx.requests.get(defaultNamespace);
     if (request === undefined) throw new Error('there is no request to route again');

@@ -51,7 +51,7 @@ export function sendCached(
   if (originalRequest === null) return cache.upstream.send(request, client, ctx.waited);
   const known = ctx.namespace === defaultNamespace ? originalRequest : request;
   const facts = new CacheRequest(request, known, originalRequest, cache.policy);
-  if (ctx.consumer !== null) facts.separateBy(ctx.consumer.content.name);
+  if (ctx.consumer !== null) facts.separateByConsumer(ctx.consumer.content.name);
   facts.separateByClaims(ctx.usedClaims);
   const { link = null } = client;
   if (link !== null && logsIn(request.headers)) loggedIn.add(link);

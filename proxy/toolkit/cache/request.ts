@@ -84,7 +84,7 @@ export class CacheRequest {
   }
 
   /** Gives a consumer its own responses, even `public` ones: the server knew its name, and may have used it. */
-  separateBy(consumer: string): void {
+  separateByConsumer(consumer: string): void {
     if (!this.policy.shareAuthenticated) this.variant += `\nconsumer ${consumer}`;
   }
 

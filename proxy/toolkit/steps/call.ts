@@ -28,11 +28,12 @@ export function startCall(
     const result = end === 'failed' ? 'internalError' : (own.steps[0]?.result ?? 'internalError');
     const { response } = own;
     const error = own.aborted ?? own.failure;
+    // With these results the server has responded, so its status decides.
     const isAnswer = result === 'failureCode' || call.nodes[0]?.schema?.answers?.includes(result) === true;
     if (response === null) done(failedCall(result || 'internalError', error));
     else if (error !== null || (result !== '' && !isAnswer))
       done({ result: result || 'internalError', response, error });
-    else done({ result: judge(response, result === 'failureCode', node.accept), response, error });
+    else done({ result: resultOfStatus(response, result === 'failureCode', node.accept), response, error });
   });
   return own;
 }
@@ -42,8 +43,8 @@ export function failedCall(result: string, error: ProxyError | null): CallOutcom
   return { result, response, error };
 }
 
-/** `hasFailed`: the pool counts the status as a failure. */
-function judge(response: PipelineResponse, hasFailed: boolean, accept: readonly number[] | undefined): string {
+/** Also marks a response whose status `accept` lists. `hasFailed` means that the pool counts the status as a failure. */
+function resultOfStatus(response: PipelineResponse, hasFailed: boolean, accept: readonly number[] | undefined): string {
   const { status } = response;
   if (accept?.includes(status) === true) {
     if (status >= 300) response.isAccepted = true;

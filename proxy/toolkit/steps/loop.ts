@@ -38,7 +38,7 @@ export class Loop {
   private readonly parts: LoopParts;
   private readonly headers = HeaderList.of(['Content-Type', 'application/json']);
   private readonly held: HeldBytes;
-  /** By the index of the item. */
+  /** The calls in flight, by the index of their item. The value is null while a call is being started. */
   private readonly running = new Map<number, Cancel | null>();
   private texts: string[] = [];
   private next = 0;
@@ -100,16 +100,17 @@ export class Loop {
     inheritCaching(this.headers, response.headers);
     if (response.isAccepted === true) {
       response.body?.cancel(null);
-      return this.settle(index, this.keep(index, 'null'));
+      return this.settle(index, this.addText(index, 'null'));
     }
     this.running.set(index, (cause) => response.body?.cancel(cause));
     wholeResponse(response, (error, data) => {
-      if (this.running.has(index)) this.settle(index, error === null ? this.add(index, response, data) : unread(error));
+      if (this.running.has(index))
+        this.settle(index, error === null ? this.addBody(index, response, data) : readFailure(error));
     });
   }
 
   /** Returns the failure, if the body cannot join the list. */
-  private add(index: number, response: PipelineResponse, data: Buffer): CallOutcome | null {
+  private addBody(index: number, response: PipelineResponse, data: Buffer): CallOutcome | null {
     let text: string;
     try {
       text = jsonTextOf(response.headers, data).trim() || 'null';
@@ -119,10 +120,11 @@ export class Loop {
       // Decompressing and parsing each throw an error of their own.
       return unusable(response, 'no valid JSON');
     }
-    return this.keep(index, text);
+    return this.addText(index, text);
   }
 
-  private keep(index: number, text: string): CallOutcome | null {
+  /** Returns the failure, if the list or the client's memory has no room for `text`. */
+  private addText(index: number, text: string): CallOutcome | null {
     const { ctx, held } = this;
     const bytes = Buffer.byteLength(text) + 1;
     if (held.bytes + bytes > stepLimits.listBytes)
@@ -134,6 +136,7 @@ export class Loop {
     return null;
   }
 
+  /** Ends the call of an item, and starts the next call. */
   private settle(index: number, failure: CallOutcome | null): void {
     if (!this.running.delete(index)) return;
     if (failure !== null && this.failure === null) {
@@ -145,7 +148,7 @@ export class Loop {
   }
 }
 
-function unread(error: ProxyError): CallOutcome {
+function readFailure(error: ProxyError): CallOutcome {
   return failedCall(error.code === 'UpstreamTimeout' ? 'timeout' : 'serverError', error);
 }
 

@@ -58,7 +58,7 @@ export class StepNode implements Step {
     this.assembler = new RequestAssembler(node.request, node.values);
     this.bodies = new BodyUse([...this.template.trees.values()]);
     this.failures = new RecentStates('step', 60_000, deps.now);
-    siblings.readClientBody ||= this.bodies.readsRequest(defaultNamespace);
+    siblings.readsClientBody ||= this.bodies.readsRequest(defaultNamespace);
   }
 
   readsResponse(namespace: string): boolean {
@@ -73,7 +73,7 @@ export class StepNode implements Step {
     const workflow = (ctx.shared.workflow ??= new Workflow(this.deps.abandoned));
     const run = (): ResultOrToken => this.bodies.read(ctx, (bodies) => this.build(ctx, workflow, bodies));
     const begins = !this.isSafe && !workflow.isBegun;
-    const client = begins && this.parts.siblings.readClientBody ? ctx.requests.get(defaultNamespace) : undefined;
+    const client = begins && this.parts.siblings.readsClientBody ? ctx.requests.get(defaultNamespace) : undefined;
     if (client === undefined || client.body === null) return run();
     // Later steps may run after the client has left, when its body can no longer be read.
     const turn = ctx.defer();
@@ -128,7 +128,7 @@ export class StepNode implements Step {
       throw new StepFieldError('request', `one request may make at most ${stepLimits.calls} calls`);
     let size = 0;
     const requests = (items ?? [null]).map((item, index) => {
-      if (items !== null) data.turn = { item, index };
+      if (items !== null) data.iteration = { item, index };
       const printed = template.print(data);
       size += printed.size;
       if (size <= stepLimits.printedBytes) return printed;
@@ -212,10 +212,10 @@ export class StepNode implements Step {
     const reason = `${cause.field}: ${cause.message}`;
     const { code, status } = classify(cause);
     const failure = new ProxyError(code, `${this.title}: ${reason}`, { status, cause });
-    // The messages of functions may quote their arguments.
-    const isOwnText = cause.cause === undefined || cause.cause instanceof ValueFault;
+    // The messages of template functions may quote their arguments, which the console must not show.
+    const isSafeToShow = cause.cause === undefined || cause.cause instanceof ValueFault;
     if (status >= 500)
-      this.noteFailure(isOwnText ? reason : `the template of ${cause.field} failed; see the access log`);
+      this.noteFailure(isSafeToShow ? reason : `the template of ${cause.field} failed; see the access log`);
     if (isObserved()) {
       const notice = { pipeline: this.parts.call.title, step: this.title, result: 'buildErr', error: reason };
       publishNotice(ctx, { ...notice, request: null, sourcedHeaders: [], response: null, durationMs: 0 });
@@ -237,6 +237,7 @@ export class StepNode implements Step {
     return this.fail(ctx, result, new ProxyError(code, message, { status }));
   }
 
+  /** Makes the failure the client's response, unless `jumpIf` handles it or the step is in a branch. */
   private fail(ctx: Context, result: string, failure: ProxyError): string {
     const { node, isInBranch } = this.parts;
     const isHandled = Object.hasOwn(node.jumpIf, result);

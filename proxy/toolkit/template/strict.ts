@@ -30,7 +30,7 @@ export function parseStrict(source: string): Tree {
   return parse(source, { left: '{{', right: '}}', functionProblem });
 }
 
-/** The result throws TemplateError. `escape` gets the text of each printed value. */
+/** The returned function throws TemplateError. `escape` gets the text of each printed value. */
 export function compileText(tree: Tree, escape: Convert<string, string>): (data: unknown) => string {
   const evaluator = new StrictEvaluator(tree.source);
   const execute = compileTree(tree, evaluator, (pipeline) => {
@@ -81,10 +81,10 @@ const allowsMissing: ReadonlySet<string> = new Set(
   'and or not eq ne default coalesce empty all any ternary hasKey dig kindIs kindOf typeIs typeOf log'.split(' '),
 );
 
-/** Other functions would print null as `<nil>` or `<no value>`. */
+/** Functions that may be given null. Any other function would print null as `<nil>` or `<no value>`. */
 const takesNull = /Json$|^(?:list|tuple|dict|set|append|push|prepend|has|deepEqual)$/;
 
-/** Other functions return null if they have found nothing. */
+/** For these functions, and for a plain field (``), null is a value. Any other function returns null for a missing value. */
 const returnsNull: ReadonlySet<string> = new Set(['', 'default', 'index', 'ternary']);
 
 const { index = func([], () => null) } = functions;
@@ -142,6 +142,7 @@ class StrictEvaluator extends Evaluator {
   }
 }
 
+/** Makes `evaluate` throw ValueFault for a missing value. */
 function present(evaluate: Eval, name: string, { at, mayBeNull }: { at: number; mayBeNull: boolean }): Eval {
   return (run) => {
     const value = evaluate(run);

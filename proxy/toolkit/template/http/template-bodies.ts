@@ -19,11 +19,12 @@ type UseBodies<R extends string> = (bodies: Bodies | ProxyError) => ResultOrToke
 
 const none: Bodies = new Map();
 const bodyFields = new Set(['RawBody', 'Body', 'JSONBody', 'YAMLBody']);
+/** Names of the data under which there is no request or response, although a member may be called `Body`. */
 const withoutMessages = new Set(['claims', 'data', 'params']);
 
 /** The bodies that some templates use. */
 export class BodyUse {
-  /** Namespaces; null = all. */
+  /** The namespaces whose bodies are used. Null stands for all, if a template reaches a body through a variable. */
   private readonly requests: Set<string> | null = new Set();
   private readonly responses: Set<string> | null = new Set();
   /** A template uses `.resp` or `.responses`. */
@@ -74,12 +75,12 @@ export class BodyUse {
     const wanted: Wanted[] = [];
     for (const [namespace, message] of ctx.requests) {
       if (message.body === null || !this.readsRequest(namespace)) continue;
-      wanted.push({ message, waits: false, read: (done) => wholeRequest(message, done) });
+      wanted.push({ message, isLazy: false, read: (done) => wholeRequest(message, done) });
     }
     for (const [namespace, message] of ctx.responses) {
       if (message.body === null || this.responses?.has(namespace) === false) continue;
-      const waits = message.body.length > maxWholeBody || isEventStream(message.headers) || isGrpc(message.headers);
-      wanted.push({ message, waits, read: (done) => wholeResponse(message, done) });
+      const isLazy = message.body.length > maxWholeBody || isEventStream(message.headers) || isGrpc(message.headers);
+      wanted.push({ message, isLazy, read: (done) => wholeResponse(message, done) });
     }
     return wanted;
   }
@@ -88,7 +89,7 @@ export class BodyUse {
 interface Wanted {
   readonly message: Message;
   /** The body is not read until a template needs it. */
-  readonly waits: boolean;
+  readonly isLazy: boolean;
   readonly read: (done: (error: ProxyError | null, data: Buffer) => void) => void;
 }
 
@@ -102,7 +103,7 @@ function readAndUse<R extends string>(ctx: RequestContext, wanted: readonly Want
       result = use(bodies);
     } catch (thrown) {
       if (!(thrown instanceof BodyNeeded)) return token.fail(thrown);
-      const needed = wanted.map((one) => (one.message.headers === thrown.headers ? { ...one, waits: false } : one));
+      const needed = wanted.map((one) => (one.message.headers === thrown.headers ? { ...one, isLazy: false } : one));
       return readAndUse(ctx, needed, use);
     }
     if (typeof result === 'string') token.complete(result);
@@ -117,7 +118,7 @@ function readAll(wanted: readonly Wanted[], done: (bodies: Bodies | ProxyError) 
     if (one === undefined) return done(bodies);
     // A message may be in two namespaces.
     if (bodies.has(one.message)) return next(index + 1);
-    if (one.waits) {
+    if (one.isLazy) {
       bodies.set(one.message, unread);
       return next(index + 1);
     }

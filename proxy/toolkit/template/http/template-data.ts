@@ -13,7 +13,7 @@ const noEntries: ReadonlyMap<string, unknown> = new Map();
 /** The initial value of `.`. */
 export class TemplateData extends GoMap {
   /** The current item of a step's `each`. */
-  turn: { readonly item: unknown; readonly index: number } | null = null;
+  iteration: { readonly item: unknown; readonly index: number } | null = null;
   private readonly ctx: RequestContext;
   private readonly bodies: Bodies;
   /** One object per message whose body was read, because the object caches the parsed body. */
@@ -49,9 +49,9 @@ export class TemplateData extends GoMap {
       case 'params':
         return (this.params ??= routeParams(ctx));
       case 'item':
-        return this.turn?.item;
+        return this.iteration?.item;
       case 'index':
-        return this.turn === null ? undefined : BigInt(this.turn.index);
+        return this.iteration === null ? undefined : BigInt(this.iteration.index);
       case 'namespace':
         return ctx.namespace;
       default:
@@ -59,7 +59,10 @@ export class TemplateData extends GoMap {
     }
   }
 
-  /** A server may call its response to `/users/ada` public, but a CDN would store that response for `/me`. */
+  /**
+   * Also makes the client's response private. A server may call its response to `/users/ada` public, but a CDN would store
+   * that response for `/me`.
+   */
   private readClaims(): string {
     const claims = this.ctx.readClaims();
     if (claims === null) return '{}';

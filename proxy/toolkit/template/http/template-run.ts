@@ -17,9 +17,9 @@ import { TemplateData } from './template-data.ts';
 import { ClientFault } from './template-http.ts';
 
 /** Handles the output of the template. Throwing a Fault gives the result `buildErr`. */
-export type UseOutput<R extends string> = (output: Output) => ResultOrToken<R>;
+type UseOutput<R extends string> = (output: Output) => ResultOrToken<R>;
 
-export interface Failing {
+interface FailureOptions {
   /** Whether an existing response is kept when the template fails. */
   readonly keepsResponse: boolean;
 }
@@ -27,14 +27,14 @@ export interface Failing {
 export class FilterTemplate {
   private readonly compiled: Compiled;
   private readonly scope: FilterScope;
-  private readonly failing: Failing;
+  private readonly keepsResponse: boolean;
   private missing: MissingValues | null = null;
 
-  constructor(source: string, options: TemplateOptions & Failing, scope: FilterScope) {
+  constructor(source: string, options: TemplateOptions & FailureOptions, scope: FilterScope) {
     const { leftDelim = '', rightDelim = '' } = options;
     this.compiled = compileOnce(JSON.stringify([source, leftDelim, rightDelim]));
     this.scope = scope;
-    this.failing = options.keepsResponse ? keeping : replacing;
+    this.keepsResponse = options.keepsResponse;
   }
 
   /** Exposed by the filter instance. */
@@ -87,13 +87,10 @@ export class FilterTemplate {
   }
 
   private fail(ctx: RequestContext, error: Error): 'buildErr' {
-    failBuild(ctx, this.scope, { error, ...this.failing });
+    failBuild(ctx, this.scope, { error, keepsResponse: this.keepsResponse });
     return 'buildErr';
   }
 }
-
-const keeping: Failing = { keepsResponse: true };
-const replacing: Failing = { keepsResponse: false };
 
 interface Compiled {
   readonly template: Template;
@@ -111,7 +108,7 @@ const compileOnce = parsedOnce((text): Compiled => {
 export function failBuild(
   ctx: RequestContext,
   scope: Pick<FilterScope, 'name'>,
-  { error, keepsResponse }: Failing & { readonly error: Error },
+  { error, keepsResponse }: FailureOptions & { readonly error: Error },
 ): void {
   const { code, status } = classify(error);
   const cause = new ProxyError(code, `filter ${scope.name}: ${error.message}`, { status });
