@@ -18,6 +18,8 @@ import { framesOf } from '#proxy/common/process/stacks.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { type CompileChange, type Compiler, createCompiler } from './compile.ts';
+import type { Graph } from './engine/graph.ts';
+import { knownObject } from './known-object.ts';
 import type { CompileHooks } from './options.ts';
 
 type Objects = Record<string, unknown>[];
@@ -36,7 +38,9 @@ function bug(): never {
 /** A compiler in which `place` throws as long as the object `key` has the label `broken`. */
 function faulty(place: string, key: string) {
   const faults: { key: string; frames: string[] }[] = [];
+  let graph: Graph;
   const hooks: CompileHooks = {
+    start: (started) => void (graph = started),
     restrict: (parsed) => (place === 'parse' && parsed.value?.labels['broken'] ? bug() : parsed),
     claims: ({ labels }) => (place === 'claims' && labels['broken'] ? bug() : undefined),
   };
@@ -44,7 +48,8 @@ function faulty(place: string, key: string) {
   const compiler: Compiler = createCompiler({
     ...options,
     hooks: [...options.hooks, hooks],
-    trace: (step) => (step.startsWith(`${place} `) && compiler.object(key)?.labels['broken'] ? bug() : undefined),
+    trace: (step) =>
+      step.startsWith(`${place} `) && knownObject(graph, key)?.raw.labels['broken'] ? bug() : undefined,
     onBug: (error, about) => void faults.push({ key: about, frames: framesOf(error) }),
   });
   const statuses = createStatusTable(() => 0);

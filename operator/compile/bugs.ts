@@ -73,12 +73,24 @@ export class HeldChanges {
   private readonly closed = new Set<string>();
   /** The keys that were held back after the previous update. */
   private reported: readonly string[] = [];
+  /** For each key that prepare() has changed, the change that restores the state of the last update. */
+  private readonly beforePrepare = new Map<string, CompileChange>();
+  /** The changes whose inputs prepare() has set. Setting them again would repeat steps. */
+  private prepared = new Set<CompileChange>();
   private isInitial = true;
 
   constructor(steps: CompileSteps, kinds: Kinds, onBug: BugHandler) {
     this.steps = steps;
     this.kinds = kinds;
     this.onBug = onBug;
+  }
+
+  /** Sets the inputs of a change ahead of apply(), which must get the change again and can still undo it. */
+  prepare(change: CompileChange): void {
+    const key = changedKey(change);
+    if (!this.isInitial && !this.beforePrepare.has(key)) this.beforePrepare.set(key, this.steps.current(key));
+    this.steps.take(change);
+    if (!this.isInitial) this.prepared.add(change);
   }
 
   /**
@@ -175,12 +187,16 @@ export class HeldChanges {
 
   /** Applies all of the changes and returns null, or applies none of them. */
   private attempt(changes: readonly CompileChange[]): Failure | null {
-    // Compiler.prepare() may have read an object of the initial compile already, but there is no earlier version.
-    const undo = changes
-      .map(changedKey)
-      .map((key): CompileChange => (this.isInitial ? { type: 'delete', key } : this.steps.current(key)));
+    const undo = changes.map(changedKey).map((key): CompileChange => {
+      // prepare() may have read an object of the initial compile already, but there is no earlier version.
+      if (this.isInitial) return { type: 'delete', key };
+      return this.beforePrepare.get(key) ?? this.steps.current(key);
+    });
+    const { prepared } = this;
+    this.beforePrepare.clear();
+    this.prepared = new Set();
     try {
-      for (const change of changes) this.steps.take(change);
+      for (const change of changes) if (!prepared.has(change)) this.steps.take(change);
       this.steps.run();
       return null;
     } catch (error) {

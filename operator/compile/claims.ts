@@ -7,8 +7,8 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { defaultCertificateOf } from './listeners/certificates.ts';
 import type { Output } from './engine/emit.ts';
 import { referenceGrants } from './tenancy/grants.ts';
-import type { CellKind, InputKind } from './engine/graph.ts';
-import type { Group } from './engine/group.ts';
+import type { CellKind, Graph, InputKind } from './engine/graph.ts';
+import { Group } from './engine/group.ts';
 import { hostKeysOf, precedenceOf, precedenceText } from './routes/hosts.ts';
 import { hostClaims, type Parsed, portClaims, serviceSlices, straySlices } from './engine/inputs.ts';
 import { listenerCell, portClaimOf, portOrder } from './listeners/listeners.ts';
@@ -45,6 +45,17 @@ export function changedClaims(before: Parsed | null, after: Parsed | null, optio
   }
   const gone = [...former.values()].map((claim): Claim => ({ ...claim, value: null }));
   return [...gone, ...changed];
+}
+
+/** Adds the claim to its group or withdraws it, and returns whether the group still has members. */
+export function applyClaim(graph: Graph, { kind, key, member, value }: Claim): boolean {
+  const known: Group<unknown> | null = graph.input(kind, key);
+  const group = (graph.ownsInput(kind, key) ? known : known?.copy()) ?? new Group();
+  if (value === null) group.delete(member);
+  else group.set(member, value);
+  // Type-safe because claimsOf() pairs each kind of claim with its type of value.
+  graph.set(kind, key, group.size === 0 ? null : (group as Group<never>));
+  return group.size > 0;
 }
 
 /** Most objects have a few claims. To save memory, those are computed again when the object changes. */

@@ -7,18 +7,16 @@
 //                    └─▶ Services, slices ─▶ endpoints.ts (live)              ┘
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { backendPolicyCell } from './backend-policies/findings.ts';
-import { changedClaims, type Claim } from './claims.ts';
-import { type Output, sameOutput, sameUnit } from './engine/emit.ts';
-import { knownObject, readObject } from './known-object.ts';
+import { applyClaim, changedClaims } from './claims.ts';
+import { type Output, sameOutput } from './engine/emit.ts';
+import { knownObject, readObject, settledObject } from './known-object.ts';
 import { moduleNamespace } from './pipelines/filter-code.ts';
 import { fleetListenerCell } from './listeners/fleet-listeners.ts';
 import { fleetInput } from './listeners/fleet.ts';
-import { type CellChange, type CellKind, Graph, provide, levels, StepError } from './engine/graph.ts';
-import { Group } from './engine/group.ts';
+import { type CellKind, Graph, provide, levels, StepError } from './engine/graph.ts';
 import { namedFiles, objects, watchedNamespaces, defaultSecret, knownKinds } from './engine/inputs.ts';
 import type { CompilerOptions } from './options.ts';
 import { targetingCell } from './pipelines/global-filters.ts';
@@ -26,22 +24,27 @@ import { pipelineCell } from './pipelines/pipelines.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
 import { serverCell } from './routes/routes.ts';
 import { areaClaims } from './tenancy/areas.ts';
-import { changedHostClaims, holderCell } from './tenancy/holders.ts';
+import { holderCell } from './tenancy/holders.ts';
 import { lostHostsOf } from './tenancy/hosts.ts';
 import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 import { FileReaders } from './engine/file-readers.ts';
 import { changedKey, type CompileChange, bugHandlers, HeldChanges } from './bugs.ts';
-import { unreadChanges } from './unread.ts';
+import { createOutputs } from './outputs.ts';
+import { Overtaking } from './overtaking.ts';
 
 export type { CompileChange };
 
+/** From prepare() until update(), everything that a caller can read still has the state of the previous update. */
 export interface Compiler {
-  update(changes: readonly CompileChange[]): CompileDelta;
-  /** Reads changes ahead of the first update, which must get them again and returns their results. */
+  /** `waiting`: live changes for a later update. Their endpoints go ahead, as with overtake(). */
+  update(changes: readonly CompileChange[], waiting?: readonly CompileChange[]): CompileDelta;
+  /** Reads changes ahead of the next update, which must get them again and returns their results. */
   prepare(changes: readonly CompileChange[]): void;
   /** Runs up to `steps` steps of the next update. Returns false if none are left. */
   advance(steps: number): boolean;
+  /** Returns the endpoints units that change if these live changes go ahead of the running compile. */
+  overtake(changes: readonly CompileChange[]): CompileDelta;
   /** Findings about hosts that a new object would not get, because other namespaces hold them. */
   lostHosts(object: RawObject): readonly Diagnostic[];
   /** The findings that an object would have if it were stored now. Null if that takes more than `maxSteps` steps. */
@@ -113,10 +116,9 @@ export function createCompiler(options: CompilerOptions): Compiler {
     const after = change.type === 'delete' ? null : readObject(fileReaders.withFiles(change.object), before, options);
     if (after === before) return;
     for (const claim of changedClaims(before, after, options)) {
-      const group = graph.input(claim.kind, claim.key) ?? new Group();
-      applyClaim(graph, group, claim);
-      if (claim.output !== null) graph.want(claim.output, claim.key, group.size > 0);
-      if (claim.kind.name === areaClaims.name) graph.want(holderCell, claim.key, group.size > 0);
+      const isClaimed = applyClaim(graph, claim);
+      if (claim.output !== null) graph.want(claim.output, claim.key, isClaimed);
+      if (claim.kind.name === areaClaims.name) graph.want(holderCell, claim.key, isClaimed);
     }
     graph.set(objects, key, after);
     const cell = cells.get(kind);
@@ -151,33 +153,34 @@ export function createCompiler(options: CompilerOptions): Compiler {
       return false;
     }
   };
+  const overtaking = new Overtaking(graph, options, ahead);
 
   return {
     prepare(changes) {
-      for (const change of changes) ahead(() => take(change));
+      for (const change of changes) ahead(() => (held === null ? take(change) : held.prepare(change)));
     },
     advance: (steps) => ahead(() => graph.advance(steps)),
-    update(changes) {
-      if (held === null) {
-        for (const change of changes) take(change);
-        return outputs.take(graph.settle());
-      }
+    overtake: (changes) => outputs.overtake(overtaking.take(changes)),
+    update(changes, waiting = []) {
+      if (held === null) for (const change of changes) take(change);
       // Live changes are frequent and must stay cheap, so they do not retry the changes that are held back.
-      held.apply(
-        changes,
-        changes.some((change) => !isLive(kindIn(changedKey(change)))),
-      );
-      return held.report(outputs.take(graph.settle()), outputs.diagnostics);
+      const retry = changes.some((change) => !isLive(kindIn(changedKey(change))));
+      held?.apply(changes, retry);
+      const changed = graph.settle();
+      const delta = outputs.take(changed, overtaking.restart(waiting));
+      return held?.report(delta, outputs.diagnostics) ?? delta;
     },
     lostHosts(object) {
       const parsed = readObject(object, null, options);
-      return graph.ask((reader) => lostHostsOf(reader, parsed)).filter(({ code }) => code !== 'HostPending');
+      // During a compile, some cells have the new inputs and others the previous ones.
+      const whole = graph.isSettled ? graph : new Graph({ base: graph });
+      return whole.ask((reader) => lostHostsOf(reader, parsed)).filter(({ code }) => code !== 'HostPending');
     },
     preview: (object, maxSteps) => preview(object, { graph, cells, options }, maxSteps),
     isLive,
     units: () => outputs.units,
     formerUnit: (name) => outputs.formerUnit(name),
-    object: (key) => knownObject(graph, key)?.raw,
+    object: (key) => settledObject(graph, key)?.raw,
     diagnostics: () => held?.findings(outputs.diagnostics) ?? outputs.diagnostics,
   };
 }
@@ -193,7 +196,7 @@ interface CompilerState {
   readonly options: CompilerOptions;
 }
 
-/** Runs in a graph of its own on top of the compiler's inputs, so it leaves no trace there. */
+/** Runs in a graph of its own on top of the inputs of the last update, so it leaves no trace there. */
 function preview(object: RawObject, state: CompilerState, maxSteps: number): readonly Diagnostic[] | null {
   let steps = 0;
   const trace = (): void => {
@@ -202,13 +205,7 @@ function preview(object: RawObject, state: CompilerState, maxSteps: number): rea
   const graph = new Graph({ base: state.graph, trace });
   const key = keyOf(object);
   const after = readObject(object, null, state.options);
-  const groups = new Map<string, Group<unknown>>();
-  for (const claim of changedClaims(knownObject(state.graph, key), after, state.options)) {
-    const id = `${claim.kind.name} ${claim.key}`;
-    const group = groups.get(id) ?? state.graph.input(claim.kind, claim.key)?.copy() ?? new Group();
-    groups.set(id, group);
-    applyClaim(graph, group, claim);
-  }
+  for (const claim of changedClaims(knownObject(graph, key), after, state.options)) applyClaim(graph, claim);
   graph.set(objects, key, after);
   try {
     return graph.ask((reader) => reader.get(state.cells.get(object.kind) ?? findingsCell, key).diagnostics);
@@ -216,13 +213,6 @@ function preview(object: RawObject, state: CompilerState, maxSteps: number): rea
     if (steps > maxSteps) return null;
     throw error;
   }
-}
-
-function applyClaim(graph: Graph, group: Group<unknown>, { kind, key, member, value }: Claim): void {
-  if (value === null) group.delete(member);
-  else group.set(member, value);
-  // Type-safe because claims.ts pairs each kind of claim with its type of value.
-  graph.set(kind, key, group.size === 0 ? null : (group as Group<never>));
 }
 
 /** Objects of kinds without a cell only have findings. */
@@ -239,79 +229,3 @@ const findingsCell: CellKind<Output> = {
   same: sameOutput,
   compute: (key, reader) => ({ units: [], diagnostics: reader.get(objects, key)?.diagnostics ?? [] }),
 };
-
-/** Collects the cells' outputs into two tables and reports what changed in them. */
-function createOutputs() {
-  const units = new Map<string, CompiledUnit>();
-  const diagnostics = new Map<string, readonly Diagnostic[]>();
-  /**
-   * The previous versions of the units that the last update changed, with undefined for an added unit. The map is null
-   * after an update that started without units, such as the first.
-   */
-  let replaced: Map<string, CompiledUnit | undefined> | null = null;
-  return {
-    units,
-    formerUnit(name: string): CompiledUnit | undefined {
-      if (replaced === null) return undefined;
-      return replaced.has(name) ? replaced.get(name) : units.get(name);
-    },
-    diagnostics,
-    take(changes: readonly CellChange[]): CompileDelta {
-      const upserts = new Map<string, CompiledUnit>();
-      const removes = new Set<string>();
-      const found = new Map<string, readonly Diagnostic[]>();
-      const idle = new Map<string, boolean>();
-      const facts = new Map<string, object | null>();
-      for (const { key, before, after } of changes) {
-        if (!isOutput(before) && !isOutput(after)) continue;
-        for (const { unit } of isOutput(before) ? before.units : []) removes.add(unit.name);
-        for (const unit of isOutput(after) ? after.units : []) upserts.set(unit.unit.name, unit);
-        const now = isOutput(after) ? after.diagnostics : [];
-        if (!sameValue(now, diagnostics.get(key) ?? [])) found.set(key, now);
-        if (isIdle(before) !== isIdle(after)) idle.set(key, isIdle(after));
-        if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
-      }
-      for (const name of removes) if (upserts.has(name)) removes.delete(name);
-      replaced = units.size === 0 ? null : new Map();
-      for (const name of removes) {
-        replaced?.set(name, units.get(name));
-        units.delete(name);
-      }
-      for (const [name, unit] of upserts) {
-        const former = units.get(name);
-        if (former !== undefined && sameUnit(former, unit)) upserts.delete(name);
-        else {
-          replaced?.set(name, former);
-          units.set(name, unit);
-        }
-      }
-      for (const [key, now] of found) {
-        if (now.length === 0) diagnostics.delete(key);
-        else diagnostics.set(key, now);
-      }
-      const hostClaims = changedHostClaims(changes);
-      const byName = [...upserts.values()].toSorted((a, b) => (a.unit.name < b.unit.name ? -1 : 1));
-      return {
-        upserts: byName,
-        removes: [...removes].toSorted(),
-        diagnostics: found,
-        ...(idle.size > 0 && { idle }),
-        ...(facts.size > 0 && { facts }),
-        ...(hostClaims.size > 0 && { hostClaims }),
-        ...unreadChanges(changes),
-      };
-    },
-  };
-}
-
-function isIdle(value: unknown): boolean {
-  return isOutput(value) && value.idle === true;
-}
-
-function factsOf(value: unknown): object | null {
-  return isOutput(value) ? (value.facts ?? null) : null;
-}
-
-function isOutput(value: unknown): value is Output {
-  return typeof value === 'object' && value !== null && 'units' in value && 'diagnostics' in value;
-}

@@ -20,6 +20,12 @@ export function knownObject(graph: Graph, key: string): KnownObject | null {
   return graph.input(objects, key) as KnownObject | null;
 }
 
+/** The version of an object that the last update has compiled. */
+export function settledObject(graph: Graph, key: string): KnownObject | null {
+  // Type-safe for the same reason as in knownObject().
+  return graph.settledInput(objects, key) as KnownObject | null;
+}
+
 /** Returns `before` if the object has the same content. */
 export function readObject(object: RawObject, before: KnownObject | null, options: CompilerOptions): KnownObject {
   if (object === before?.raw) return before;

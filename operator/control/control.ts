@@ -142,17 +142,21 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     }),
   );
   run.use(source);
+  const announce = (delta: CompileDelta): CompileDelta => {
+    for (const part of added) deliver(delta, (some) => part.compiled?.(some));
+    return delta;
+  };
   const loop = run.use(
     startLoop({
       source,
       store,
-      compile(changes) {
+      compile(changes, waiting) {
         contain(verdicts, () => history.compiling(changes));
-        const delta = compiler.update(changes);
+        const delta = compiler.update(changes, waiting);
         if (delta.hostClaims !== undefined) onHostClaims?.(delta.hostClaims);
-        for (const part of added) deliver(delta, (some) => part.compiled?.(some));
-        return delta;
+        return announce(delta);
       },
+      overtake: (changes) => announce(compiler.overtake(changes)),
       isLive: (kind) => compiler.isLive(kind),
       slices: compiler,
       observer,

@@ -31,6 +31,8 @@ export interface CellKind<T> {
   /** `before` may be reused to save work, but must not influence the value. */
   compute(key: string, read: Reader, before: T | undefined): T;
   same(before: T, after: T): boolean;
+  /** The step only reads inputs, and only makes endpoints units. Those may be published during a compile (overtaking.ts). */
+  readonly overtakes?: true;
 }
 
 /** A kind whose values are set by the caller. */
@@ -92,7 +94,7 @@ interface GraphOptions {
   readonly trace?: ((step: string) => void) | undefined;
   /** Called when a step reads an input that is not set. */
   readonly onMiss?: ((input: string, key: string) => void) | undefined;
-  /** Supplies the inputs that this graph does not set. It is only read. */
+  /** Supplies the inputs that this graph does not set, as they were when `base` last settled. It is only read. */
   readonly base?: Graph;
   /** Default: that of `base`. */
   readonly provided?: readonly Provided[];
@@ -114,12 +116,15 @@ export class Graph {
   private readonly dirty: Set<Cell>[] = [];
   /** The cells that the current update has changed, with their values before it. */
   private readonly changed = new Map<Cell, unknown>();
+  /** The inputs that were set since the graph last settled, with their values then. Null until the graph first settles. */
+  private formerInputs: Map<Cell, unknown> | null;
   private orphans = new Set<Cell>();
   private readonly options: GraphOptions;
   private readonly provided: Reader['provided'];
 
   constructor(options: GraphOptions = {}) {
     this.options = options;
+    this.formerInputs = options.base === undefined ? null : new Map();
     const byHook = Map.groupBy(options.provided ?? [], ([hook]) => hook);
     const values = new Map([...byHook].map(([hook, all]) => [hook, all.map(([, value]) => value)]));
     // Type-safe because provide() pairs each hook with its type of value.
@@ -130,6 +135,7 @@ export class Graph {
   set<T>(kind: InputKind<T>, key: string, value: T): void {
     if (kind.constant && this.find(kind, key) !== undefined) throw new Error(`${kind.name} is already in use`);
     const cell = this.cell(kind, key);
+    if (this.formerInputs?.has(cell) === false) this.formerInputs.set(cell, cell.value);
     cell.value = value;
     cell.wanted = value !== kind.absent;
     if (!cell.wanted) this.orphans.add(cell);
@@ -138,7 +144,33 @@ export class Graph {
 
   /** The value that was last set for an input. */
   input<T>(kind: InputKind<T>, key: string): T {
-    return (this.find(kind, key)?.value ?? kind.absent) as T;
+    const cell = this.find(kind, key);
+    return ((cell === undefined ? this.options.base?.settledInput(kind, key) : cell.value) ?? kind.absent) as T;
+  }
+
+  /** The value that an input had when the graph last settled. Until the graph first settles, that is the current value. */
+  settledInput<T>(kind: InputKind<T>, key: string): T {
+    const cell = this.find(kind, key);
+    if (cell === undefined || this.formerInputs?.has(cell) !== true) return this.input(kind, key);
+    return this.formerInputs.get(cell) as T;
+  }
+
+  /** Whether the value of an input may be changed in place. Otherwise settledInput() still needs that value. */
+  ownsInput<T>(kind: InputKind<T>, key: string): boolean {
+    const cell = this.find(kind, key);
+    return this.formerInputs === null || (cell !== undefined && this.formerInputs.has(cell));
+  }
+
+  /** Whether no input was set since the graph last settled. */
+  get isSettled(): boolean {
+    return this.formerInputs?.size === 0;
+  }
+
+  /** The steps that have read an input. */
+  *stepsReading<T>(kind: InputKind<T>, key: string): Generator<{ kind: CellKind<unknown>; key: string }> {
+    const cell = this.find(kind, key);
+    for (const reader of cell === undefined ? nothing : readersOf(cell))
+      if ('compute' in reader.kind) yield { kind: reader.kind, key: reader.key };
   }
 
   /** Adds or removes a cell as an output. */
@@ -180,6 +212,7 @@ export class Graph {
       }
     }
     this.changed.clear();
+    this.formerInputs = new Map();
     return changes;
   }
 
@@ -267,7 +300,7 @@ export class Graph {
   private create<T>(kind: CellKind<T> | InputKind<T>, key: string): Cell {
     const cell: Cell =
       kind.level === 0
-        ? { kind, key, value: this.options.base?.input(kind, key) ?? kind.absent, readers: null, wanted: false }
+        ? { kind, key, value: this.options.base?.settledInput(kind, key) ?? kind.absent, readers: null, wanted: false }
         : { kind, key, value: undefined, readers: null, wanted: false, reads: nothing, holds: null };
     const cells = this.cells.get(kind.name);
     if (cells === undefined) this.cells.set(kind.name, new Map([[key, cell]]));

@@ -35,6 +35,7 @@ export const endpointsCell: CellKind<Output> = {
   name: 'endpoints',
   level: levels.lookups,
   same: sameOutput,
+  overtakes: true,
   compute(key, read) {
     const found = serviceEndpoints(read, key);
     const units = found === null ? [] : [emit('endpoints', `endpoints/${key}`, found.content, [found.source])];

@@ -4,6 +4,9 @@
 //   quiet ──change──▶ compile at once ──change──▶ hold off: 20 ms of quiet, 200 ms at most ──▶ compile ──▶ quiet
 //   EndpointSlice ──▶ compile that alone at once: live units have no hold-off
 //
+// One compile runs at a time, in slices. Changes that arrive meanwhile wait for the next compile, except that changed
+// endpoints are published between the slices.
+//
 // Nothing is compiled before the initial sync completes, so that no proxy gets half a folder. This file only schedules
 // the stages.
 
@@ -11,7 +14,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { CompileChange } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { ChangeObserver } from './change-observer.ts';
-import { InitialCompile, type Slices } from './first-turn.ts';
+import { SlicedCompile, type Slices } from './sliced-compile.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -23,11 +26,14 @@ import type { ObjectChange, Store } from '#operator/control/store.ts';
 export interface LoopParts {
   readonly source: ObjectSource;
   readonly store: Store;
-  readonly compile: (changes: readonly CompileChange[]) => CompileDelta;
+  /** `waiting`: the live changes that have arrived during this compile. */
+  readonly compile: (changes: readonly CompileChange[], waiting: readonly CompileChange[]) => CompileDelta;
   /** Changes of these kinds skip the hold-off. */
   readonly isLive: (kind: string) => boolean;
-  /** Runs the initial full compile in time slices. Absent = in one go. */
+  /** Absent = each compile runs in one go. */
   readonly slices?: Slices;
+  /** Returns the endpoints that these live changes alter, without the running compile. `compile` gets them again later. */
+  readonly overtake?: (changes: readonly CompileChange[]) => CompileDelta;
   readonly publish: (delta: CompileDelta) => void;
   readonly status: (change: StatusChange) => void;
   readonly clock: Clock;
@@ -44,6 +50,14 @@ export interface HoldOff {
 
 const tracing = { work: 'feature', feature: 'traces of changes' } as const;
 const productHoldOff: HoldOff = { quiet: 20, maxDelayMs: 200 };
+/** In milliseconds. An endpoint needs several turns of the event loop to reach the proxies, and each waits for a slice. */
+const sliceMs = { initial: 50, later: 10 } as const;
+
+/** When the changes of a compile arrived, and when it began. */
+interface Start {
+  readonly received: number;
+  readonly begun: number;
+}
 
 export interface Loop extends Disposable {
   /** Resolves once the initial compile is published. */
@@ -67,7 +81,15 @@ class ReconcileLoop implements Loop {
   sequence = 0;
   private readonly parts: LoopParts;
   private readonly holdOff: HoldOff;
+  /** The changes that are held off, by key. */
   private readonly pending = new Map<string, ObjectChange>();
+  /** The hold-off of `pending` has ended. */
+  private isDue = false;
+  /** The live changes that wait for the running compile, by key. */
+  private readonly live = new Map<string, ObjectChange>();
+  private running: SlicedCompile | null = null;
+  /** The running compile has paused at least once, and is not being published yet. */
+  private mayOvertake = false;
   private cancel: (() => void) | null = null;
   private firstPending = 0;
   private lastChange = Number.NEGATIVE_INFINITY;
@@ -80,7 +102,7 @@ class ReconcileLoop implements Loop {
   private waiters: (() => void)[] = [];
   private ended = false;
   /** Null once the initial compile has finished. */
-  private firstTurn: InitialCompile | null = null;
+  private firstTurn: SlicedCompile | null = null;
   private readonly begun: number;
   private synced = 0;
 
@@ -91,7 +113,7 @@ class ReconcileLoop implements Loop {
     this.begun = clock.now();
     if (slices !== undefined) {
       const synced = (): boolean => store.synced;
-      this.firstTurn = new InitialCompile({ slices, clock, synced, done: () => this.begin() });
+      this.firstTurn = new SlicedCompile({ slices, clock, sliceMs: sliceMs.initial, synced, done: () => this.begin() });
     }
     const stop = parts.store.onChange(() => {
       try {
@@ -114,7 +136,7 @@ class ReconcileLoop implements Loop {
   }
 
   get quiet(): boolean {
-    return this.parts.store.synced && this.pending.size === 0;
+    return this.parts.store.synced && this.running === null && this.pending.size + this.live.size === 0;
   }
 
   async settled(): Promise<void> {
@@ -142,6 +164,7 @@ class ReconcileLoop implements Loop {
     this.cancel?.();
     this.cancelAcks?.();
     this.firstTurn?.[Symbol.dispose]();
+    this.running?.[Symbol.dispose]();
     this.wake();
   }
 
@@ -159,17 +182,18 @@ class ReconcileLoop implements Loop {
       const kind = key.slice(0, key.indexOf('/'));
       if (this.parts.isLive(kind)) {
         live.push(change);
+        this.live.set(key, change);
       } else {
         held = true;
         this.pending.set(key, change);
       }
     }
-    if (this.pending.size === 0) return this.turn(live);
-    if (live.length > 0) this.compile(live);
+    if (this.mayOvertake) this.overtake(live);
+    this.next();
     if (held) this.hold();
   }
 
-  private gather(turn: InitialCompile): void {
+  private gather(turn: SlicedCompile): void {
     const { store } = this.parts;
     this.taken = store.sequence;
     const changes = store.takeChanges();
@@ -181,7 +205,11 @@ class ReconcileLoop implements Loop {
     const { clock, log } = this.parts;
     this.firstTurn = null;
     const objects = this.pending.size;
-    this.flush();
+    const { taken } = this;
+    const begun = clock.now();
+    this.compile(drain(this.pending), { received: begun, begun });
+    this.sequence = Math.max(this.sequence, taken);
+    this.wake();
     const [listedMs, compiledMs] = [this.synced - this.begun, clock.now() - this.synced].map(Math.round);
     log.info({ objects, listedMs, compiledMs }, 'initial compile finished');
   }
@@ -191,41 +219,88 @@ class ReconcileLoop implements Loop {
     const now = clock.now();
     const quiet = now - this.lastChange >= this.holdOff.quiet;
     this.lastChange = now;
-    if (this.cancel === null && quiet) return this.flush();
+    if (this.isDue) return;
     if (this.cancel === null) this.firstPending = now;
+    if (this.cancel === null && quiet) return this.flush();
     this.cancel?.();
     const until = Math.min(now + this.holdOff.quiet, this.firstPending + this.holdOff.maxDelayMs);
-    this.cancel = clock.timer(Math.max(0, until - now), () => this.flush(this.firstPending));
+    this.cancel = clock.timer(Math.max(0, until - now), () => this.flush());
   }
 
-  /** `received`: when the first of the changes arrived, if they were held off. */
-  private flush(received?: number): void {
+  private flush(): void {
     this.cancel = null;
-    const changes = [...this.pending.values()];
-    this.pending.clear();
-    this.turn(changes, received);
+    this.isDue = true;
+    this.next();
   }
 
-  /** Runs one full turn, after which no received change is pending. */
-  private turn(changes: readonly ObjectChange[], received?: number): void {
-    this.compile(changes, received);
-    this.sequence = this.taken;
-    this.wake();
+  /**
+   * Starts the next compile, unless one is running. Live changes go first, but not twice in a row while other changes
+   * are due, so that neither can starve the other.
+   */
+  private next(isAfterLive = false): void {
+    if (this.running !== null || this.ended) return;
+    const begun = this.parts.clock.now();
+    if (this.isDue && (isAfterLive || this.live.size === 0)) {
+      this.isDue = false;
+      this.start([...drain(this.live), ...drain(this.pending)], { received: this.firstPending, begun }, false);
+    } else if (this.live.size > 0 || (this.pending.size === 0 && this.sequence < this.taken)) {
+      this.start(drain(this.live), { received: begun, begun }, true);
+    }
   }
 
-  private compile(changes: readonly ObjectChange[], received?: number): void {
-    const { compile, publish, status, clock, log } = this.parts;
-    const begun = clock.now();
-    const delta = compile(changes);
+  private start(changes: readonly ObjectChange[], start: Start, isLive: boolean): void {
+    const { slices = noSlices, clock } = this.parts;
+    const reached = this.pending.size === 0 ? this.taken : this.sequence;
+    this.running = new SlicedCompile({
+      slices,
+      clock,
+      sliceMs: sliceMs.later,
+      synced: () => true,
+      paused: () => {
+        if (this.mayOvertake) return;
+        this.mayOvertake = true;
+        // The compile turns out to be long, so its own endpoints do not wait for it either.
+        this.overtake([...changes, ...this.live.values()]);
+      },
+      done: () => {
+        this.mayOvertake = false;
+        this.compile(changes, start);
+        this.running = null;
+        this.sequence = reached;
+        this.wake();
+        this.next(isLive);
+      },
+    });
+    this.running.run(changes);
+  }
+
+  private overtake(changes: readonly ObjectChange[]): void {
+    const begun = this.parts.clock.now();
+    const delta = this.parts.overtake?.(changes);
+    if (delta !== undefined && delta.upserts.length > 0) this.publish(changes, { delta }, { received: begun, begun });
+  }
+
+  private compile(changes: readonly ObjectChange[], start: Start): void {
+    const delta = this.parts.compile(changes, [...this.live.values()]);
+    this.publish(changes, { objects: changes, delta }, start);
+  }
+
+  private publish(
+    changes: readonly ObjectChange[],
+    result: StatusChange & { delta: CompileDelta },
+    start: Start,
+  ): void {
+    const { publish, status, clock, log } = this.parts;
+    const { delta } = result;
     const compiled = clock.now();
     publish(delta);
     const published = clock.now();
-    status({ objects: changes, delta });
+    status(result);
     if (changes.length === 0) return;
-    const times = { received: received ?? begun, begun, compiled, published, ended: clock.now() };
+    const times = { ...start, compiled, published, ended: clock.now() };
     contain(tracing, () => this.parts.observer?.turned({ objects: changes.map(keyIn), delta, times }));
     const fields = { objects: changes.length, units: delta.upserts.length, removed: delta.removes.length };
-    log.debug({ ...fields, durationMs: Math.round((clock.now() - begun) * 10) / 10 }, 'compiled');
+    log.debug({ ...fields, durationMs: Math.round((clock.now() - start.begun) * 10) / 10 }, 'compiled');
   }
 
   private notifyAcks(): void {
@@ -244,6 +319,14 @@ class ReconcileLoop implements Loop {
     this.waiters = [];
     for (const resolve of waiting) resolve();
   }
+}
+
+const noSlices: Slices = { prepare: () => {}, advance: () => false };
+
+function drain(changes: Map<string, ObjectChange>): ObjectChange[] {
+  const all = [...changes.values()];
+  changes.clear();
+  return all;
 }
 
 function keyIn(change: ObjectChange): string {

@@ -60,6 +60,8 @@ export class ReferencedObjects<T> implements Disposable {
   /** The objects that are reported as unread, with their versions. */
   readonly unread = new Map<string, string>();
   private running = 0;
+  /** The key of an entry whose first fetch was pending at the last look, or ``. */
+  private lastPending = '';
   fetches = 0;
 
   constructor(options: ReferencedOptions<T>) {
@@ -86,7 +88,10 @@ export class ReferencedObjects<T> implements Disposable {
 
   /** True when no first fetch is pending. */
   get allSettled(): boolean {
-    return [...this.entries.values()].every(isSettled);
+    // This is asked after each fetch. Fetches run in order, so the last pending entry stays pending longest.
+    if (isSettled(this.entries.get(this.lastPending)))
+      this.lastPending = [...this.entries].findLast(([, entry]) => !isSettled(entry))?.[0] ?? '';
+    return this.lastPending === '';
   }
 
   owners(key: string): Iterable<string> {

@@ -45,6 +45,7 @@ const revisionCell: CellKind<Output> = {
   name: 'knative-revision',
   level: levels.lookups,
   same: sameOutput,
+  overtakes: true,
   compute(key, read) {
     const found = serviceEndpoints(read, key);
     if (found === null) return { units: [], diagnostics: [] };

@@ -112,6 +112,7 @@ const discoveryCell: CellKind<Output> = {
   name: 'discovery',
   level: levels.lookups,
   same: sameOutput,
+  overtakes: true,
   compute(key, read) {
     // discoveryOf() wrote the key.
     const feeds = JSON.parse(key) as Feeds;

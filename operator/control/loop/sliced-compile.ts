@@ -1,6 +1,6 @@
-// Runs the initial compile in time slices. Ten thousand objects take seconds, during which the Lease must be renewed
-// and requests served. Objects are parsed as they are listed, and then the compile steps run in batches. The first turn
-// of the loop only collects the result, which equals that of a single update with all objects.
+// Runs a compile in time slices. Ten thousand objects take seconds, during which the Lease must be renewed, requests
+// served and endpoints published. The objects are parsed first, and then the compile steps run in batches. The update
+// that follows only collects the result, which is the same as without slices.
 
 import type { CompileChange } from '#operator/compile/compile.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
@@ -12,30 +12,39 @@ export interface Slices {
   advance(steps: number): boolean;
 }
 
-export interface FirstTurnParts {
+interface SlicedParts {
   readonly slices: Slices;
   readonly clock: Clock;
+  /** For how long a slice may block the event loop. Each pause between slices wastes about one millisecond. */
+  readonly sliceMs: number;
+  /** Whether all changes of this compile have arrived. */
   readonly synced: () => boolean;
-  /** Called once, when only the first turn of the loop remains. */
+  /** Called after each slice but the last. */
+  readonly paused?: () => void;
+  /** Called once, when only the update remains. */
   readonly done: () => void;
 }
 
-/** Milliseconds for which a slice may block the event loop. Each pause between slices wastes about one. */
-const sliceMs = 50;
 /** Objects or steps between two clock checks. */
 const few = 20;
 
-export class InitialCompile implements Disposable {
-  private readonly parts: FirstTurnParts;
+export class SlicedCompile implements Disposable {
+  private readonly parts: SlicedParts;
   private unread: CompileChange[] = [];
   private next = 0;
   private cancel: (() => void) | null = null;
 
-  constructor(parts: FirstTurnParts) {
+  constructor(parts: SlicedParts) {
     this.parts = parts;
   }
 
-  /** Call for each batch, and when the initial sync completes. */
+  /** For a compile whose changes are all known. The first slice runs at once, so a small compile does not wait. */
+  run(changes: readonly CompileChange[]): void {
+    this.unread = [...changes];
+    this.slice();
+  }
+
+  /** For the initial compile. Call for each batch, and when the initial sync completes. */
   take(changes: readonly CompileChange[]): void {
     for (const change of changes) this.unread.push(change);
     this.cancel ??= this.parts.clock.timer(0, () => this.slice());
@@ -47,13 +56,13 @@ export class InitialCompile implements Disposable {
   }
 
   private slice(): void {
-    const { clock, synced, done } = this.parts;
+    const { clock, sliceMs, synced, paused, done } = this.parts;
     this.cancel = null;
     const begun = clock.now();
     while (this.work()) {
       if (clock.now() - begun < sliceMs) continue;
       this.cancel = clock.timer(0, () => this.slice());
-      return;
+      return paused?.();
     }
     if (synced()) done();
   }
@@ -64,7 +73,7 @@ export class InitialCompile implements Disposable {
     if (this.next < this.unread.length) {
       slices.prepare(this.unread.slice(this.next, this.next + few));
       this.next += few;
-      return true;
+      if (this.next < this.unread.length) return true;
     }
     this.unread = [];
     this.next = 0;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CompileChange } from '#operator/compile/compile.ts';
-import { InitialCompile } from './first-turn.ts';
+import { SlicedCompile } from './sliced-compile.ts';
 
 const changes = (from: number, to: number): CompileChange[] =>
   Array.from({ length: to - from }, (_, i) => ({ type: 'delete', key: String(from + i) }));
@@ -22,8 +22,9 @@ function world(steps: number) {
       return state.steps > 0;
     },
   };
-  const turn = new InitialCompile({
+  const turn = new SlicedCompile({
     slices,
+    sliceMs: 50,
     clock: {
       now: () => now,
       timer(_, run) {
@@ -44,7 +45,7 @@ function slice({ armed }: ReturnType<typeof world>): boolean {
   return run !== undefined;
 }
 
-describe('the first turn', () => {
+describe('the initial compile', () => {
   it('reads objects that arrive before the initial sync ends, and runs no step', () => {
     const one = world(100);
     one.turn.take(changes(0, 30));
