@@ -12,12 +12,12 @@ import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { backendPolicyCell } from './backend-policies/findings.ts';
 import { applyClaim, changedClaims } from './claims.ts';
 import { type Output, sameOutput } from './engine/emit.ts';
-import { knownObject, readObject, settledObject } from './known-object.ts';
+import { isMetadataEdit, knownObject, readObject, settledObject } from './known-object.ts';
 import { moduleNamespace } from './pipelines/filter-code.ts';
 import { fleetListenerCell } from './listeners/fleet-listeners.ts';
 import { fleetInput } from './listeners/fleet.ts';
 import { type CellKind, Graph, provide, levels, StepError } from './engine/graph.ts';
-import { namedFiles, objects, watchedNamespaces, defaultSecret, knownKinds } from './engine/inputs.ts';
+import { metadataEdits, namedFiles, objects, watchedNamespaces, defaultSecret, knownKinds } from './engine/inputs.ts';
 import type { CompilerOptions } from './options.ts';
 import { targetingCell } from './pipelines/global-filters.ts';
 import { pipelineCell } from './pipelines/pipelines.ts';
@@ -119,6 +119,10 @@ export function createCompiler(options: CompilerOptions): Compiler {
       const isClaimed = applyClaim(graph, claim);
       if (claim.output !== null) graph.want(claim.output, claim.key, isClaimed);
       if (claim.kind.name === areaClaims.name) graph.want(holderCell, claim.key, isClaimed);
+    }
+    if (before !== null && after !== null && !isLive(kind) && isMetadataEdit(before, after)) {
+      graph.setQuietly(objects, key, after);
+      return graph.set(metadataEdits, key, null);
     }
     graph.set(objects, key, after);
     const cell = cells.get(kind);

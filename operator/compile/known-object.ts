@@ -1,7 +1,7 @@
 // Parses an object into the form in which the graph keeps it, unless nothing that compile reads of it has changed.
 
 import { fitted } from '#proxy/common/primitives/collections.ts';
-import { sharedValue } from '#proxy/common/primitives/same-value.ts';
+import { sameValue, sharedValue } from '#proxy/common/primitives/same-value.ts';
 import { isOurs } from '#operator/resources/class-name.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { parseObject, type ParseResult } from '#operator/resources/validation/parse-object.ts';
@@ -36,6 +36,16 @@ export function readObject(object: RawObject, before: KnownObject | null, option
   // Unchanged parts keep their identity, so that results cached for them are reused.
   const content = sharedValue(former, contentOf(raw));
   return content === former ? before : parse({ ...raw, ...content }, options);
+}
+
+/** Whether two versions of an object differ in nothing but their labels and their resourceVersion. */
+export function isMetadataEdit(before: KnownObject, after: KnownObject): boolean {
+  const rest = ({ raw, object, diagnostics }: KnownObject) => [
+    { ...contentOf(raw), labels: null, version: raw.version === undefined },
+    { ...object, labels: object === null },
+    diagnostics,
+  ];
+  return sameValue(rest(before), rest(after));
 }
 
 const noAnnotations: RawObject['annotations'] = {};

@@ -78,7 +78,7 @@ export function createOutputs() {
         if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
       }
       for (const name of removes) if (upserts.has(name)) removes.delete(name);
-      // The graph has not changed a unit whose EndpointSlice was held back after a fault, but the table must go back.
+      // The graph has not changed a unit whose EndpointSlice was held back after a bug, but the table must go back.
       for (const [name, unit] of overtaken) if (!upserts.has(name) && !removes.has(name)) upserts.set(name, unit);
       overtaken.clear();
       const remaining = newer.filter(({ unit }) => !removes.has(unit.name));

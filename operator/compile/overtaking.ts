@@ -14,7 +14,7 @@ import { isOutput } from './outputs.ts';
 import type { CompiledUnit } from './result.ts';
 import { writtenSlices } from './tenancy/addresses.ts';
 
-/** Runs work whose exception can be ignored, because the update that gets the same change finds and reports the fault. */
+/** Runs work whose exception can be ignored, because the update that gets the same change finds and reports the bug. */
 type Attempt = (work: () => void) => void;
 
 export class Overtaking {

@@ -4,7 +4,8 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { type PolicyTarget, targetGroups, type TargetKind } from '#operator/resources/policy-target.ts';
-import type { Hook, Reader } from './engine/graph.ts';
+import type { Hook, InputKind, Reader } from './engine/graph.ts';
+import type { Group } from './engine/group.ts';
 import { fleetInput } from './listeners/fleet.ts';
 import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 
@@ -37,6 +38,18 @@ export const targetLookups: Hook<TargetLookup> = { name: 'target-lookups' };
 export function targetKey({ kind, name, sectionName = '' }: Omit<PolicyTarget, 'index'>, namespace: string): string {
   return kind === 'IngressClass' ? `${kind}//${name}` : `${kind}/${namespace}/${name}/${sectionName}`;
 }
+
+/**
+ * The names of the policies, protections and meshes that concern an object or a host, by the object key or the group of
+ * the host. Most have none, and then this one input stands for all further lookups. A flag for the whole cluster would
+ * need less memory, but the first policy would then compile every route again.
+ */
+export const attachments: InputKind<Group<string> | null> = {
+  name: 'attachments',
+  level: 0,
+  absent: null,
+  isSignal: true,
+};
 
 /** Whether the target with this key is a class, a Gateway or a listener, and so covers the backends of many owners. */
 export function isGeneralTarget(key: string): boolean {

@@ -8,7 +8,7 @@ import { keyOf, type ObjectKey, titleOf } from '#operator/resources/object.ts';
 import { placeholderOf, type UnreadPolicies } from '#proxy/common/contract/units/unread.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type CellChange, type CellKind, type InputKind, levels, type Reader } from './engine/graph.ts';
-import { objects } from './engine/inputs.ts';
+import { objects, withMetadata } from './engine/inputs.ts';
 import type { CompileDelta, Reference } from './result.ts';
 
 /**
@@ -38,7 +38,7 @@ const referenceCell: CellKind<Reference | null> = {
   same: sameValue,
   compute(key, read) {
     const [referrer = '', target = ''] = key.split(' ');
-    const raw = read.get(objects, target)?.raw;
+    const raw = withMetadata(read, target)?.raw;
     if (raw === undefined) return null;
     // The spec of an unread object is unknown, so an object that is its own referrer is stamped by its version alone.
     const inputs = referrer === target ? '' : (read.get(objects, referrer)?.source.inputs ?? '');

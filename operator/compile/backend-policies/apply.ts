@@ -141,7 +141,7 @@ function generalSettings(read: Reader, targets: readonly string[]): SettingName[
  */
 function scopeOfPool(read: Reader, { pool: { service }, origin: { namespace } }: OwnPool): BackendScope {
   if (service === undefined || (service.namespace || namespace) !== namespace) return { targets: [] };
-  return { targets: targetsWithPolicies(read, () => serviceTargets(read, service, namespace)) };
+  return { targets: targetsWithPolicies(read, serviceTargets(read, service, namespace)) };
 }
 
 function isResilience(name: SettingName): name is keyof typeof resilienceKinds {

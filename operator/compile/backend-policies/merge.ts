@@ -12,11 +12,10 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Source } from '../engine/emit.ts';
 import { type CellKind, type InputKind, levels, type Reader } from '../engine/graph.ts';
 import type { Group } from '../engine/group.ts';
-import { find } from '../engine/inputs.ts';
 import type { AddClaim } from '../options.ts';
 import type { ConfiguredField } from '../result.ts';
-import { mayTarget, targetKey } from '../targets.ts';
-import { portNamed, type ServiceReference } from '../tenancy/references.ts';
+import { attachments, isGeneralTarget, mayTarget, targetKey } from '../targets.ts';
+import { portNamed, backendService, type ServiceReference } from '../tenancy/references.ts';
 
 interface AttachedPolicy {
   readonly source: Source;
@@ -33,14 +32,22 @@ export interface MergedPolicies {
   readonly sources: readonly Source[];
 }
 
-/** The valid policies of one target, sorted by name. Key: the result of targetKey(), or `` for all policies. */
+/** The valid policies of one target, sorted by name. Key: the result of targetKey(). */
 const policyClaims: InputKind<Group<AttachedPolicy> | null> = { name: 'backend-policies', level: 0, absent: null };
 
 export function claimTargets({ name, namespace, spec }: TypedObject<'BackendPolicy'>, source: Source, add: AddClaim) {
   if (spec.settings === null) return;
   const value = { source, fields: fieldsOf(spec.settings, source.origin), unset: spec.unset };
-  const keys = new Set(['', ...spec.targets.map((target) => targetKey(target, namespace))]);
-  for (const key of keys) add(policyClaims, { key, member: `${name} ${namespace}`, value });
+  const member = `${name} ${namespace}`;
+  for (const key of new Set(spec.targets.map((target) => targetKey(target, namespace)))) {
+    add(policyClaims, { key, member, value });
+    if (!isGeneralTarget(key)) add(attachments, { key: objectOf(key), member: `${member} ${key}`, value: name });
+  }
+}
+
+/** The object key of a target other than a class. */
+function objectOf(target: string): string {
+  return target.split('/', 3).join('/');
 }
 
 /** The policies of one target, the strongest first. */
@@ -49,17 +56,15 @@ export function policiesOn(read: Reader, target: string): AttachedPolicy[] {
   return all.filter(({ source }) => mayTarget(read, target, source.origin.namespace));
 }
 
-/**
- * Returns the keys of the targets that have a policy, in the order given. `keys` is only called if any BackendPolicy
- * exists, because each lookup costs memory for every route.
- */
-export function targetsWithPolicies(read: Reader, keys: () => readonly string[]): string[] {
-  return read.get(hasPoliciesCell, '') ? [...new Set(keys())].filter((key) => read.get(hasPoliciesCell, key)) : [];
+/** Returns the keys of the targets that have a policy, in the order given. */
+export function targetsWithPolicies(read: Reader, keys: readonly string[]): string[] {
+  const mayHave = (key: string): boolean => isGeneralTarget(key) || read.get(attachments, objectOf(key)) !== null;
+  return [...new Set(keys)].filter((key) => mayHave(key) && read.get(hasPoliciesCell, key));
 }
 
 /**
  * Whether a target has policies. This is a separate cell, so that editing a policy only recompiles the backends that
- * the policy applies to. Key: the result of targetKey(), or `` for any target.
+ * the policy applies to. Key: the result of targetKey().
  */
 const hasPoliciesCell: CellKind<boolean> = {
   name: 'has-backend-policies',
@@ -75,7 +80,7 @@ const hasPoliciesCell: CellKind<boolean> = {
 export function serviceTargets(read: Reader, reference: ServiceReference, home: string): string[] {
   const namespace = reference.namespace || home;
   const whole = { kind: 'Service', name: reference.name } as const;
-  const spec = find(read, 'Service', namespace, reference.name)?.object?.spec;
+  const spec = backendService(read, namespace, reference);
   if (spec === undefined) return [];
   const sectionName = portNamed(spec, reference.port)?.name;
   return [whole, { ...whole, sectionName }].map((target) => targetKey(target, namespace));

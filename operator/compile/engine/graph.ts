@@ -15,13 +15,14 @@ export const levels = {
   listenerPorts: 2,
   listenerHosts: 3,
   objects: 4,
-  pipelines: 5,
-  holders: 6,
-  hosts: 7,
-  hostTables: 8,
-  servers: 9,
-  routes: 10,
-  sidecars: 11,
+  parents: 5,
+  pipelines: 6,
+  holders: 7,
+  hosts: 8,
+  hostTables: 9,
+  servers: 10,
+  routes: 11,
+  sidecars: 12,
 } as const;
 
 /** A kind of step. Steps may only read kinds of a lower `level`, and hold those of their own level too. */
@@ -43,6 +44,8 @@ export interface InputKind<T> {
   readonly absent: T;
   /** A setting that is made before any cell reads it. Its readers, which may be all cells, need not be recorded. */
   readonly constant?: true;
+  /** The input only says when its readers must look again. An absent key is no failed lookup, so `onMiss` is not called. */
+  readonly isSignal?: true;
 }
 
 /** A place where extensions can plug in. The file that needs it declares it, and extensions call provide(). */
@@ -133,13 +136,12 @@ export class Graph {
 
   /** Sets an input, or removes it if the value is `absent`. Set a group again after changing it in place. */
   set<T>(kind: InputKind<T>, key: string, value: T): void {
-    if (kind.constant && this.find(kind, key) !== undefined) throw new Error(`${kind.name} is already in use`);
-    const cell = this.cell(kind, key);
-    if (this.formerInputs?.has(cell) === false) this.formerInputs.set(cell, cell.value);
-    cell.value = value;
-    cell.wanted = value !== kind.absent;
-    if (!cell.wanted) this.orphans.add(cell);
-    this.markReadersDirty(cell);
+    this.markReadersDirty(this.store(kind, key, value));
+  }
+
+  /** Sets an input without running its readers again. The caller must signal the readers of the part that differs. */
+  setQuietly<T>(kind: InputKind<T>, key: string, value: T): void {
+    this.store(kind, key, value);
   }
 
   /** The value that was last set for an input. */
@@ -238,6 +240,16 @@ export class Graph {
     return count;
   }
 
+  private store<T>(kind: InputKind<T>, key: string, value: T): Cell {
+    if (kind.constant && this.find(kind, key) !== undefined) throw new Error(`${kind.name} is already in use`);
+    const cell = this.cell(kind, key);
+    if (this.formerInputs?.has(cell) === false) this.formerInputs.set(cell, cell.value);
+    cell.value = value;
+    cell.wanted = value !== kind.absent;
+    if (!cell.wanted) this.orphans.add(cell);
+    return cell;
+  }
+
   private run(cell: Cell): void {
     const { kind } = cell;
     if (!('compute' in kind)) return;
@@ -247,7 +259,8 @@ export class Graph {
       if (target.level >= kind.level + (rerun ? 0 : 1)) throw new Error(`${kind.name} may not read ${target.name}`);
       const read = this.settled(target, key);
       if (target.level === 0 && target.constant) return read.value;
-      if (target.level === 0 && read.value === target.absent) this.options.onMiss?.(target.name, key);
+      if (target.level === 0 && read.value === target.absent && !target.isSignal)
+        this.options.onMiss?.(target.name, key);
       reads.add(read, rerun);
       addReader(read, cell);
       return read.value;

@@ -59,8 +59,20 @@ export interface SourcedPortClaim extends PortClaim {
   readonly certificate: string | null;
 }
 
-/** By object key. */
+/**
+ * By object key. Helm changes labels with every release, so a step does not run again if only the labels or the
+ * resourceVersion of an object change, unless the kind is live. A step that needs either must use withMetadata().
+ */
 export const objects: InputKind<Parsed | null> = { name: 'object', level: 0, absent: null };
+
+/** Is set, always to null, when only the labels or the resourceVersion of an object change. By object key. */
+export const metadataEdits: InputKind<null> = { name: 'metadata-edits', level: 0, absent: null, isSignal: true };
+
+/** Reads an object, including its labels and its resourceVersion. */
+export function withMetadata(read: Reader, key: string): Parsed | null {
+  read.get(metadataEdits, key);
+  return read.get(objects, key);
+}
 
 /** `spec` of the files that objects name, by their own key (resources/named-file.ts). */
 export const namedFiles: InputKind<Readonly<Record<string, unknown>> | null> = {
@@ -90,7 +102,7 @@ export const straySlices: InputKind<Group<Origin> | null> = { name: 'stray-slice
 
 /** As in Kubernetes, every namespace has a label with its name, even if the Namespace object is not read. */
 export function namespaceLabels(read: Reader, name: string): Readonly<Record<string, string>> {
-  return { ...find(read, 'Namespace', '', name)?.object?.labels, 'kubernetes.io/metadata.name': name };
+  return { ...withMetadata(read, `Namespace//${name}`)?.object?.labels, 'kubernetes.io/metadata.name': name };
 }
 
 export function find<K extends TypedKind>(read: Reader, kind: K, namespace: string, name: string): Parsed<K> | null {

@@ -5,7 +5,7 @@ import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import type { Reader } from '../engine/graph.ts';
 import { defaultSecret, type Place } from '../engine/inputs.ts';
 import { fleetInput, selfMadeSecret } from './fleet.ts';
-import { coversHost, secretPair } from './secret-pairs.ts';
+import { coversHost, secretNamesCell } from './secret-pairs.ts';
 
 const maxNamesShown = 8;
 
@@ -22,9 +22,9 @@ export function defaultCertificateFindings(
   if (hosts.length === 0) return [];
   const named = read.get(defaultSecret, '');
   if (named === null && read.get(fleetInput, '')?.selfMade !== true) return [];
-  const reading = secretPair(read, named ?? `${selfMadeSecret.namespace}/${selfMadeSecret.name}`);
+  const reading = read.get(secretNamesCell, named ?? `${selfMadeSecret.namespace}/${selfMadeSecret.name}`);
   if ('code' in reading) return [];
-  const { names } = reading.pair;
+  const { names } = reading;
   const uncovered = hosts.filter((host) => !coversHost(names, host));
   if (uncovered.length === 0) return [];
   const which =

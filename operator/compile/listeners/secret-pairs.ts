@@ -3,6 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { CertificateContent } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { validateKeyPair } from '#operator/resources/http-server/read-certificates.ts';
 import type { SecretSpec } from '#operator/resources/builtin/secret.ts';
 import { sameOutput, emit, type Output } from '../engine/emit.ts';
@@ -15,9 +16,12 @@ export interface SecretPair extends Pick<CertificateContent, 'certificate' | 'ke
   readonly names: readonly string[];
 }
 
-type SecretReading =
-  | { readonly secret: Parsed<'Secret'>; readonly pair: SecretPair }
-  | { readonly code: 'SecretNotFound' | 'SecretInvalid'; readonly message: string };
+interface SecretFault {
+  readonly code: 'SecretNotFound' | 'SecretInvalid';
+  readonly message: string;
+}
+
+type SecretReading = { readonly secret: Parsed<'Secret'>; readonly pair: SecretPair } | SecretFault;
 
 /** Key: `namespace/name`. */
 export function secretPair(read: Reader, key: string): SecretReading {
@@ -33,6 +37,17 @@ export function secretPair(read: Reader, key: string): SecretReading {
   const message = `Secret ${key} ${pair.fault}; until this is corrected, clients get the previous or the default certificate`;
   return { code: 'SecretInvalid', message };
 }
+
+/** What routes need of a certificate. A renewal does not change it, and so compiles no route. Key: `namespace/name`. */
+export const secretNamesCell: CellKind<Pick<SecretPair, 'names'> | SecretFault> = {
+  name: 'secret-names',
+  level: levels.lookups,
+  same: sameValue,
+  compute(key, read) {
+    const reading = secretPair(read, key);
+    return 'code' in reading ? reading : { names: reading.pair.names };
+  },
+};
 
 /** Whether a certificate with these names is valid for the host. */
 export function coversHost(names: readonly string[], host: string): boolean {

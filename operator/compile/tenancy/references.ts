@@ -3,9 +3,10 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { refusal } from './grants.ts';
-import type { Reader } from '../engine/graph.ts';
+import { type CellKind, levels, type Reader } from '../engine/graph.ts';
 import { find, type Parsed, type Place } from '../engine/inputs.ts';
 
 export interface ServiceReference {
@@ -60,8 +61,7 @@ export function serviceNamed(
   const target = { kind: 'Service', namespace, name: reference.name };
   const refused = refusal(read, from ?? object, target, { object, path: `${path}.namespace` });
   if (refused !== null) return { missing: refused };
-  const service = find(read, 'Service', namespace, reference.name);
-  const spec = service?.object?.spec;
+  const spec = backendService(read, namespace, reference);
   if (spec === undefined) {
     const message = `${title} does not exist; create it or correct the name`;
     return { missing: diagnostic('ServiceNotFound', object, `${path}.name`, message) };
@@ -90,6 +90,40 @@ export function serviceNamed(
   return { found: { namespace, name, port, calledPort, endpoints } };
 }
 
+/** What a route needs of a Service. `ports` lacks the ports that cannot matter to the route's reference. */
+export interface BackendService extends Pick<ServiceSpec, 'type' | 'externalName' | 'ports'> {
+  readonly hasSelector: boolean;
+}
+
+/** Routes read a Service through this function, so that an edit of its selector or of another port compiles none of them. */
+export function backendService(
+  read: Reader,
+  namespace: string,
+  { name, port }: Pick<ServiceReference, 'name' | 'port'>,
+  protocol = 'TCP',
+): BackendService | undefined {
+  return read.get(backendServiceCell, JSON.stringify([namespace, name, String(port), protocol])) ?? undefined;
+}
+
+/** Key: namespace, name, port and protocol, as JSON. */
+const backendServiceCell: CellKind<BackendService | null> = {
+  name: 'backend-service',
+  level: levels.lookups,
+  same: sameValue,
+  compute(key, read) {
+    // Type-safe because only backendService() makes these keys.
+    const [namespace, name, wanted, protocol] = JSON.parse(key) as [string, string, string, string];
+    const spec = find(read, 'Service', namespace, name)?.object?.spec;
+    if (spec === undefined) return null;
+    const { type, externalName, selector } = spec;
+    const port = portNamed(spec, wanted, protocol);
+    // The other ports matter if the reference fits no port exactly: they decide the match, and messages list them.
+    const isExact = port !== undefined && (isNumber(wanted) ? String(port.port) : port.name) === wanted;
+    const ports = isExact && type !== 'ExternalName' && spec.ports.length > 1 ? [port] : spec.ports;
+    return { type, externalName, ports, hasSelector: Object.keys(selector).length > 0 };
+  },
+};
+
 /** The Service for a DNS name of the cluster, such as `shop.team-a.svc.cluster.local`. */
 export function serviceInCluster(name: string): { readonly name: string; readonly namespace: string } | null {
   const found = /^([a-z0-9-]{1,63})\.([a-z0-9-]{1,63})\.svc(\.cluster\.local)?\.?$/i.exec(name);
@@ -100,7 +134,11 @@ export function serviceInCluster(name: string): { readonly name: string; readonl
  * Finds a port by name, number or, like other controllers, by target port. If the Service has only one port, an unknown
  * name also matches, because the port was probably renamed.
  */
-export function portNamed(service: ServiceSpec, port: number | string, protocol = 'TCP'): ServicePort | undefined {
+export function portNamed(
+  service: Pick<ServiceSpec, 'ports'>,
+  port: number | string,
+  protocol = 'TCP',
+): ServicePort | undefined {
   const text = String(port);
   const ports = portsWith(protocol, service.ports);
   return (

@@ -8,7 +8,7 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest, emit, noFindings, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { type CellKind, type Hook, type Reader, levels } from '../engine/graph.ts';
 import { find, serviceSlices } from '../engine/inputs.ts';
-import { portNamed, spokenOf, portsWith } from '../tenancy/references.ts';
+import { portNamed, spokenOf, portsWith, backendService } from '../tenancy/references.ts';
 import { writtenBy } from '../tenancy/addresses.ts';
 
 type ServicePort = ServiceSpec['ports'][number];
@@ -56,8 +56,8 @@ export const hasReadyEndpoint: CellKind<boolean> = {
 
 /** Whether a Service port is missing or has no ready Pod. An ExternalName needs no Pods. Key: as for `endpointsCell`. */
 export function lacksPods(read: Reader, key: string): boolean {
-  const [namespace = '', name = ''] = key.split('/');
-  const spec = find(read, 'Service', namespace, name)?.object?.spec;
+  const [namespace = '', name = '', port = ''] = key.split('/');
+  const spec = backendService(read, namespace, { name, port });
   return spec?.type !== 'ExternalName' && !read.get(hasReadyEndpoint, key);
 }
 

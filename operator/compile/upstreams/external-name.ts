@@ -5,7 +5,7 @@
 
 import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
-import { portNamed, serviceInCluster, spokenOf } from '../tenancy/references.ts';
+import { portNamed, type BackendService, serviceInCluster, spokenOf } from '../tenancy/references.ts';
 
 interface ExternalNameOptions {
   readonly externalNames: boolean;
@@ -15,7 +15,7 @@ interface ExternalNameOptions {
 }
 
 export function externalTarget(
-  service: ServiceSpec,
+  service: BackendService,
   port: number | string,
   { externalNames, namespaces, namespace }: ExternalNameOptions,
 ): { readonly url: string } | { readonly refused: string } {

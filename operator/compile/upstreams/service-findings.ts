@@ -7,14 +7,14 @@ import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { portIn } from './endpoints.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { find, serviceSlices, straySlices, type Place } from '../engine/inputs.ts';
-import { isRenamed, type NamedService, portsWith } from '../tenancy/references.ts';
+import { isRenamed, type NamedService, portsWith, backendService } from '../tenancy/references.ts';
 
 type ServicePort = ServiceSpec['ports'][number];
 
 /** `place`: location of the reference. */
 export function serviceFindings(read: Reader, named: NamedService, { object, path }: Place): Diagnostic[] {
   const { namespace, name, port, calledPort } = named;
-  const service = find(read, 'Service', namespace, name)?.object?.spec;
+  const service = backendService(read, namespace, { name, port: calledPort });
   if (service === undefined) return [];
   const title = `Service ${namespace}/${name}`;
   const found: Diagnostic[] = [];
@@ -26,7 +26,7 @@ export function serviceFindings(read: Reader, named: NamedService, { object, pat
     const message = `requests to port ${portTitle(port)} of ${title} are sent without TLS; set \`appProtocol\` of this port in the Service to \`https\` if it needs TLS, else to \`http\``;
     found.push(diagnostic('BackendProtocolUnclear', object, path, message));
   }
-  if (Object.keys(service.selector).length > 0) return found;
+  if (service.hasSelector) return found;
   const lacking = read.get(lackingCell, `${namespace}/${name}/${port.port}`);
   if (lacking !== '') found.push(diagnostic('EndpointSliceUnusable', object, path, `${title} ${lacking}`));
   return found;

@@ -10,6 +10,7 @@ import {
 } from '#operator/control/status/conditions.ts';
 import type { KindStatus } from '#operator/control/status/status.ts';
 import { serviceParents } from '#operator/dialects/gateway-api/compile/hooks.ts';
+import { attachments } from '#operator/compile/targets.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { discovery, pathBackends } from '#operator/compile/hooks.ts';
 import { jsonField } from '#operator/resources/json-flag.ts';
@@ -131,7 +132,9 @@ export const mesh: Extension = {
       const { add, source, options } = context;
       if (enabled(options) || options.portMode === 'files') claimForInterception(object, context);
       for (const claim of meshClaims(object, source.origin)) {
-        add(claim.kind, claim.kind.name === meshServices.name ? { ...claim, output: sidecarCell } : claim);
+        const isService = claim.kind.name === meshServices.name;
+        add(claim.kind, isService ? { ...claim, output: sidecarCell } : claim);
+        if (isService) add(attachments, { key: `Service/${claim.key}`, member: claim.member, value: object.name });
       }
     },
     claimsOfInvalid: claimInvalidMesh,

@@ -1,5 +1,5 @@
 // Two benchmarks of BackendPolicies: how many requests still fail when one of four Pods responds with 500, and how long
-// the edit of a Gateway's policy takes to reach the Gateway's 1,000 routes.
+// the edit of a Gateway's policy takes to reach the Gateway's 1,000 routes, and delays new endpoints.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
@@ -7,6 +7,7 @@ import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { untilBody } from '../cluster/gateway.ts';
 import { Pod } from '../cluster/pods.ts';
+import { ready } from '../cluster/world.ts';
 import { atMost, exactly, type Figure, median, noted, shown } from '../figures.ts';
 import { cpuNanos } from '../processes.ts';
 import { type Site, statusWritten, Traffic } from './site.ts';
@@ -81,6 +82,20 @@ export async function policyEdit(site: Site): Promise<Figure[]> {
     // A proxy switches all routes at once.
     for (let n = 0; n < size; n += 50) if (!(await setsCookie(n, cookie))) throw new Error(`route ${n} lacks the edit`);
   }
+  // These edits are separate, because polling for the endpoint takes CPU time from the edit.
+  const waits: number[] = [];
+  for (let edit = 1; edit <= 3; edit++) {
+    await statusWritten(operator);
+    await sleep(2000);
+    const [cookie, address, app] = [`moved${edit}`, `10.77.97.${edit}`, world.app(0)];
+    await site.edit('BackendPolicy', 'all', sessions(cookie));
+    await sleep(50);
+    const began = performance.now();
+    await world.setEndpoints({ namespace: site.namespace, name: app.name }, [ready(address)]);
+    await untilBody(connection, app.host, `200 ${address} `);
+    waits.push(performance.now() - began);
+    await until('the edit is served', () => setsCookie(size - 1, cookie));
+  }
   const detail = await traffic.stop();
   return [
     {
@@ -91,6 +106,10 @@ export async function policyEdit(site: Site): Promise<Figure[]> {
         ' s',
       ),
       detail: `median ${shown(median(seconds), ' s')}, with ${shown(median(cpuMs), ' ms')} of CPU`,
+    },
+    {
+      ...atMost('an endpoint that is replaced during such an edit gets requests after', 400, median(waits), ' ms'),
+      detail: `median of three; at worst ${shown(Math.max(...waits), ' ms')}`,
     },
     { ...exactly('requests that failed meanwhile', 0, traffic.failures.length), detail },
   ];

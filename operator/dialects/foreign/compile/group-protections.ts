@@ -4,6 +4,7 @@
 import { type CellKind, type InputKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import type { Group } from '#operator/compile/engine/group.ts';
 import type { AddClaim } from '#operator/compile/options.ts';
+import { attachments } from '#operator/compile/targets.ts';
 import { servedCell } from '#operator/dialects/ingress/compile/class.ts';
 import { isProtection } from '#operator/dialects/ingress/resources/foreign-annotations.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -18,7 +19,7 @@ interface GroupProtection {
   readonly owner: Origin;
 }
 
-/** The protections of each group. Key: `namespace/group`, `/group` for all namespaces, or `` for all groups. */
+/** The protections of each group. Key: `namespace/group`, or `/group` for all namespaces. */
 const claimed: InputKind<Group<GroupProtection> | null> = { name: 'foreign-group-claims', level: 0, absent: null };
 
 /**
@@ -36,14 +37,6 @@ const groupCell: CellKind<readonly GroupProtection[]> = {
   },
 };
 
-/** Whether any group is protected. If none is, Ingresses need no cell for each of their hosts. Key: ``. */
-const anyCell: CellKind<boolean> = {
-  name: 'foreign-any-group',
-  level: levels.lookups,
-  same: (before, after) => before === after,
-  compute: (_, read) => hasGroupProtections(read),
-};
-
 export function claimGroupProtections(ingress: TypedObject<'Ingress'>, add: AddClaim): void {
   const { kind, namespace, name, annotations, spec } = ingress;
   for (const id of Object.keys(annotations).filter((one) => isProtection(one, annotations))) {
@@ -56,14 +49,11 @@ export function claimGroupProtections(ingress: TypedObject<'Ingress'>, add: AddC
     );
     if (groups.size === 0) continue;
     const claim = { member: `${keyOf(ingress)} ${id}`, value: { id, owner: { kind, namespace, name } } };
-    add(claimed, { key: '', ...claim });
-    for (const group of groups)
+    for (const group of groups) {
       for (const scope of [namespace, '']) add(claimed, { key: `${scope}/${group}`, ...claim });
+      if (isImplicit(group)) add(attachments, { key: group, member: claim.member, value: id });
+    }
   }
-}
-
-export function hasGroupProtections(read: Reader): boolean {
-  return read.get(claimed, '') !== null;
 }
 
 interface Member extends Pick<TypedObject, 'namespace' | 'annotations'> {
@@ -75,8 +65,8 @@ interface Member extends Pick<TypedObject, 'namespace' | 'annotations'> {
  * namespace is preferred.
  */
 export function groupProtections(read: Reader, { namespace, annotations, host }: Member): GroupProtection[] {
-  if (!read.get(anyCell, '')) return [];
-  const groups = groupsOf(annotations, host);
+  // Every host is a group, and few hosts are protected. The others need no cells.
+  const groups = groupsOf(annotations, host).filter((one) => !isImplicit(one) || read.get(attachments, one) !== null);
   return firstOfEach(
     [namespace, ''].flatMap((scope) => groups.flatMap((one) => read.get(groupCell, `${scope}/${one}`))),
   );

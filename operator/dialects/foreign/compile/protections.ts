@@ -3,7 +3,8 @@
 
 import { type CellKind, type InputKind, levels, provide, type Reader } from '#operator/compile/engine/graph.ts';
 import type { Group } from '#operator/compile/engine/group.ts';
-import { find, objects } from '#operator/compile/engine/inputs.ts';
+import { find, objects, withMetadata } from '#operator/compile/engine/inputs.ts';
+import { attachments } from '#operator/compile/targets.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { foreignProtections, type RequestChain } from '#operator/dialects/ingress/compile/hooks.ts';
@@ -16,14 +17,14 @@ import {
   purposeOf,
   replacements,
 } from '#operator/dialects/ingress/resources/foreign-annotations.ts';
-import { selects } from '#operator/resources/builtin/label-selector.ts';
+import { type LabelSelector, selects } from '#operator/resources/builtin/label-selector.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { ForeignPolicySpec, PolicyTarget } from '../resources/policies.ts';
-import { claimGroupProtections, groupProtections, hasGroupProtections } from './group-protections.ts';
+import { claimGroupProtections, groupProtections } from './group-protections.ts';
 import { unreadPolicies, unreadPoliciesCell, unreadPoliciesKey } from '#operator/compile/unread.ts';
 import type { UnreadPolicies } from '#proxy/common/contract/units/unread.ts';
 
@@ -36,7 +37,7 @@ interface Protection extends Pick<ForeignPolicySpec, 'id' | 'purposes'> {
 type TargetedProtection = Protection & PolicyTarget;
 
 /**
- * Protections by the object key of their target, which has no name for a selector. The empty key lists all protections.
+ * Protections by the object key of their target, which has no name for a selector.
  */
 const protections: InputKind<Group<TargetedProtection> | null> = {
   name: 'foreign-protections',
@@ -46,14 +47,6 @@ const protections: InputKind<Group<TargetedProtection> | null> = {
 
 /** True with `--foreign-protections warn`. Key: ``. */
 const onlyWarns: InputKind<boolean> = { name: 'foreign-only-warns', level: 0, absent: false };
-
-/** Whether there is any protection. Most installations have none, and then a route depends on nothing but this cell. Key: ``. */
-const anyCell: CellKind<boolean> = {
-  name: 'foreign-any',
-  level: levels.lookups,
-  same: (before, after) => before === after,
-  compute: (_, read) => read.get(protections, '') !== null || hasGroupProtections(read),
-};
 
 export const foreignCompile: CompileHooks = {
   start(graph, options) {
@@ -68,11 +61,12 @@ export const foreignCompile: CompileHooks = {
     if (object.kind === 'Ingress') claimGroupProtections(object, add);
     for (const [index, value] of protectionsOf(object).entries()) {
       const member = `${keyOf(object)} ${index}`;
-      for (const key of ['', keyOf({ ...value, namespace: object.namespace })])
-        add(protections, { key, member, value });
+      const key = keyOf({ ...value, namespace: object.namespace });
+      add(protections, { key, member, value });
+      add(attachments, { key, member, value: value.id });
     }
   },
-  provides: [provide(foreignProtections, (read, chain) => (read.get(anyCell, '') ? findingsOf(read, chain()) : []))],
+  provides: [provide(foreignProtections, findingsOf)],
 };
 
 /** Whether an annotation may protect, but has no effect: that of another controller, or our `filters` outside an Ingress. */
@@ -118,16 +112,27 @@ function groupFindings(read: Reader, chain: RequestChain): Diagnostic[] {
 function targetFindings(read: Reader, chain: RequestChain): Diagnostic[] {
   return chain.passes.flatMap(([key, section]) =>
     [key, key.replace(/[^/]*$/, '')]
+      .filter((group) => read.get(attachments, group) !== null)
       .flatMap((group) => Array.from(read.get(protections, group)?.entries() ?? [], ([, one]) => one))
       .filter((one) => one.section === '' || one.section === section || one.kind === 'Service')
-      .filter(
-        ({ selector }) => selector === undefined || selects(selector, read.get(objects, key)?.object?.labels ?? {}),
-      )
+      .filter(({ selector }) => selector === undefined || read.get(selectedCell, JSON.stringify([key, selector])))
       .filter((one) => chain.skipsForeign !== true || isMisplacedFilters(one))
       .filter(({ id }) => !ignores(read, key, id) && !ignores(read, keyOf(chain.route), id))
       .map((one) => findingOf(read, chain, key, one)),
   );
 }
+
+/** Whether a selector matches the labels of an object. Key: the object key and the selector, as JSON. */
+const selectedCell: CellKind<boolean> = {
+  name: 'foreign-selected',
+  level: levels.lookups,
+  same: Object.is,
+  compute(key, read) {
+    // Type-safe because only targetFindings() makes these keys.
+    const [object, selector] = JSON.parse(key) as [string, LabelSelector];
+    return selects(selector, withMetadata(read, object)?.object?.labels ?? {});
+  },
+};
 
 function isMisplacedFilters({ id, isAnnotation }: Protection): boolean {
   return isAnnotation === true && resemblesFilters(id);
@@ -170,7 +175,7 @@ function findingOf(read: Reader, chain: RequestChain, target: string, protection
  */
 function codeOf(read: Reader, chain: RequestChain, purposes: readonly Purpose[]): Diagnostic['code'] {
   if (read.get(onlyWarns, '')) return 'ForeignAnnotation';
-  const hasLogin = chain.hasLogin || chain.attached.some((key) => read.get(authenticatesCell, key));
+  const hasLogin = chain.hasLogin || chain.attached().some((key) => read.get(authenticatesCell, key));
   const isMissing = (purpose: Purpose): boolean => purpose !== 'unknown' && !(hasLogin && logins.has(purpose));
   return chain.staysOpen !== true && purposes.some(isMissing) ? 'ForeignProtection' : 'ForeignProtectionUnclear';
 }

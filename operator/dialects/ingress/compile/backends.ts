@@ -5,7 +5,6 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { IngressBackend, IngressSpec } from '../resources/ingress.ts';
-import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { externalTarget } from '#operator/compile/upstreams/external-name.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { ingressOptions } from './options.ts';
@@ -18,6 +17,8 @@ import {
   type ServiceReference,
   serviceNamed,
   spokenOf,
+  backendService,
+  type BackendService,
 } from '#operator/compile/tenancy/references.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { Source } from '#operator/compile/engine/emit.ts';
@@ -146,14 +147,14 @@ export function backendTarget(
     return { refused: [diagnostic('ResourceBackendNotSupported', origin, `${path}.resource`, message)] };
   }
   const { name, port } = backend;
-  const service = find(read, 'Service', origin.namespace, name)?.object?.spec;
+  const service = backendService(read, origin.namespace, backend);
   const pool = poolOf(read, service, { name, port, place: { object: origin, path: `${path}.service` } });
   return 'missing' in pool ? { refused: [pool.missing] } : pool;
 }
 
 function poolOf(
   read: Reader,
-  service: ServiceSpec | undefined,
+  service: BackendService | undefined,
   { name, port, place }: { readonly name: string; readonly port: number | string; readonly place: Place },
 ): Target | { readonly missing: Diagnostic } {
   const isAlias = service?.type === 'ExternalName';

@@ -19,11 +19,11 @@ export function withForeignProtections(
   const closes = (passes: RequestChain['passes'], host?: string): boolean => {
     const [find] = read.provided(foreignProtections);
     const found =
-      find?.(read, () => ({
+      find?.(read, {
         route,
         passes,
         host,
-        attached: [
+        attached: () => [
           ...classCover(read, spec).map(({ key }) => key),
           ...(spec.filters ?? []).map((one) => keyOf({ ...route, ...one })),
         ],
@@ -31,7 +31,7 @@ export function withForeignProtections(
         staysOpen: spec.canaryRules !== null,
         // Protections of other controllers had no effect under ingress-nginx either.
         skipsForeign: spec.nginx?.isNginxClass === true,
-      })) ?? [];
+      }) ?? [];
     for (const one of found) findings.set(one.message, one);
     return found.some(({ severity }) => severity === 'error');
   };

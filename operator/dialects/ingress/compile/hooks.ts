@@ -19,7 +19,7 @@ export interface RequestChain {
   /** If set, the protections that other Ingresses configure for this host are reported too. `` stands for any host. */
   readonly host?: string | undefined;
   /** Keys of the GlobalFilters, Pipelines and Filters that run for these requests. */
-  readonly attached: readonly string[];
+  readonly attached: () => readonly string[];
   /** The route asks for a login by a field or annotation of its own. */
   readonly hasLogin: boolean;
   /** The route cannot be closed, because another object serves its requests. */
@@ -29,6 +29,6 @@ export interface RequestChain {
 }
 
 /** Findings about the protections that other controllers would apply. After an error, the requests are refused. */
-export const foreignProtections: Hook<(read: Reader, chain: () => RequestChain) => Diagnostic[]> = {
+export const foreignProtections: Hook<(read: Reader, chain: RequestChain) => Diagnostic[]> = {
   name: 'foreign-protections',
 };

@@ -20,7 +20,7 @@ import { memberOrigin } from './member-id.ts';
 import { type NginxShare, nginxShares } from '../nginx/compile/host.ts';
 import { withPlainOwner } from '../nginx/compile/substitutes.ts';
 import { oldestOf, servedMembers } from './order.ts';
-import { hasCertificate, unreadCertificate, secretUseCell } from './tls.ts';
+import { hasCertificate, unreadCertificate, secretCarrierCell } from './tls.ts';
 
 export interface HostMember {
   /** See member-id.ts. */
@@ -254,7 +254,7 @@ function tlsOf(read: Reader, host: string, members: readonly HostMember[]): Host
 
 function certificatesOf(read: Reader, host: string, members: readonly HostMember[]): string[] {
   const secrets = new Set(members.flatMap((member) => member.secrets));
-  const carried = [...secrets].filter((secret) => read.get(secretUseCell, secret).carrier === host);
+  const carried = [...secrets].filter((secret) => read.get(secretCarrierCell, secret) === host);
   const holder = `${members[0]?.id.split('/')[0]}/`;
   return bounded(carried, maxCertificates, (secret) => secret.startsWith(holder))
     .toSorted()

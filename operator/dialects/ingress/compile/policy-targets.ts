@@ -71,7 +71,7 @@ interface IngressBackendUse {
 export function ingressScope(read: Reader, use: IngressBackendUse): BackendScope {
   const { origin, spec, target, annotated = {}, decided = [], canary = origin } = use;
   const { namespace } = origin;
-  const targets = targetsWithPolicies(read, () => [
+  const targets = targetsWithPolicies(read, [
     targetKey({ kind: 'IngressClass', name: classOfIngress(read, spec) }, ''),
     ...[target.service, target.alias].flatMap((service) => (service ? serviceTargets(read, service, namespace) : [])),
     ...[origin, canary].map(({ name }) => targetKey({ kind: 'Ingress', name }, namespace)),

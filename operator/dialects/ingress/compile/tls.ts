@@ -9,7 +9,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { type Place, defaultSecret } from '#operator/compile/engine/inputs.ts';
 import { defaultCertificateFindings } from '#operator/compile/listeners/default-certificate.ts';
-import { coversHost, secretFault, secretPair } from '#operator/compile/listeners/secret-pairs.ts';
+import { coversHost, secretFault, secretNamesCell } from '#operator/compile/listeners/secret-pairs.ts';
 import { isUnopposed } from '#operator/compile/tenancy/hosts.ts';
 import { secretUses, tlsHostClaims } from './claims.ts';
 import { isServed } from './class.ts';
@@ -62,12 +62,13 @@ export function unreadCertificate(read: Reader, id: string, host: string): strin
     ...claims.filter((claim) => claim.id === id).flatMap(({ secret }) => secret),
     read.get(defaultSecret, '') ?? [],
   ];
-  return secrets.flat().flatMap((secret) => certificatePlaceholder(read, secret) ?? [])[0] ?? '';
+  const unusable = secrets.flat().filter((secret) => 'code' in read.get(secretNamesCell, secret));
+  return unusable.flatMap((secret) => certificatePlaceholder(read, secret) ?? [])[0] ?? '';
 }
 
 function isValidFor(read: Reader, secret: string, host: string): boolean {
-  const reading = secretPair(read, secret);
-  return 'pair' in reading && coversHost(reading.pair.names, host);
+  const reading = read.get(secretNamesCell, secret);
+  return 'names' in reading && coversHost(reading.names, host);
 }
 
 function namespaceOf(id: string): string {
@@ -98,6 +99,14 @@ export const secretUseCell: CellKind<SecretUseState> = {
     }
     return { names: [...names].toSorted(), carrier };
   },
+};
+
+/** A cell of its own, so that one more host of a wildcard certificate does not compile the owners of all others. */
+export const secretCarrierCell: CellKind<string | null> = {
+  name: 'secret-carrier',
+  level: levels.servers,
+  same: Object.is,
+  compute: (secret, read) => read.get(secretUseCell, secret).carrier,
 };
 
 interface SecretPlace extends Place {
@@ -136,16 +145,15 @@ interface SecretUse {
 }
 
 export function secretFindings(read: Reader, key: string, { hosts, issued }: SecretUse, place: Place): Diagnostic[] {
-  const reading = secretPair(read, key);
+  const reading = read.get(secretNamesCell, key);
   if ('code' in reading && reading.code === 'SecretNotFound' && issued) {
     const message = `cert-manager has not created Secret ${key} yet; if it does not appear, \`kubectl describe certificate\` shows why`;
     return [diagnostic('SecretPending', place.object, place.path, message)];
   }
   if ('code' in reading) return secretFault(reading, place);
-  const { pair } = reading;
-  const uncovered = hosts.filter((host) => !coversHost(pair.names, host));
+  const uncovered = hosts.filter((host) => !coversHost(reading.names, host));
   if (uncovered.length === 0) return [];
-  const message = `the certificate in Secret ${key} is not valid for ${uncovered.slice(0, 8).join(', ')}; its names are ${pair.names.slice(0, 8).join(', ')}`;
+  const message = `the certificate in Secret ${key} is not valid for ${uncovered.slice(0, 8).join(', ')}; its names are ${reading.names.slice(0, 8).join(', ')}`;
   return [diagnostic('CertificateNameMismatch', place.object, place.path, message)];
 }
 

@@ -7,13 +7,13 @@
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
-import { find } from '#operator/compile/engine/inputs.ts';
 import type { DiscoveryLookup } from '#operator/compile/hooks.ts';
 import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { isOfPods } from '#operator/compile/tenancy/servers.ts';
 import { addressUses } from '#operator/compile/tenancy/addresses.ts';
 import { serviceEndpoints } from '#operator/compile/upstreams/endpoints.ts';
 import type { KnativeBackend } from '../routes.ts';
+import { backendService } from '#operator/compile/tenancy/references.ts';
 
 /**
  * The headers that a pool must set for this backend. If one were missing, an activator would trust the client's value.
@@ -26,18 +26,18 @@ export function revisionHeaders(read: Reader, namespace: string, backend: Knativ
 }
 
 export const revisionEndpoints: DiscoveryLookup = (read, use, service, { from }) => {
-  const [namespace = '', name = ''] = service?.split('/') ?? [];
+  const [namespace = '', name = '', port = ''] = service?.split('/') ?? [];
   const setsHeaders = from.kind === 'KnativeIngress' || use.knative === true;
-  if (service === null || !setsHeaders || !isStrictRevision(read, namespace, name)) return null;
+  if (service === null || !setsHeaders || !isStrictRevision(read, namespace, name, port)) return null;
   read.hold(revisionCell, service);
   return { endpoints: unitName(service), found: [] };
 };
 
 const unitName = (key: string): string => `endpoints/${key}/knative`;
 
-function isStrictRevision(read: Reader, namespace: string, name: string): boolean {
-  const spec = isStrict(read) ? find(read, 'Service', namespace, name)?.object?.spec : undefined;
-  return spec !== undefined && spec.type !== 'ExternalName' && Object.keys(spec.selector).length === 0;
+function isStrictRevision(read: Reader, namespace: string, name: string, port: string): boolean {
+  const spec = isStrict(read) ? backendService(read, namespace, { name, port }) : undefined;
+  return spec !== undefined && spec.type !== 'ExternalName' && !spec.hasSelector;
 }
 
 /** Key: `namespace/service/port`. */

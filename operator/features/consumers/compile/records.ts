@@ -1,7 +1,7 @@
 // What proxies get of one Consumer or Plan. Keys become digests here, so no unit contains one.
 
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
-import { find, objects, type Parsed } from '#operator/compile/engine/inputs.ts';
+import { find, withMetadata, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
@@ -34,7 +34,7 @@ export const recordCell: CellKind<ConsumerRecord> = {
   level: levels.lookups,
   same: sameValue,
   compute(key, read) {
-    const parsed = read.get(objects, key) as Parsed<'Consumer'> | null;
+    const parsed = withMetadata(read, key) as Parsed<'Consumer'> | null;
     if (parsed?.object == null) return { content: null, findings: [] };
     const { origin } = parsed.source;
     const { name, namespace, labels, spec } = parsed.object;

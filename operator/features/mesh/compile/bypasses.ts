@@ -4,12 +4,13 @@
 import { type CellKind, levels } from '#operator/compile/engine/graph.ts';
 import { find, serviceSlices } from '#operator/compile/engine/inputs.ts';
 import type { DiscoveryLookup } from '#operator/compile/hooks.ts';
+import { attachments } from '#operator/compile/targets.ts';
 import { portsWith } from '#operator/compile/tenancy/references.ts';
 import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { annotationPrefix, meshLabel, meshServiceLabel } from '../resources/pod.ts';
 import { meshService } from './claims.ts';
-import { claimed, meshSettings, sidecarPodOf } from './interception/workloads.ts';
+import { claimed, sidecarPodOf } from './interception/workloads.ts';
 import { interceptsCell } from './members.ts';
 
 const intercept = `give the namespace the label \`${meshLabel}: enabled\` instead of labelling Pods with ${meshServiceLabel}`;
@@ -45,7 +46,8 @@ export const bypassesCell: CellKind<readonly string[] | null> = {
 export const warnOfDirectRoute: DiscoveryLookup = (read, _use, service, { object, path }) => {
   if (service === null) return null;
   const [namespace = '', name = ''] = service.split('/');
-  if (read.get(meshSettings, namespace) === null || meshService(read, namespace, name)?.mode !== 'strict') return null;
+  if (read.get(attachments, `Service/${namespace}/${name}`) === null) return null;
+  if (meshService(read, namespace, name)?.mode !== 'strict') return null;
   if (read.get(bypassesCell, `${namespace}/${name}`) === null) return null;
   const message = `Service ${namespace}/${name} is strict in its ServiceMesh, but this route calls it past its sidecars; use \`meshService\` or the Ingress annotation \`mesh\`, or ${intercept}`;
   return { endpoints: null, found: [diagnostic('MeshBypassed', object, `${path}.service`, message)] };

@@ -106,7 +106,8 @@ const notInSidecars = ['healthCheck', 'compression', 'bufferRequests'] as const;
 
 function scopeOf(read: Reader, key: string, rule: RuleSettings | null): BackendScope {
   const [namespace = '', name = '', subset = name, port = ''] = key.split('/');
-  const ofServices = targetsWithPolicies(read, () =>
+  const ofServices = targetsWithPolicies(
+    read,
     [name, subset].flatMap((service) => serviceTargets(read, { name: service, port }, namespace)),
   );
   const { targets = [], defaults = [] } = rule?.scope ?? {};

@@ -11,7 +11,7 @@ import { gatewayServiceName, isGatewayService } from '#operator/dialects/gateway
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { type Reader, type CellKind, levels } from '#operator/compile/engine/graph.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
-import { find } from '#operator/compile/engine/inputs.ts';
+import { find, withMetadata } from '#operator/compile/engine/inputs.ts';
 import { deciderOf, settingsOf } from '#operator/compile/listeners/listeners.ts';
 import { listenerOf } from '#operator/compile/listeners/port-settings.ts';
 import {
@@ -103,8 +103,8 @@ export function allocatedPort(read: Reader, gateway: Origin, port: number): numb
   const { servicesIn, assumesChart } = read.get(gatewayOptions, '');
   if (servicesIn === null) return assumesChart === true ? port : null;
   const name = gatewayServiceName(gateway.namespace, gateway.name);
-  const service = find(read, 'Service', servicesIn, name)?.object ?? null;
-  if (service === null || !isGatewayService(service)) return null;
+  const service = withMetadata(read, `Service/${servicesIn}/${name}`)?.object;
+  if (service?.kind !== 'Service' || !isGatewayService(service)) return null;
   const { ports, type } = service.spec;
   // A Gateway that now asks for cluster-internal addresses serves nothing until its Service has stopped being public.
   const { addresses = [] } = find(read, 'Gateway', gateway.namespace, gateway.name)?.object?.spec ?? {};

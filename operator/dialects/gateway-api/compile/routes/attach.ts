@@ -28,32 +28,28 @@ export const attachmentCell: CellKind<RouteAttachment> = {
     const { origin } = source;
     const { parentRefs, hostnames } = object.spec;
     const parents: ParentVerdict[] = [];
-    const listeners = new Map<ListenerState, AttachedListener>();
+    const listeners = new Map<string, AttachedListener>();
     const diagnostics: Diagnostic[] = [];
     for (const [index, reference] of parentRefs.entries()) {
       const parent = parentOf(reference, origin.namespace);
       if (parent === null) continue;
       const path = `spec.parentRefs[${index}]`;
       const title = parent.replace('/', ' ');
-      const gateway = gatewayBehind(read, parent);
-      const state = gateway === null ? null : read.get(gatewayStateCell, gateway);
-      if (gateway === null || state === null) {
-        if (isMissing(read, parent)) diagnostics.push(parentNotFound(origin, path, title));
-        continue;
-      }
-      const holder = parent.startsWith('Gateway/') ? state : read.get(setStateCell, parent);
-      const offered = holder?.listeners ?? [];
-      const { accepting, reason, message } = select(read, { origin, hostnames }, { title, offered, reference });
-      const sections = accepting.map(({ spec }) => spec.name);
-      parents.push({ index, gateway, parent, controller: state.controller, reason, message, sections });
+      const offer = read.get(offerCell, JSON.stringify([origin.kind, origin.namespace, reference]));
+      if (offer === 'missing') diagnostics.push(parentNotFound(origin, path, title));
+      if (typeof offer === 'string') continue;
+      const { gateway, controller, isPending } = offer;
+      const { accepting, reason, message } = withHostnames(offer, hostnames, title);
+      const sections = accepting.map(({ name }) => name);
+      parents.push({ index, gateway, parent, controller, reason, message, sections });
       if (reason !== 'Accepted') diagnostics.push(diagnostic('RouteNotAttached', origin, path, message));
-      else if (accepting.every(({ served }) => served === null) && holder?.unserved?.reason !== 'Pending') {
+      else if (accepting.every(({ served }) => served === null) && !isPending) {
         const text = `no listener of ${title} that accepts the route is served; correct the errors of the ${reference.kind}`;
         diagnostics.push(diagnostic('ParentNotServed', origin, path, text));
       }
-      for (const each of accepting) {
-        const { served: listener } = each;
-        if (listener !== null) listeners.set(each, { listener, hostnames: intersect(listener.hostname, hostnames) });
+      for (const { name, served: listener } of accepting) {
+        if (listener === null) continue;
+        listeners.set(`${parent} ${name}`, { listener, hostnames: intersect(listener.hostname, hostnames) });
       }
     }
     if (parentRefs.length === 0) {
@@ -61,6 +57,33 @@ export const attachmentCell: CellKind<RouteAttachment> = {
       diagnostics.push(diagnostic('ParentNotServed', origin, 'spec.parentRefs', message));
     }
     return { parents, listeners: [...listeners.values()], diagnostics };
+  },
+};
+
+interface Offer extends Selection, Pick<ParentVerdict, 'gateway' | 'controller'> {
+  readonly isPending: boolean;
+}
+
+/**
+ * The listeners that a parent offers to routes, before their hostnames are compared. Routes share this cell, so that
+ * an edit of another listener or of a namespace's labels compiles none of them. `foreign` = the parent is not ours. Key:
+ * the kind and the namespace of the route, and the entry of its `parentRefs`, as JSON.
+ */
+const offerCell: CellKind<Offer | 'missing' | 'foreign'> = {
+  name: 'gateway-offer',
+  level: levels.parents,
+  same: sameValue,
+  compute(key, read) {
+    // Type-safe because only attachmentCell makes these keys.
+    const [kind, namespace, reference] = JSON.parse(key) as [string, string, ParentRef];
+    const parent = parentOf(reference, namespace) ?? '';
+    const gateway = gatewayBehind(read, parent);
+    const state = gateway === null ? null : read.get(gatewayStateCell, gateway);
+    if (gateway === null || state === null) return isMissing(read, parent) ? 'missing' : 'foreign';
+    const holder = parent.startsWith('Gateway/') ? state : read.get(setStateCell, parent);
+    const offered = holder?.listeners ?? [];
+    const selection = select(read, { kind, namespace }, { title: parent.replace('/', ' '), offered, reference });
+    return { ...selection, gateway, controller: state.controller, isPending: holder?.unserved?.reason === 'Pending' };
   },
 };
 
@@ -79,11 +102,6 @@ function parentNotFound(route: Origin, path: string, title: string): Diagnostic 
   return diagnostic('ParentNotServed', route, path, message);
 }
 
-interface Route {
-  readonly origin: Origin;
-  readonly hostnames: readonly string[];
-}
-
 interface Parent {
   /** Kind and `namespace/name`. */
   readonly title: string;
@@ -92,12 +110,12 @@ interface Parent {
 }
 
 interface Selection {
-  readonly accepting: readonly ListenerState[];
+  readonly accepting: readonly (Pick<ListenerState, 'served'> & { readonly name: string; readonly hostname: string })[];
   readonly reason: ParentReason;
   readonly message: string;
 }
 
-function select(read: Reader, { origin, hostnames }: Route, { title, offered, reference }: Parent): Selection {
+function select(read: Reader, origin: Omit<Origin, 'name'>, { title, offered, reference }: Parent): Selection {
   const { sectionName, port } = reference;
   const named = offered.filter(
     ({ spec }) => (sectionName ?? spec.name) === spec.name && (port ?? spec.port) === spec.port,
@@ -117,9 +135,16 @@ function select(read: Reader, { origin, hostnames }: Route, { title, offered, re
     const message = `no selected listener of ${title} allows ${what}; change \`allowedRoutes.${field}\` there, or use another parent`;
     return refuse('NotAllowedByListeners', message);
   }
-  const accepting = allowing.filter(({ spec }) => intersect(spec.hostname ?? '', hostnames).length > 0);
+  const accepting = allowing.map(({ spec, served }) => ({ name: spec.name, hostname: spec.hostname ?? '', served }));
+  return { accepting, reason: 'Accepted', message: '' };
+}
+
+/** Keeps the listeners that share a hostname with the route. */
+function withHostnames(offer: Selection, hostnames: readonly string[], title: string): Selection {
+  if (offer.reason !== 'Accepted') return offer;
+  const accepting = offer.accepting.filter(({ hostname }) => intersect(hostname, hostnames).length > 0);
   if (accepting.length > 0) return { accepting, reason: 'Accepted', message: '' };
-  const theirs = listed(allowing.map(({ spec }) => spec.hostname ?? ''));
+  const theirs = listed(offer.accepting.map(({ hostname }) => hostname));
   const message = `no listener of ${title} matches ${listed(hostnames)}; use a hostname that matches ${theirs}`;
   return refuse('NoMatchingListenerHostname', message);
 }

@@ -19,7 +19,13 @@ import { externalTarget } from '#operator/compile/upstreams/external-name.ts';
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { find, watchedNamespaces } from '#operator/compile/engine/inputs.ts';
 import { pipelineCell } from '#operator/compile/pipelines/pipelines.ts';
-import { hasErrors, serviceInCluster, type ServiceReference } from '#operator/compile/tenancy/references.ts';
+import {
+  hasErrors,
+  serviceInCluster,
+  type ServiceReference,
+  backendService,
+  type BackendService,
+} from '#operator/compile/tenancy/references.ts';
 import { backendTlsOf } from '../backend-tls.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -172,7 +178,7 @@ function servicePortOf(
   // Check the grant first, so that a route cannot find out which Services another namespace has.
   const refused = refusal(read, route, target, { object: route, path: `${path}.namespace` });
   if (refused !== null) return invalid(use, 'RefNotPermitted', refused);
-  const service = find(read, 'Service', target.namespace, target.name)?.object?.spec;
+  const service = backendService(read, target.namespace, { name: ref.name, port: ref.port ?? 0 }, protocolOf(use));
   if (service === undefined) {
     const message = `${title} does not exist; create it or correct the name`;
     return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, `${path}.name`, message));
@@ -226,7 +232,7 @@ function appProtocolOf(port: ServicePort | undefined): string {
   return port?.appProtocol.toLowerCase() ?? '';
 }
 
-function missingPort({ ports }: ServiceSpec, number: number, title: string, use: BackendUse): Invalid {
+function missingPort({ ports }: BackendService, number: number, title: string, use: BackendUse): Invalid {
   const wanted = protocolOf(use);
   const other = ports.find(({ port }) => port === number);
   const known = ports.filter(({ protocol }) => protocol === wanted).map(({ port }) => port);
@@ -243,7 +249,7 @@ function missingPort({ ports }: ServiceSpec, number: number, title: string, use:
 
 interface FoundPort {
   readonly target: Origin;
-  readonly service: ServiceSpec;
+  readonly service: BackendService;
   readonly port: ServicePort | undefined;
   readonly number: number;
   /** A BackendTLSPolicy applies. */

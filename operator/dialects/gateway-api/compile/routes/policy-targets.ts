@@ -40,7 +40,7 @@ export function ruleTargets(
   services: readonly ServiceReference[],
 ): string[] {
   const whole = { kind: routeKindOf(route), name: route.name };
-  return targetsWithPolicies(read, () => [
+  return targetsWithPolicies(read, [
     ...services.flatMap((service) => serviceTargets(read, service, route.namespace)),
     ...[whole, { ...whole, sectionName: ruleName }].map((target) => targetKey(target, route.namespace)),
   ]);

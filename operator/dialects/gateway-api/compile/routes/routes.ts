@@ -227,7 +227,7 @@ function pathsOf(
 ): PathContent[] {
   const { scheme, port } = listener;
   const gateway = backendIdentity(read, listener.gateway);
-  const place = { scheme, port, gateway, targets: targetsWithPolicies(read, () => listenerTargets(listener)) };
+  const place = { scheme, port, gateway, targets: targetsWithPolicies(read, listenerTargets(listener)) };
   return matchesOf(route).matches.flatMap(({ rule, conditions }, index) => {
     const path: PathContent = { ...openPath, ...conditions, matchAllHeader: true, matchAllQuery: true };
     if (share.yielding.includes(index)) path.yields = true;
