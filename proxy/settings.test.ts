@@ -67,6 +67,18 @@ describe('the proxy configuration', () => {
     expect(usualThreads({ usable, all, request: undefined, ...more })).toBe(threads);
   });
 
+  it.each([
+    [64, 1],
+    [192, 1],
+    [256, 2],
+    [512, 4],
+    [4096, 7],
+  ])('has, with 8 CPUs and a memory limit of %d MiB, %d data threads', (mebibytes, threads) => {
+    const limit = mebibytes * 2 ** 20;
+    expect(usualThreads({ usable: 8, all: 64, request: undefined }, limit)).toBe(threads);
+    expect(usualThreads({ usable: 64, all: 64, request: '7' }, limit)).toBe(threads);
+  });
+
   const wrong: [line: string, message: string][] = [
     ['--treads 2', 'unknown flag --treads; did you mean --threads?'],
     ['--zzzzzzzz', 'unknown flag --zzzzzzzz'],

@@ -157,13 +157,21 @@ export const proxySettingsSchema = z.strictObject({
     .describe('namespace of the proxy, for the label controller_namespace of --nginx-metrics'),
 });
 
-export type ProxySettings = z.infer<typeof proxySettingsSchema> & { readonly otel?: Omit<OtelVariables, 'defaults'> };
+export type ProxySettings = z.infer<typeof proxySettingsSchema> & {
+  readonly otel?: Omit<OtelVariables, 'defaults'>;
+  /** The default number of threads without the memory limit. Only present if that limit has lowered `threads`. */
+  readonly threadsForCpus?: number;
+};
+
+/** A busy data thread takes 70 MiB. The rest is for its routes, its connections and the main thread. */
+const limitPerThread = 128 * 1024 * 1024;
 
 export function readProxySettings(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): ProxySettings {
-  const threads = usualThreads({ usable: availableParallelism(), all: cpus().length, request: env['CPU_REQUEST'] });
+  const cpuStats = { usable: availableParallelism(), all: cpus().length, request: env['CPU_REQUEST'] };
+  const [threads, threadsForCpus] = [usualThreads(cpuStats, memoryLimit()), usualThreads(cpuStats)];
   const usual = {
     EASEGRESS_THREADS: String(threads),
     EASEGRESS_CACHE_SIZE: String(usualCacheSize(env['MEMORY_REQUEST'])),
@@ -172,7 +180,9 @@ export function readProxySettings(
   const configured = readSettings(proxySettingsSchema, argv, { ...usual, ...defaults, ...env });
   // If people other than the process owner write pipelines, they must not be able to serve its tokens and keys.
   const isShared = configured.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
-  const settings = { ...configured, otel, isShared, fileRoots: configured.fileRoots ?? (isShared ? [] : null) };
+  const fileRoots = configured.fileRoots ?? (isShared ? [] : null);
+  const lowered = configured.threads === threads && threads < threadsForCpus ? { threadsForCpus } : {};
+  const settings = { ...configured, ...lowered, otel, isShared, fileRoots };
   // Kubernetes gives every Pod the API server's address here. No tenant may use it as an upstream.
   const apiServer = env['KUBERNETES_SERVICE_HOST'] ?? '';
   return isIP(apiServer) === 0 ? settings : { ...settings, refuseUpstreams: [...settings.refuseUpstreams, apiServer] };
@@ -180,11 +190,11 @@ export function readProxySettings(
 
 /**
  * The default thread count is one less than the usable CPUs, which Node derives from the container's limit. Without a
- * limit it is the CPU request passed by the chart, because the node is shared and an idle thread takes 45 MB. The
- * minimum is then two, if the CPUs allow it, since one may be busy.
+ * limit it is the CPU request passed by the chart, because the node is shared and an idle thread takes 27 MB. The
+ * minimum is then two, if the CPUs allow it, since one may be busy. A memory limit, in bytes, can lower the count to one.
  */
-export function usualThreads({ usable, all, request }: CpuStats): number {
-  const maxThreads = Math.max(1, usable - 1);
+export function usualThreads({ usable, all, request }: CpuStats, memory = Number.POSITIVE_INFINITY): number {
+  const maxThreads = Math.max(1, Math.min(usable - 1, Math.floor(memory / limitPerThread)));
   const requested = Number(request);
   return Number.isNaN(requested) || usable < all ? maxThreads : Math.min(maxThreads, Math.max(2, requested));
 }

@@ -508,7 +508,8 @@ proxy:
   # Port of /debug on loopback, for kubectl port-forward. 0: off.
   debugPort: 0
   # Data threads. 0: the main thread serves requests. -1: one less than limits.cpu, or without that limit as many as
-  # requests.cpu, at least two. Other CPUs of the node are left to others, and each thread uses 30 MB even when idle.
+  # requests.cpu, at least two; but at most one per 128Mi of limits.memory. Other CPUs of the node are left to others,
+  # and each thread uses 30 MB even when idle.
   threads: -1
   # Memory for cached responses in each proxy, in MiB; only used by pools with memoryCache. 0: 256, or an eighth of
   # limits.memory if that is less. Without that limit, at most a quarter of requests.memory.

@@ -177,6 +177,13 @@ groups:
         annotations:
           summary: "A proxy uses more than 75 % of its memory limit. From 80 % on, it closes idle connections and refuses requests."
           description: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or add proxies."
+      - alert: EasegressProxyMemoryLimitTooLow
+        expr: max by (namespace, pod, instance) (easegress_proxy_memory_needed_bytes / easegress_proxy_memory_limit_bytes) > 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The routes and threads of a proxy would need more than its memory limit if all routes got requests."
+          description: "{{ or $labels.pod $labels.instance }} may need {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or lower proxy.threads."
       - alert: EasegressThreadCrashed
         expr: max by (namespace, pod, instance) (increase(easegress_proxy_thread_restarts_total[15m])) > 0
         for: 0m

@@ -274,6 +274,14 @@ const alerts: readonly Alert[] = [
     description: `${aboutPod} uses {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or add proxies.`,
   },
   {
+    alert: 'EasegressProxyMemoryLimitTooLow',
+    expr: `max by (${pod}) (easegress_proxy_memory_needed_bytes{} / easegress_proxy_memory_limit_bytes{}) > 1`,
+    for: '15m',
+    severity: 'warning',
+    summary: 'The routes and threads of a proxy would need more than its memory limit if all routes got requests.',
+    description: `${aboutPod} may need {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or lower proxy.threads.`,
+  },
+  {
     alert: 'EasegressThreadCrashed',
     expr: `max by (${pod}) (increase(easegress_proxy_thread_restarts_total{}[15m])) > 0`,
     for: '0m',

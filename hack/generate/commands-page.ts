@@ -82,5 +82,8 @@ function code(text: string): string {
 function portable(text: string): string {
   return text
     .replaceAll(`default ${homedir()}/`, 'default ~/')
-    .replace(/(?<=^number of data threads.*)\(default \d+\)/, '(default: the number of CPUs minus one, at least 1)');
+    .replace(
+      /(?<=^number of data threads.*)\(default \d+\)/,
+      '(default: the number of CPUs minus one, at most one per 128 MiB of a memory limit, and at least 1)',
+    );
 }

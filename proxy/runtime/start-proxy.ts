@@ -98,6 +98,10 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
     log.warn({ variables: settings.otel.unused, remedy }, 'variables of OpenTelemetry have no effect');
   }
   for (const reason of settings.otel?.mistakes ?? []) log.warn({ reason }, 'an export of OpenTelemetry is off');
+  if (settings.threadsForCpus !== undefined && settings.threads > 0) {
+    const { threads, threadsForCpus } = settings;
+    log.info({ threads, threadsForCpus }, 'the memory limit reduces the default number of data threads');
+  }
   const metrics = createMetrics(log);
   run.use(watchClockJumps({ metrics, log }));
   let taken = (): string | null => 'loading units from the state folder';
@@ -148,6 +152,13 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   const addedNotReady = (): string | null => added.flatMap((part) => part.notReady?.() ?? [])[0] ?? null;
   taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? addedNotReady();
   registerMetrics(metrics, serving);
+  metrics.gauge(
+    {
+      name: 'easegress_proxy_memory_needed_bytes',
+      help: 'Estimate of the memory that the threads and routes need under load, without connections and the cache.',
+    },
+    () => serving.memoryNeed.bytes,
+  );
   metrics.collect((format) => backendText(serving.backends, format, settings.compactMetrics));
   if (settings.nginxMetrics) registerNginxMetrics(metrics, serving, settings);
   if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);

@@ -71,6 +71,8 @@ export interface RuntimeDeps {
   /** For health checks. */
   readonly connectPolicy: ConnectPolicy;
   readonly mesh?: MeshClient;
+  /** Called before the data threads build a change. */
+  readonly applying?: (change: UnitChange, running: UnitTable['accepted']) => void;
   readonly applied?: (units: number) => void;
   /** The ticket secrets for threads that start later; absent if no fleet secret is distributed. */
   readonly tickets?: TicketSecrets;
@@ -349,6 +351,7 @@ class MainRuntime implements Runtime {
     }
     for (const name of news.removes) this.cancelTimer(releaseOf(name));
     for (const unit of news.upserts) this.cancelTimer(releaseOf(unit.name));
+    this.deps.applying?.(news, this.units.accepted);
     const plan = await planChange(news, this.planDeps);
     const { threads, units, resolver } = this;
     const rejected = await applyPlan(plan, { threads, units, resolver, log: this.deps.log });

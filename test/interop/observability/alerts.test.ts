@@ -114,6 +114,10 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     easegress_proxy_memory_bytes: ['76+0', '74+0'],
     easegress_proxy_memory_limit_bytes: '100+0',
   },
+  EasegressProxyMemoryLimitTooLow: {
+    easegress_proxy_memory_needed_bytes: ['101+0', '99+0'],
+    easegress_proxy_memory_limit_bytes: '100+0',
+  },
   EasegressThreadCrashed: { easegress_proxy_thread_restarts_total: ['0+0x24 1+0x5', '1+0'] },
   EasegressAccessLogDropping: { easegress_access_log_lines_dropped_total: ['0+1', '9+0'] },
   EasegressSpansDropping: { easegress_spans_dropped_total: ['0+1', '9+0'] },

@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest';
+import { logTo } from '#proxy/common/process/log.ts';
+import { MemoryNeed } from './memory-need.ts';
+
+const mebibyte = 2 ** 20;
+
+function proxyWith(threads: number, limitMiB: number) {
+  const warnings = [];
+  const need = new MemoryNeed(
+    threads,
+    limitMiB * mebibyte,
+    logTo((_level, fields) => warnings.push(fields)),
+  );
+  let running = new Set<string>();
+  /** Sends all units of that many routes again, and removes the others. */
+  const setRoutes = (routes: number): void => {
+    const names = new Set(Array.from({ length: routes * 7 }, (_, index) => `unit/${index}`));
+    const upserts = Array.from(names, (name) => ({ name, kind: 'rule', hash: '', content: {} }));
+    need.expect({ version: '', upserts, removes: [...running.difference(names)] }, running);
+    running = names;
+  };
+  return { need, warnings, setRoutes };
+}
+
+it.each([
+  ['the sizes of the guide', 1000, 1, 240],
+  ['the sizes of the guide', 5000, 2, 600],
+  ['the sizes of the guide', 10_000, 3, 1260],
+  ['a small proxy', 10, 1, 192],
+  ['a sidecar', 100, 0, 128],
+  ['a proxy without a limit', 10_000, 64, Number.POSITIVE_INFINITY],
+])('does not warn for %s: %d routes, %d threads, %d MiB', (_, routes, threads, limit) => {
+  const { warnings, setRoutes } = proxyWith(threads, limit);
+  setRoutes(routes);
+  expect(warnings).toEqual([]);
+});
+
+it('names the limit that is enough, and suggests fewer threads only where there are several', () => {
+  const [several, one] = [proxyWith(3, 512), proxyWith(1, 256)];
+  several.setRoutes(10_000);
+  one.setRoutes(10_000);
+  expect(several.warnings).toMatchObject([{ units: 70_000, threads: 3, neededMiB: 876, limitMiB: 512 }]);
+  expect(several.warnings[0].remedy).toContain('above 1095 MiB, or lower --threads');
+  expect(one.warnings[0].remedy).toContain('above 480 MiB;');
+});
+
+it('warns while the routes still fit, and again only when they have grown by a tenth', () => {
+  const { warnings, setRoutes } = proxyWith(2, 512);
+  for (const routes of [4000, 5000, 5000, 4000, 5100, 6500]) setRoutes(routes);
+  expect(warnings.map(({ neededMiB }) => neededMiB)).toEqual([415, 480]);
+});
+
+it('counts a replaced unit once, and a removed unit no longer', () => {
+  const { need, setRoutes } = proxyWith(1, 512);
+  for (const routes of [1024, 2048, 1024]) setRoutes(routes);
+  expect(need.bytes / mebibyte).toBe(60 + 8 + 70 + 18);
+});
