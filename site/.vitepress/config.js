@@ -22,7 +22,7 @@ export default defineConfig({
     html: false,
     attrs: false,
     anchor: { slugify: githubAnchor },
-    config: (markdown) => markdown.use(literalBraces).use(diagrams),
+    config: (markdown) => markdown.use(literalBraces).use(diagrams).use(labelledCells),
   },
   themeConfig: {
     nav: [
@@ -31,7 +31,17 @@ export default defineConfig({
     ],
     sidebar: sidebar(),
     outline: [2, 3],
-    search: { provider: 'local' },
+    search: {
+      provider: 'local',
+      // Most readers use the gateway, so pages for contributors come last. The browser gets this function as text.
+      options: {
+        miniSearch: {
+          searchOptions: {
+            boostDocument: (id) => (/\/(internals|test|operator|proxy)\/|CHANGELOG/.test(id) ? 0.5 : 1),
+          },
+        },
+      },
+    },
   },
   vite: { plugins: [{ name: 'copy-edited-pages', configureServer: copyEditedPages }] },
 });
@@ -70,6 +80,19 @@ function diagrams({ renderer: { rules } }) {
     tokens[index].info.trim() === 'mermaid'
       ? `<MermaidDiagram source="${encodeURIComponent(tokens[index].content)}" />`
       : renderCode(tokens, index, ...rest);
+}
+
+/** Gives each cell the heading of its column, which style.css shows on a phone. */
+function labelledCells({ core }) {
+  core.ruler.push('labelled-cells', ({ tokens }) => {
+    let [headings, column] = [[], 0];
+    for (const [index, token] of tokens.entries()) {
+      if (token.type === 'table_open') headings = [];
+      if (token.type === 'tr_open') column = 0;
+      if (token.type === 'th_open') headings.push(tokens[index + 1].children.map(({ content }) => content).join(''));
+      if (token.type === 'td_open') token.attrSet('data-label', headings[column++]);
+    }
+  });
 }
 
 function copyEditedPages({ watcher }) {

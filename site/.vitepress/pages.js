@@ -2,7 +2,7 @@
 // Linked source files and folders become pages too, so the site is complete without a link to a hosted repository.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 export const repository = path.join(import.meta.dirname, '../..');
@@ -11,6 +11,9 @@ export const pagesFolder = path.join(import.meta.dirname, '../pages');
 const picture = /\.(png|svg)$/;
 /** Matches code blocks too, so that links and comments inside a code block are left as they are. */
 const blockCommentOrLink = /^ *(`{3,})[^]*?^ *\1$|(<!--[^]*?-->)|\]\((?![a-z]+:)([^)#\s]+)(#[^)]*)?\)/gm;
+/** Covers the entries of the repository's .gitignore files. */
+const ignoredByGit =
+  /(^|\/)(node_modules|dist|coverage|\.vitest|\.reports)$|\.(log|key)$|^site\/(pages|\.vitepress\/(cache|\.temp))$/;
 const languages = { '.ts': 'ts', '.js': 'js', '.json': 'json', '.yaml': 'yaml', '.sh': 'sh' };
 
 /** Only writes the pages that have changed, so that the development server reloads no others. */
@@ -40,9 +43,19 @@ export function pageOf(source) {
 
 /** Files that git ignores, such as keys in a state folder, never reach the site. */
 function repositoryFiles() {
+  if (!existsSync(path.join(repository, '.git'))) return archiveFiles('');
   const list = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   const files = execFileSync('git', list, { cwd: repository, encoding: 'utf8' }).split('\0');
   return files.filter((file) => file !== '' && existsSync(path.join(repository, file)));
+}
+
+/** Lists the files below `folder` in a copy without git, such as a downloaded archive. */
+function archiveFiles(folder) {
+  return readdirSync(path.join(repository, folder), { withFileTypes: true }).flatMap((entry) => {
+    const file = path.join(folder, entry.name);
+    if (ignoredByGit.test(file)) return [];
+    return entry.isDirectory() ? archiveFiles(file) : [file];
+  });
 }
 
 /** The Markdown of a page, with links that lead to pages of the site. Adds the targets of these links to `wanted`. */
