@@ -129,6 +129,13 @@ describe('with 10 objects', () => {
     await page.getByRole('link', { name: 'Pipeline default/checkout' }).click();
     await shows(page, /On serverError, jumps to sorry/);
     await inspect(page, '10-pipeline', both);
+    await page.setViewportSize({ width: 390, height: 800 });
+    const rightEdges = `[...document.querySelectorAll('.flow .node')].map((node) => node.getBoundingClientRect().right)`;
+    await expect.poll(async () => Math.max(...(await page.evaluate<number[]>(rightEdges)))).toBeLessThan(390);
+    expect(await page.locator('.flow .exits').allInnerTexts()).toEqual([
+      'Next: response. On serverError, jumps to sorry.',
+    ]);
+    await page.setViewportSize({ width: 1366, height: 768 });
   });
 
   test('an object shows its finding with the remedy, and not its key', async () => {

@@ -1,12 +1,33 @@
-// Draws a pipeline: its filters in order, and the jumps that their results cause.
+// Draws a pipeline: its filters in order, and the jumps that their results cause. On a phone the drawing becomes a
+// list, in which text replaces the arrows.
 
-import { useMemo } from 'preact/hooks';
+import { useMemo, useRef } from 'preact/hooks';
 import type { Flow, FlowStep, Rate } from '#operator/admin/console/api.ts';
 import { duration, failureShare, rate, refusalRate, share, toneOf } from '../format.ts';
 import { Scroller } from '../parts/basics.tsx';
+import { useWidth } from '../parts/use-width.ts';
 import { arrowAtEnd, curveThrough, layOut, placeAt, type Box } from './layered-layout.ts';
 
+/** In pixels. With more room, a drawing that is too wide scrolls. */
+const minDrawingWidth = 560;
+
 export function FlowGraph({ flow }: { readonly flow: Flow }) {
+  const holder = useRef<HTMLDivElement>(null);
+  const width = useWidth(holder);
+  return <div ref={holder}>{width < minDrawingWidth ? <FlowList flow={flow} /> : <FlowDrawing flow={flow} />}</div>;
+}
+
+function FlowList({ flow }: { readonly flow: Flow }) {
+  return (
+    <div class="flow outline">
+      {flow.steps.map((step) => (
+        <Step step={step} box={null} flow={flow} />
+      ))}
+    </div>
+  );
+}
+
+function FlowDrawing({ flow }: { readonly flow: Flow }) {
   const shape = JSON.stringify([flow.steps.map((step) => [step.id, sizeOf(step)]), flow.links]);
   const { boxes, lines, width, height } = useMemo(() => layOutFlow(flow), [shape]);
   return (
@@ -32,17 +53,19 @@ export function FlowGraph({ flow }: { readonly flow: Flow }) {
   );
 }
 
-function Step({ step, box, flow }: { readonly step: FlowStep; readonly box: Box; readonly flow: Flow }) {
+/** `box` is null in a list. */
+function Step({ step, box, flow }: { readonly step: FlowStep; readonly box: Box | null; readonly flow: Flow }) {
   const { id, type, label, kind, namespace, request, traffic } = step;
   const outcome = outcomeOf(step, flow);
   const isUnreached = type === 'filter' && outcome === null && flow.steps.some((other) => other.traffic !== null);
-  const jumps = flow.links.filter((link) => link.from === id && link.label !== '');
-  const labelOf = (target: string): string => flow.steps.find((other) => other.id === target)?.label ?? target;
+  const exits = describeExits(step, flow);
+  // Each level of parallel branches adds two numbers to the id.
+  const depth = (id.split('.').length - 1) / 2;
   return (
     <div
       class={`node ${type} ${outcome === null && !isUnreached ? '' : toneOf(outcome)}`}
       title={request === '' ? label : `${label}: ${request}`}
-      style={placeAt(box)}
+      style={box === null ? { marginLeft: `${14 * depth}px` } : placeAt(box)}
     >
       <strong>{label}</strong>
       {kind !== '' && <small>{namespace === '' ? kind : `${kind} in ${namespace}`}</small>}
@@ -61,9 +84,22 @@ function Step({ step, box, flow }: { readonly step: FlowStep; readonly box: Box;
           )}
         </small>
       )}
-      <span class="unseen">{jumps.map((jump) => `On ${jump.label}, jumps to ${labelOf(jump.to)}. `)}</span>
+      {exits !== '' && <small class={box === null ? 'exits' : 'unseen'}>{exits}</small>}
     </div>
   );
+}
+
+/** Says where requests go after a step, unless they simply go on to the next step in `steps`. */
+function describeExits(step: FlowStep, { steps, links }: Flow): string {
+  const labelOf = (id: string): string => {
+    const { label = id, namespace = '' } = steps.find((other) => other.id === id) ?? {};
+    return namespace === '' ? label : `${label} in ${namespace}`;
+  };
+  const own = links.filter(({ from }) => from === step.id);
+  const next = own.filter(({ label }) => label === '').map(({ to }) => to);
+  const isInOrder = next.every((id) => id === steps[steps.indexOf(step) + 1]?.id);
+  const jumps = own.filter(({ label }) => label !== '').map(({ label, to }) => `On ${label}, jumps to ${labelOf(to)}.`);
+  return [...(isInOrder ? [] : [`Next: ${next.map(labelOf).join(', ')}.`]), ...jumps].join(' ');
 }
 
 /**
