@@ -38,11 +38,10 @@ export async function generateAll(): Promise<ReadonlyMap<string, string>> {
   files.set('charts/easegress/templates/_access.tpl', rolesTemplate());
   files.set('charts/easegress/values.schema.json', valuesSchema(await read('charts/easegress/values.yaml')));
   const tables = new FieldTables();
-  // Pools appear in many kinds, and the page of Proxy describes them for all.
-  const proxyFirst = [...filterSchemas.values()].toSorted(
-    (a, b) => Number(b.kind === 'Proxy') - Number(a.kind === 'Proxy'),
-  );
-  for (const schema of proxyFirst) {
+  // The first page with a group of fields, such as pools or header changes, describes that group for all other pages.
+  const rank = ({ kind }: { readonly kind: string }): number => ['Kafka', 'ResponseAdaptor', 'Proxy'].indexOf(kind);
+  // Proxy comes first, and the kinds that are not listed come last.
+  for (const schema of [...filterSchemas.values()].toSorted((a, b) => rank(b) - rank(a))) {
     const file = `docs/reference/filters/${folderOf(schema.kind)}.md`;
     files.set(file, insertFields(schema, await read(file), tables));
   }

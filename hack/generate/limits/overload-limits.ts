@@ -16,6 +16,6 @@ export const overloadRows = [
     'memory of the container, without the pages of files',
     `${100 * shortMemoryShare} % of its limit`,
     'the memory limit',
-    `idle connections close, and [the backends that hold most](../operations/overload.md#connections-and-memory) get ${counted}`,
+    `idle connections close, and new requests to [the backends with the most requests in progress](../operations/overload.md#connections-and-memory) get ${counted}`,
   ],
 ] as const;

@@ -69,7 +69,7 @@ export const errorPagesSchema = defineFilterSchema({
   rendersErrors: true,
   guesses: { errorpage: '', errors: '', responseoverride: '' },
   access: harmless('pages', 'excludedContentTypes'),
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   since: '0.5.0',
   events: ['page', 'service_failed'],

@@ -42,7 +42,7 @@ export const jsonMergerSchema = defineFilterSchema({
   },
   namespacesRead: ({ parts }) => parts.map(({ namespace }, index) => [`parts[${index}].namespace`, namespace]),
   guesses: { merge: 'parts', aggregate: 'parts', aggregator: 'parts' },
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   since: '0.4.0',
 });
