@@ -35,10 +35,11 @@ interface Entry<T> {
   version: string;
   state: 'waiting' | 'fetching' | 'settled';
   /** What the watch reported during the fetch: a version, `` = deleted, null = nothing. */
-  said: string | null;
+  versionDuringFetch: string | null;
   failures: number;
-  /** When the first of `failures` happened, and whether the wait for the object has ever timed out. */
+  /** When the first of `failures` happened. */
   failingSince: number;
+  /** The wait for the object has timed out at least once, so the objects that refer to it no longer wait. */
   givenUp: boolean;
   cancelRetry: (() => void) | null;
 }
@@ -103,7 +104,7 @@ export class ReferencedObjects<T> implements Disposable {
     const entry = this.entries.get(key);
     if (entry === undefined) return;
     if (entry.state === 'fetching') {
-      entry.said = version ?? '';
+      entry.versionDuringFetch = version ?? '';
     } else if (version === null) {
       this.queue.delete(key);
       this.settle(key, entry, null);
@@ -127,7 +128,7 @@ export class ReferencedObjects<T> implements Disposable {
         value: null,
         version: '',
         state: 'waiting',
-        said: null,
+        versionDuringFetch: null,
         failures: 0,
         failingSince: 0,
         givenUp: false,
@@ -172,7 +173,7 @@ export class ReferencedObjects<T> implements Disposable {
     this.running++;
     this.fetches++;
     entry.state = 'fetching';
-    entry.said = null;
+    entry.versionDuringFetch = null;
     try {
       const { version, value } = await this.options.fetch(key, signal);
       if (this.isCurrent(key, entry)) this.settle(key, entry, { version, value });
@@ -200,8 +201,8 @@ export class ReferencedObjects<T> implements Disposable {
     if (found !== null || wasReported) this.options.onChange(key, entry.value);
     this.options.settled(key);
     // The object changed during the fetch, and the result does not include that change.
-    if (entry.said !== null && entry.said !== entry.version) this.want(key, entry);
-    entry.said = null;
+    if (entry.versionDuringFetch !== null && entry.versionDuringFetch !== entry.version) this.want(key, entry);
+    entry.versionDuringFetch = null;
   }
 
   /** For a short time the previous value stays in effect, and referring objects wait. */
@@ -217,7 +218,10 @@ export class ReferencedObjects<T> implements Disposable {
     if (clock.now() - entry.failingSince >= timeoutMs) this.giveUp(key, entry);
   }
 
-  /** Retries go on. A value that is known to be outdated does not stay in effect, because it may be a revoked credential. */
+  /**
+   * Reports the object as unread, while the retries go on. A value that is known to be outdated does not stay in effect,
+   * because it may be a revoked credential.
+   */
   private giveUp(key: string, entry: Entry<T>): void {
     const listed = this.options.listedVersion(key);
     if (listed === undefined) return;
@@ -240,7 +244,7 @@ export class ReferencedObjects<T> implements Disposable {
 
   /** Whether the watch has reported a deletion during the fetch. */
   private wasDeleted(entry: Entry<T>): boolean {
-    return entry.said === '';
+    return entry.versionDuringFetch === '';
   }
 
   private isCurrent(key: string, entry: Entry<T>): boolean {

@@ -276,7 +276,7 @@ test('pools have their conditions as names, and dead branches, removed servers a
   };
   await look('traffic', /(?=[^]*proxy: 10 %)(?=[^]*X-Beta = yes)(?=[^]*proxy: the rest)[^]*Show 1 idle route/);
   await look('routes?idle=shown', /backendPool of site[^]*Proxy → ResponseBuilder[^]*X-Old = 1/);
-  await look('object?kind=Pipeline&namespace=default&name=page', /reviews\s+Proxy\s+.*100% failed/);
+  await look('object?kind=Pipeline&namespace=default&name=page', /reviews\s+Proxy in reviews\s+.*100% failed/);
   await look('live', new RegExp(`page → 127.0.0.1:${echo.port} ✕ .* failed`));
   await look(`why?url=127.0.0.1:${port}/app`, /proxy: 10 %/);
   await look('failures', /By path and cause[^]*\/orders\/\*\s+upstream/);

@@ -122,7 +122,7 @@ function layOutFlow({ steps, links }: Flow) {
   return layOut(nodes, lines, 36);
 }
 
-/** A request gets two lines. */
+/** A step that shows its request gets a larger box, with two lines for that request. */
 function sizeOf({ type, request }: FlowStep): Pick<Box, 'width' | 'height'> {
   return request === '' ? sizes[type] : { width: 196, height: 98 };
 }
