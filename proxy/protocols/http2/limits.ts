@@ -3,6 +3,11 @@ import { connectionLimits, type ConnectionLimits } from '#proxy/protocols/http/l
 export interface Http2Limits {
   /** Maximum concurrent requests of a client (RFC 9113 5.1.2). */
   readonly maxStreams: number;
+  /**
+   * The requests that are read before other connections of the thread get their turn. A read of 64 KB can contain a
+   * thousand requests.
+   */
+  readonly requestsPerTurn: number;
   /** Initial receive windows in bytes, for a stream and the connection. They limit the data held for slow readers. */
   readonly streamWindow: number;
   readonly connectionWindow: number;
@@ -24,6 +29,7 @@ export interface StreamLimits extends ConnectionLimits {
 
 export const http2Limits: Http2Limits = {
   maxStreams: 100,
+  requestsPerTurn: 16,
   streamWindow: 256 * 1024,
   connectionWindow: 1024 * 1024,
   maxWindowGrowth: 16 * 1024 * 1024,
@@ -42,6 +48,9 @@ export const http2Limits: Http2Limits = {
 export const sidecarHttp2Limits: Http2Limits = {
   ...http2Limits,
   maxStreams: 65_536,
+  // One connection may carry a whole rush. Unread requests and their cancellations would be hidden from the thread's
+  // backlog, so the sidecar would refuse nothing, and would serve calls whose clients have long given up.
+  requestsPerTurn: Infinity,
   connectionWindow: 16 * 1024 * 1024,
   headsUnderWay: 64 * 1024 * 1024,
   resetBurst: Infinity,

@@ -18,9 +18,6 @@ const tableBytes = 4096;
 /** Longer PRIORITY_UPDATE frames are ignored. */
 const maxPriority = 256;
 
-/** A read of 64 KB can contain a thousand requests, which would delay all other clients of the thread. */
-const maxOpenedAtOnce = 16;
-
 const block = new FieldBlock();
 
 export const receiverOf = (connection: Connection): Receiver => new Receiver(connection);
@@ -66,7 +63,7 @@ class Receiver {
     let completed = false;
     this.opened = 0;
     while (!connection.over) {
-      if (this.opened === maxOpenedAtOnce && at < data.length) {
+      if (this.opened === connection.limits.http2.requestsPerTurn && at < data.length) {
         connection.postpone(data.subarray(at));
         break;
       }
