@@ -9,7 +9,7 @@ import type { ListenerContent, TlsContent } from '#proxy/common/contract/units/u
 import { nothingCut, type Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { pressure } from '#proxy/protocols/exchange/pressure.ts';
+import { maxHandshakesUnderPressure, pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/clock.ts';
 import { copyClientAddress, type ServedConnection, type ServerContext } from '#proxy/protocols/http/server-context.ts';
 import { readCheaply } from '#proxy/protocols/http/socket-events.ts';
@@ -46,9 +46,6 @@ export interface Listener {
 const maxDisconnectMs = 5_000;
 /** Shorter than the timeout for request heads, which may be typed by hand. */
 export const maxHandshakeMs = 10_000;
-
-/** While memory is short. An unfinished handshake holds about as much as a waiting request, but belongs to no pool yet. */
-const maxHandshakesUnderPressure = 128;
 
 /** Rejects with the system error if the address cannot be bound. */
 export async function openListener(options: ListenerOptions): Promise<Listener> {

@@ -6,6 +6,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { ServedConnection, ServerContext } from '#proxy/protocols/http/server-context.ts';
 import type { ClientSlots } from './client-slots.ts';
 import type { ListenAddress } from './listen-sockets.ts';
+import type { Backlog } from './overload/backlog.ts';
 import type { TlsDeps } from './tls/tls-acceptor.ts';
 import type { HostTlsSource } from './tls/tls-dispatcher.ts';
 
@@ -21,7 +22,12 @@ export interface Transport {
 }
 
 export interface TransportOwner {
-  readonly options: { readonly tls?: TlsDeps; readonly hostTls?: HostTlsSource; readonly clients?: ClientSlots };
+  readonly options: {
+    readonly tls?: TlsDeps;
+    readonly hostTls?: HostTlsSource;
+    readonly clients?: ClientSlots;
+    readonly backlog?: Pick<Backlog, 'isRefusing'> | undefined;
+  };
   /** Where TCP listens. */
   readonly address: ListenAddress;
   /** Replaced when the policy for clients changes. */

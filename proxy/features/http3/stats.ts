@@ -12,7 +12,8 @@ const help = {
   memory_bytes: 'Memory of the QUIC modules.',
   connections_total: 'QUIC connections that were opened.',
   retries_total: 'Clients that had to prove their address, because many handshakes were open.',
-  refused_total: 'QUIC handshakes that were refused, because too many were open or the port was closing.',
+  refused_total:
+    'QUIC handshakes that were refused, because too many were open, the thread was overloaded or the port was closing.',
   migrations_total: 'QUIC connections that moved to another address or port of their client.',
   forwarded_total: 'Datagrams that were passed to the thread of their connection.',
   relayed_total: 'Datagrams that were passed to the proxy that has their connection.',

@@ -9,6 +9,7 @@ import { contain, containBug } from '#proxy/common/process/contain.ts';
 import type { TransportOwner } from '#proxy/listeners/transport.ts';
 import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { maxHandshakesUnderPressure, pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { http2Limits } from '#proxy/protocols/http2/limits.ts';
 import { Http3Connection } from '../protocol/connection.ts';
 import { errorCode } from '../protocol/frames.ts';
@@ -39,6 +40,11 @@ export interface EndpointDeps {
 export const maxUnvalidated = 64;
 /** Above this many open handshakes, clients are refused, and use TCP. Handshakes also get at most a quarter of the memory budget. */
 export const maxHandshakes = 1024;
+/**
+ * An overloaded thread begins this many handshakes in one turn, and refuses the others. A QUIC handshake cannot wait in
+ * the thread's backlog, because the module does its work as soon as it reads the datagram.
+ */
+const handshakesPerOverloadedTurn = 2;
 const bytesOfHandshake = 64 * 1024;
 /** Idle timeout of QUIC. Clients may ask for less, and so may `keepAliveTimeout`. */
 const idleMs = 60_000;
@@ -63,6 +69,7 @@ export class Endpoint implements QuicHost {
   private active = new Set<number>();
   /** The number of connections that the module is still opening or closing. */
   private pending = 0;
+  private handshakesInTurn = 0;
   private reportedMemoryBytes = 0;
   private lastId = 0;
   /** The source and the socket of the datagram that the module is reading. */
@@ -149,8 +156,10 @@ export class Endpoint implements QuicHost {
 
   admit(validated: boolean): number {
     const { owner, sockets, add } = this.deps;
-    const max = Math.min(maxHandshakes, memoryBudget.limit / 4 / bytesOfHandshake);
-    if (this.tls === null || this.pending >= max) {
+    const allowed = pressure.memory === null ? maxHandshakes : maxHandshakesUnderPressure;
+    const max = Math.min(allowed, memoryBudget.limit / 4 / bytesOfHandshake);
+    const lacksCpu = this.handshakesInTurn >= handshakesPerOverloadedTurn && owner.options.backlog?.isRefusing === true;
+    if (this.tls === null || this.pending >= max || lacksCpu) {
       add('refused_total', 1);
       return admission.refuse;
     }
@@ -163,6 +172,7 @@ export class Endpoint implements QuicHost {
     const addresses = { from: this.from, localAddress: sockets.addresses[this.socket] ?? '' };
     this.handshakes.set(this.lastId, new Handshake(this.tls, owner, addresses));
     this.setPending(this.pending + 1);
+    this.handshakesInTurn++;
     return this.lastId;
   }
 
@@ -228,6 +238,7 @@ export class Endpoint implements QuicHost {
     }
     this.active = new Set();
     this.awake = false;
+    this.handshakesInTurn = 0;
     for (const id of active) {
       try {
         this.connections.get(id)?.turn();

@@ -1,4 +1,4 @@
-// Isolated: it sets the memory-budget of its thread.
+// Isolated: it sets the memory budget and the pressure of its thread.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -10,6 +10,7 @@ import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
+import { maxHandshakesUnderPressure, pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { threadGrowth } from '#proxy/protocols/http2/growing-windows.ts';
 import { Changes } from '#test/conformance/exchange-contract.ts';
 import { EndlessBody } from '#test/conformance/exchange-probe.ts';
@@ -26,7 +27,10 @@ import { Handshake } from './handshake.ts';
 
 const quic = new RawQuic();
 afterAll(() => quic[Symbol.dispose]());
-afterEach(() => void (memoryBudget.limit = Number.POSITIVE_INFINITY));
+afterEach(() => {
+  memoryBudget.limit = Number.POSITIVE_INFINITY;
+  pressure.memory = null;
+});
 
 const dial = ({ address }: Pick<Http3Listener, 'address'>, more = {}) =>
   quic.dial({ address, name: 'a.test', ...more });
@@ -237,5 +241,37 @@ describe('memory', () => {
     await expect.poll(() => server.stat('retries_total')).toBeGreaterThan(0);
     expect(await server.stat('handshakes')).toBeLessThanOrEqual(16);
     expect(await statusAt(server)).toBe('200');
+  });
+
+  it('has as few open handshakes as TCP while the memory of the container is short', async () => {
+    await using server = await startHttp3();
+    pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false };
+    // Each client gets nothing but a Retry packet, so it proves its address and never finishes.
+    await using paths = new AsyncDisposableStack();
+    using lost = new RawQuic();
+    for (let count = 0; count < maxHandshakesUnderPressure + 20; count++) {
+      const relay = paths.use(createSocket('udp4').bind(0, '127.0.0.1'));
+      await once(relay, 'listening');
+      let client = 0;
+      relay.on('message', (data, { port }) => {
+        if (port !== server.listener.port) {
+          client = port;
+          relay.send(data, server.listener.port, '127.0.0.1');
+        } else if (data.readUInt8() >= 0xf0) relay.send(data, client, '127.0.0.1');
+      });
+      void lost.dial({ address: `127.0.0.1:${relay.address().port}` });
+    }
+    await expect.poll(() => server.stat('refused_total'), { timeout: 20_000 }).toBeGreaterThan(0);
+    expect(await server.stat('handshakes')).toBeLessThanOrEqual(maxHandshakesUnderPressure);
+  });
+
+  it('closes an idle connection while memory is short, and keeps one with an open request', async () => {
+    await using server = await startHttp3({ handler });
+    const [idle, busy] = [await dial(server), await dial(server, { window: 16_384 })];
+    await quic.send(busy, get('/endless'));
+    await quic.ask(idle, get());
+    pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: true };
+    expect((await quic.run('closed', idle.id)).code).toBe(errorCode.noError);
+    expect(responseOf(await quic.ask(busy, get()))[':status']).toBe('200');
   });
 });
