@@ -172,6 +172,7 @@ class ForwardAuth implements FilterInstance<Result> {
     };
     call = this.upstream.send(request, {
       account: ctx.peer.memory ?? null,
+      isNeverShed: ctx.isInBegunWorkflow,
       inform() {},
       head(head, body) {
         let result: Result;
@@ -219,6 +220,7 @@ class ForwardAuth implements FilterInstance<Result> {
     });
     call = this.upstream.send(request, {
       account: ctx.peer.memory ?? null,
+      isNeverShed: ctx.isInBegunWorkflow,
       inform() {},
       head: (head, body) =>
         void readWhole(body ?? new BufferBody([]), maxWholeBody, (error, data, trailers) =>

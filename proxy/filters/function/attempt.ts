@@ -22,6 +22,7 @@ export interface AttemptOwner {
   readonly revision: Revision;
   readonly request: UpstreamRequest;
   readonly account: BodyAccount | null;
+  readonly isNeverShed: boolean;
   inform(status: number, headers: HeaderList): void;
   answered(attempt: Attempt, head: ResponseHead, body: Body | null): void;
   broke(attempt: Attempt, cause: ProxyError): void;
@@ -62,6 +63,10 @@ export class Attempt implements UpstreamCallbacks {
 
   get account(): BodyAccount | null {
     return this.invocation.account;
+  }
+
+  get isNeverShed(): boolean {
+    return this.invocation.isNeverShed;
   }
 
   send(): void {

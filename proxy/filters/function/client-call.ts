@@ -26,6 +26,10 @@ export class ClientCall extends Invocation implements AbortListener {
     return this.ctx.peer.memory ?? null;
   }
 
+  override get isNeverShed(): boolean {
+    return this.ctx.isInBegunWorkflow;
+  }
+
   protected get hasClient(): boolean {
     return true;
   }

@@ -24,6 +24,14 @@ describe('a warm function', () => {
     expect([statusOf(ctx), nodesOf(ctx), bench.statuses]).toEqual([201, ['call()'], [201]]);
   });
 
+  it('is not refused for lack of memory once the workflow of its request has begun', async () => {
+    const bench = await warm({});
+    const ctx = bench.send();
+    expect(bench.open[0]?.callbacks.isNeverShed).toBe(false);
+    Object.assign(ctx.shared, { workflow: { isBegun: true } });
+    expect(bench.open[0]?.callbacks.isNeverShed).toBe(true);
+  });
+
   it('answers 503 with Retry-After while it is stopped', async () => {
     const bench = await warm({ stopped: true });
     const ctx = bench.send();

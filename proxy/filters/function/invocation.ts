@@ -58,6 +58,10 @@ export abstract class Invocation implements Waiter, AttemptOwner {
   protected abstract respond(head: ResponseHead, body: Body | null, failure: Failure | null): void;
   protected abstract fail(failure: Failure): void;
 
+  get isNeverShed(): boolean {
+    return false;
+  }
+
   /** An instance has the request. */
   get isSent(): boolean {
     return this.attempt !== null;

@@ -31,7 +31,7 @@ export class InstanceCall implements UpstreamCall {
   readonly endpoint: string;
   isOver = false;
   cancelled: ProxyError | null = null;
-  private readonly callbacks: UpstreamCallbacks;
+  readonly callbacks: UpstreamCallbacks;
 
   constructor(revision: string, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
     this.revision = revision;

@@ -93,6 +93,10 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     return this.plan.ctx.peer.memory ?? null;
   }
 
+  get isNeverShed(): boolean {
+    return this.plan.ctx.isInBegunWorkflow;
+  }
+
   /** Null while the answer is incomplete; then `` or the code of the error that the answer itself reports. */
   get outcome(): string | null {
     if (this.events?.isFinished !== true) return null;
