@@ -219,9 +219,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.owner.awaited?.remove(this);
     if (this.owner.silent.some) this.owner.silent.answered(this.endpoint);
     this.releaseBody(null);
-    const goesOn = body !== null || this.request.body !== null;
-    if (goesOn && (this.owner.limitsStreams || (head.status !== 101 && !this.isGrpcCall(head))))
-      this.owner.stalls?.add(this);
+    if (this.hasIdleTimeout(head, body)) this.owner.stalls?.add(this);
     this.owner.selector?.responded(this.target, this.request, head.headers);
     if (this.request.body !== null || this.owner.usesOutcomes) this.readGrpcStatus(head, body);
     if (this.awaitedTrailers === null) this.countEnd(head);
@@ -229,6 +227,13 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.callbacks.head(head, body);
   }
 
+  /** Tunnels and gRPC streams may be quiet for any time, unless the pool sets its own `idleTimeout`. */
+  private hasIdleTimeout(head: ResponseHead, body: Body | null): boolean {
+    if (body === null && this.request.body === null) return false;
+    return this.owner.limitsStreams || (head.status !== 101 && !this.isGrpcCall(head));
+  }
+
+  /** Takes the status from the headers, or else waits for the trailers of a gRPC response. */
   private readGrpcStatus(head: ResponseHead, body: Body | null): void {
     const status = serverGrpcStatus(head.headers, this.request, this.owner);
     if (status !== undefined) head.grpcStatus = status;

@@ -25,7 +25,7 @@ import type { DeadlineQueue } from './resilience/deadlines.ts';
 import { onlyTerminating } from './balancing/endpoint-servers.ts';
 import type { FailureTally } from './health/failure-tally.ts';
 import { createQueues, disposeQueues, queueOf, type UpstreamDeps, type UpstreamQueues } from './deps.ts';
-import { effectiveSettings, speakAlike } from './connections/connection-settings.ts';
+import { effectiveSettings, haveSameProtocol } from './connections/connection-settings.ts';
 import { type Logins, logsIn } from './connections/logins.ts';
 import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
 import type { RetryOwner } from './resilience/retry.ts';
@@ -205,10 +205,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       }
       if (mesh.generation !== this.meshGeneration && !this.disposed) this.rebuild();
     }
-    const tied = (this.logins !== null && this.logins.size > 0) || logsIn(request.headers);
+    const mayHaveLogin = (this.logins !== null && this.logins.size > 0) || logsIn(request.headers);
     let target = failed === null ? null : this.another(request, callbacks, failed);
     if (callbacks.server !== undefined) target = this.targets.find(({ id }) => id === callbacks.server) ?? null;
-    else target ??= tied ? pickForLogin(this, request, callbacks) : pickTarget(this, request, callbacks);
+    else target ??= mayHaveLogin ? pickForLogin(this, request, callbacks) : pickTarget(this, request, callbacks);
     if (target === null) {
       const lacking = this.targets.length === 0 ? 'usable' : 'healthy';
       const error = new ProxyError('NoEndpoint', `${this.title} has no ${lacking} endpoint`);
@@ -274,10 +274,11 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.notifyWaitingCalls(before);
   }
 
+  /** Moves to the shared pool set for these endpoints, when they first arrive or their scheme or protocol changes. */
   private useEndpoints(endpoints: EndpointsContent | null): void {
     const { content, deps, queues, pools: former } = this;
     const isShareable = content.servers.length === 0 && (deps.clientTargetsOf?.(this.name) ?? null) === null;
-    if (endpoints !== null && isShareable && !speakAlike(this.endpoints, endpoints)) {
+    if (endpoints !== null && isShareable && !haveSameProtocol(this.endpoints, endpoints)) {
       const settings = effectiveSettings(content, endpoints);
       const key = [this.namespace, content.endpoints].join(' ');
       this.pools = sharedPoolsOf(queues).join(key, settings, () => new PoolSet(settings, deps, queues, null));
@@ -311,6 +312,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (this.selector !== null) this.selector = previous.selector ?? this.selector;
     this.budgetOfRetries = previous.budgetOfRetries;
     this.concurrency &&= previous.concurrency?.changeTo(this.concurrency, this.deps.thread) ?? this.concurrency;
+    // The first rebuild creates the pools that this version needs, so that the previous version's can replace them.
     this.rebuild();
     const position = this.content.balancer === previous.content.balancer ? previous.balancer.position : 0;
     const { pools } = this;

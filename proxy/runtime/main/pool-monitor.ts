@@ -12,7 +12,7 @@ import type { ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-me
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
-import { effectiveSettings, speakAlike, withSharedTls } from '#proxy/upstream/connections/connection-settings.ts';
+import { effectiveSettings, haveSameProtocol, withSharedTls } from '#proxy/upstream/connections/connection-settings.ts';
 import { Concurrency } from '#proxy/upstream/resilience/concurrency.ts';
 import { HealthChecker } from '#proxy/upstream/health/health-checker.ts';
 import type { UpstreamDeps } from '#proxy/upstream/deps.ts';
@@ -172,7 +172,7 @@ export class PoolMonitor implements Disposable {
       const endpoints = getOrInsert(endpointsByUnit, unit, () => this.readEndpoints(unit));
       const former = pool.check;
       const isSame =
-        former !== null && edited?.has(pool.name) !== true && speakAlike(former.endpoints ?? null, endpoints);
+        former !== null && edited?.has(pool.name) !== true && haveSameProtocol(former.endpoints ?? null, endpoints);
       const check = isSame ? former : this.joinCheck(pool, endpoints);
       due.set(check, () => {
         check.endpoints = endpoints;

@@ -32,6 +32,7 @@ interface Result extends Pick<Change, 'durationMs' | 'now'> {
   readonly starts: SlowStarts;
 }
 
+/** Targets that `change` adds begin their slow start now, and the others keep theirs. */
 export function slowStartsAfter(previous: SlowStarts, change: Change): SlowStarts {
   const { before, after, durationMs, now } = change;
   const running = previous.until > now ? previous : noSlowStarts;

@@ -47,7 +47,7 @@ export function effectiveSettings(content: UpstreamContent, endpoints: Endpoints
 }
 
 /** Whether effectiveSettings() gives the same result for both. */
-export function speakAlike(a: EndpointsContent | null, b: EndpointsContent | null): boolean {
+export function haveSameProtocol(a: EndpointsContent | null, b: EndpointsContent | null): boolean {
   const isDiscovered = (endpoints: EndpointsContent | null): boolean => endpoints?.discovery !== undefined;
   return a?.scheme === b?.scheme && a?.protocol === b?.protocol && isDiscovered(a) === isDiscovered(b);
 }

@@ -6,6 +6,7 @@ import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
 import { fitted } from '#proxy/common/primitives/collections.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { createPool } from './create-pool.ts';
 import { type ConnectDeps, TlsTarget, tlsContext } from './connect.ts';
@@ -28,8 +29,9 @@ interface KeyedPool {
 export class PoolSet {
   /** The version of the mesh's credentials that the pools were made for. */
   private meshGeneration = 0;
-  /** The number of upstreams that use the set, and its key among the shared sets. */
+  /** The number of upstreams that use the set. */
   users = 1;
+  /** The set's key in shared-pools.ts. Empty if the set belongs to one upstream. */
   sharedAs = '';
   /** Some endpoint has had a `meshId`. */
   hasSidecars = false;
@@ -69,10 +71,8 @@ export class PoolSet {
   }
 
   private get connectDeps(): ConnectDeps {
-    const {
-      queues,
-      settings: { connectTimeout: ms },
-    } = this;
+    const { queues } = this;
+    const ms = this.settings.connectTimeout;
     return ms === undefined ? queues.connect : { ...queues.connect, deadlines: queueOf(queues, ms, this.deps) };
   }
 
@@ -115,9 +115,12 @@ export class PoolSet {
     return targets;
   }
 
-  /** Takes over the pools that both versions need, and those of `logins`. False if the settings rule that out. */
+  /**
+   * Takes over the pools that both versions need, and those of `logins`. Returns false, and takes nothing, if the TLS
+   * settings or the PROXY protocol have changed.
+   */
   inherit(previous: PoolSet, logins: Logins | null): boolean {
-    if (!sameTls(this.settings, previous.settings)) return false;
+    if (!sameValue(this.settings.tls, previous.settings.tls)) return false;
     if (this.settings.proxyProtocol !== previous.settings.proxyProtocol) return false;
     this.built = previous.built = null;
     const former = byKey(previous.pools);
@@ -178,16 +181,4 @@ function effectiveProtocol(protocol: UpstreamProtocol, scheme: Server['scheme'])
 
 function byKey(pools: readonly KeyedPool[]): Map<string, KeyedPool> {
   return new Map(pools.map((keyed) => [keyed.key, keyed]));
-}
-
-function sameTls(a: ConnectionSettings, b: ConnectionSettings): boolean {
-  return (
-    a.tls.verify === b.tls.verify &&
-    a.tls.mesh === b.tls.mesh &&
-    a.tls.ca === b.tls.ca &&
-    a.tls.serverName === b.tls.serverName &&
-    a.tls.subjectAltNames?.join(' ') === b.tls.subjectAltNames?.join(' ') &&
-    a.tls.certificate === b.tls.certificate &&
-    a.tls.key === b.tls.key
-  );
 }

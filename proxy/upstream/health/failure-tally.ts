@@ -16,6 +16,7 @@ interface Count {
   failed: number;
   requests: number;
   reason: string;
+  /** Reports since the last failure or repair. */
   quiet: number;
   repaired: ServerFailures['repaired'];
 }

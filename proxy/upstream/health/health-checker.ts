@@ -45,7 +45,7 @@ export class HealthChecker implements Disposable {
   /** The unhealthy endpoints whose verdict comes from an earlier check, and that have not failed this check. */
   readonly adopted = new Set<string>();
   readonly results = { passed: 0, failed: 0 };
-  /** The address and the reason of the last failure. Null once any address has passed. */
+  /** The address and the reason of the last failure. Empty before the first check ends, and null once any address has passed. */
   neverPassed: string | null = '';
   private readonly deps: UpstreamDeps;
   private readonly changed: (endpoint: string, reason: string | null) => void;
@@ -106,16 +106,19 @@ export class HealthChecker implements Disposable {
     const { probes, interval } = member.content.health;
     let failure: string | null = null;
     /** A check that hits a bug says nothing about the server, so the verdict stays as it is. */
-    let isVoid = false;
+    let hitBug = false;
     const owner = { work: 'check', upstream: member.content.title, endpoint: member.endpoint } as const;
-    const voided = (): string => ((isVoid = true), '');
+    const onBug = (): string => {
+      hitBug = true;
+      return 'internal error';
+    };
     for (const probe of probes) {
-      failure ??= await contain<string | null>(owner, () => this.probe(member, probe), voided);
+      failure ??= await contain<string | null>(owner, () => this.probe(member, probe), onBug);
       if (member.stopped.signal.aborted) return;
     }
     // Jitter keeps pools and proxies from checking in lockstep.
     this.schedule(member, interval * (1 - this.deps.random() / 10));
-    if (!isVoid) contain(owner, () => this.record(member, failure));
+    if (!hitBug) contain(owner, () => this.record(member, failure));
   }
 
   /** A gRPC server often has its health endpoint on another port, which only speaks HTTP/1.1. */
@@ -123,8 +126,9 @@ export class HealthChecker implements Disposable {
     const { content, server, stopped } = member;
     const stated = probe.kind === 'grpc' ? 'http2' : (probe.protocol ?? member.protocol);
     const ofServer = content.protocol ?? server.protocol;
-    const isUnknown = stated === undefined && ofServer === 'http2' && (probe.port ?? server.port) !== server.port;
-    if (!isUnknown) return this.probeWith(member, probe, stated ?? ofServer);
+    const isProtocolUnknown =
+      stated === undefined && ofServer === 'http2' && (probe.port ?? server.port) !== server.port;
+    if (!isProtocolUnknown) return this.probeWith(member, probe, stated ?? ofServer);
     const failures: string[] = [];
     for (const [protocol, title] of protocolTitles) {
       const failure = await this.probeWith(member, probe, protocol);

@@ -69,6 +69,7 @@ export class Concurrency {
     return this;
   }
 
+  /** Releases the requests of a thread that has crashed. */
   releaseAll(thread: number): void {
     for (const words of [this.own, this.limited]) {
       Atomics.sub(words, word.active, Atomics.exchange(words, word.threads + thread, 0));

@@ -44,7 +44,7 @@ export function shedCall(
   if (pool.isBusy !== true) {
     pool.isBusy = true;
     busyPools.add(pool);
-    watchClock(counter);
+    watchClock(callCounter);
   }
   if (pressure.memory === null && pressure.other === null && pressure.ports.size === 0) return null;
   const calls = callsByBackend.get(backendOf(pool));
@@ -66,6 +66,10 @@ function backendOf({ content, name }: CallHolder): string {
   return content.endpoints ?? name;
 }
 
+/**
+ * Backends give way from half of the calls of the largest backend, or from an eighth in a critical shortage. None does
+ * if those backends together hold too little for refusals to help.
+ */
 function thresholdOf(shortage: Shortage): number {
   let threshold = thresholds.get(shortage);
   if (threshold === undefined) {
@@ -94,7 +98,8 @@ function refuse({ name, title }: CallHolder, resource: Resource): ProxyError {
   return refused.error;
 }
 
-const counter: Swept = {
+/** Sums up the calls by backend four times a second, while any pool has calls. */
+const callCounter: Swept = {
   sweep() {
     const sums = new Map<string, number>();
     for (const pool of busyPools) {
@@ -104,6 +109,6 @@ const counter: Swept = {
     }
     callsByBackend = new Map([...sums].filter(([, calls]) => calls >= fewCalls));
     thresholds.clear();
-    if (busyPools.size === 0) unwatchClock(counter);
+    if (busyPools.size === 0) unwatchClock(callCounter);
   },
 };
