@@ -40,9 +40,24 @@ import { foldConstants, pruneChunks, requireBanner } from './bundle-chunks.ts';
 const root = path.join(import.meta.dirname, '../..');
 const modules = ['proxy/features/http3/quic/quic.wasm', 'proxy/filters/waf/coraza/coraza.wasm.br'];
 
-/** Matches the sources that run for every request. Other chunks gain nothing from foldConstants(), and would load more slowly. */
-const requestPath =
-  /^proxy\/(protocols|router|pipeline|upstream|telemetry|runtime\/request|common\/(process\/metrics|primitives\/(net|paths|text\/(char-code|printable-bytes))))/;
+/** The sources that run for every request. Other chunks gain nothing from foldConstants(), and would load more slowly. */
+const requestPath = [
+  'protocols/',
+  'router/',
+  'pipeline/',
+  'upstream/',
+  'telemetry/',
+  'runtime/request/',
+  'toolkit/pools/',
+  'listeners/overload/',
+  'listeners/stats',
+  'common/contract/reports/histogram',
+  'common/process/metrics/',
+  'common/primitives/net/',
+  'common/primitives/paths/',
+  'common/primitives/text/char-code',
+  'common/primitives/text/printable-bytes',
+].map((start) => `proxy/${start}`);
 
 const entry = `#!/usr/bin/env node
 var version = process.versions.node.split('.').map(Number);
@@ -96,7 +111,7 @@ async function writeBundle(dist: string): Promise<void> {
     writeFileSync(target, contents);
   }
   pruneChunks(metafile, dist);
-  foldConstants(metafile, dist, (source) => requestPath.test(source));
+  foldConstants(metafile, dist, (source) => requestPath.some((start) => source.startsWith(start)));
   cpSync(path.join(root, bundlerPlace), path.join(dist, 'chunks', 'esbuild-wasm'), {
     recursive: true,
     filter: (file) => !/(?:\/esm|\/browser[\w.]*|\.ts|\.md)$/.test(file),
