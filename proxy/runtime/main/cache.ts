@@ -7,10 +7,12 @@ import type { CacheManager, CacheUsage } from '#proxy/toolkit/cache/store/manage
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { type PurgeAnswer, purgeRequest } from '#proxy/common/contract/reports/purge.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
+import { openContainerMemory, residentBytes } from '#proxy/common/process/container-memory.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { memoryLimit } from '#proxy/common/process/memory-room.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { trimHeap } from '#proxy/common/process/trim.ts';
+import { shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -19,6 +21,8 @@ export const defaultCacheBytes = 256 * mebibyte;
 /** Enough for about 10,000 purges. Repeating a forgotten purge only causes cache misses. */
 const appliedPurgeCharacters = 4 * mebibyte;
 const pressureIntervalMs = 1000;
+/** Of the container's limit. The cache must give way before requests are refused. */
+const fullShare = shortMemoryShare - 0.02;
 
 /** `configured`: bytes, or 0 for the default. */
 export function cacheBytesFor(configured: number): number {
@@ -44,6 +48,9 @@ export function manageCache(
     log.info({ pipeline: request.pipeline, count: purged }, 'purged cached responses');
     return { purged };
   });
+  const containerBytes = openContainerMemory();
+  const usedMemory = (): number =>
+    memoryShare({ resident: residentBytes(), container: containerBytes(), limit: memoryLimit(), free: freemem() });
   return repeatContained(pressureIntervalMs, () => {
     if (!cache.adapt(usedMemory)) return;
     log.warn({ bytes: cache.capacity }, 'memory is low; shrinking the cache');
@@ -54,9 +61,9 @@ export function manageCache(
 }
 
 /** The used fraction of the container's memory limit, or of what the machine has left if that is less. */
-function usedMemory(): number {
-  const used = process.memoryUsage.rss();
-  return used / Math.min(memoryLimit(), used + freemem());
+export function memoryShare(bytes: Readonly<Record<'resident' | 'container' | 'limit' | 'free', number>>): number {
+  const { resident, container, limit, free } = bytes;
+  return container > limit * fullShare ? 1 : resident / Math.min(limit, resident + free);
 }
 
 function* statesOf(cache: CacheManager, usage: readonly CacheUsage[]): Iterable<LiveState & { readonly unit: string }> {
