@@ -10,7 +10,7 @@ let collect: unknown;
 
 /** Blocks for about 20 ms, or half a second for a 150 MB heap. */
 export function trimHeap(): void {
-  collectGarbage('last-resort');
+  collectGarbage({ type: 'major', flavor: 'last-resort' });
 }
 
 /**
@@ -18,18 +18,28 @@ export function trimHeap(): void {
  * pause of a few seconds. That also discards compiled code, so it is only worthwhile with thousands of routes.
  */
 export function collectIfLarge(): void {
-  if (getHeapStatistics().used_heap_size >= smallHeapBytes) collectGarbage('regular');
+  if (getHeapStatistics().used_heap_size >= smallHeapBytes) collectGarbage({ type: 'major', flavor: 'regular' });
+}
+
+/**
+ * Begins a full collection that runs in steps of a few milliseconds, so the thread keeps serving. V8 has no call for
+ * that, but with this flag it begins one after a young collection.
+ */
+export function collectIncrementally(): void {
+  setFlagsFromString('--stress-incremental-marking');
+  collectGarbage({ type: 'minor' });
+  setFlagsFromString('--no-stress-incremental-marking');
 }
 
 /** A regular collection keeps the size of the heap, and takes half as long. */
-function collectGarbage(flavor: 'regular' | 'last-resort'): void {
+function collectGarbage(options: { type: 'major'; flavor: 'regular' | 'last-resort' } | { type: 'minor' }): void {
   // The flag belongs to the process, so another thread may clear it between these steps.
   for (let attempt = 0; collect === undefined && attempt < maxAttempts; attempt++) {
     setFlagsFromString('--expose-gc');
     collect = runInNewContext('globalThis.gc');
     setFlagsFromString('--no-expose-gc');
   }
-  if (typeof collect === 'function') collect({ type: 'major', flavor });
+  if (typeof collect === 'function') collect(options);
 }
 
 /** A larger heap is still being filled, and is trimmed after that. */

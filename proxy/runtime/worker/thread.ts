@@ -46,6 +46,8 @@ import { countSpans } from '#proxy/telemetry/tracing/span-metrics.ts';
 import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
 import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
+import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
+import { collectAfterBursts } from './burst-watch.ts';
 import { createDataPlane } from './data-plane.ts';
 import { openAccessLog } from './open-access-log.ts';
 import { PortTls } from './port-tls.ts';
@@ -277,14 +279,21 @@ export function runThread(features: readonly ThreadFeature[]): void {
   const answer = (message: FromThread): void => port.postMessage(message);
   logBugsTo(logThrough(answer));
   containRejections();
-  const plane = collectingAfterLoad(startPlane(workerData as ThreadStart, answer, features));
+  const start = workerData as ThreadStart;
+  const clients = new ClientSlots(start.maxClients, start.clients);
+  const plane = collectingAfterLoad(startPlane(start, answer, features), () =>
+    collectAfterBursts(() => clients.open / (start.count ?? 1) + originSockets()),
+  );
   const receive = hostDataPlane(plane, answer);
   port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));
   answer({ type: 'ready' });
 }
 
-/** Collects the garbage of a large initial load, while the thread has no clients that the pause could delay. */
-function collectingAfterLoad(plane: DataPlane): DataPlane {
+/**
+ * Collects the garbage of a large initial load, while the thread has no clients that the pause could delay. Calls
+ * `onLoaded` once, after that load.
+ */
+function collectingAfterLoad(plane: DataPlane, onLoaded: () => void): DataPlane {
   let version = '';
   let isLoaded = false;
   return {
@@ -295,8 +304,10 @@ function collectingAfterLoad(plane: DataPlane): DataPlane {
     },
     commit(rejected) {
       plane.commit(rejected);
-      if (!isLoaded) setImmediate(collectIfLarge);
-      isLoaded ||= version !== '';
+      if (isLoaded) return;
+      setImmediate(collectIfLarge);
+      isLoaded = version !== '';
+      if (isLoaded) onLoaded();
     },
   };
 }
