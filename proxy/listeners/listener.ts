@@ -230,8 +230,13 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
 
   private beginHandshake(pending: PendingConnection, begin: () => void): void {
     if (pressure.memory !== null && this.handshakes.size >= maxHandshakesUnderPressure) {
-      return this.admission.refuse(pending.socket, 'memory');
+      // A stalled handshake gives up its place. Otherwise a few silent connections would close the port for everybody.
+      const [oldest] = this.handshakes.values();
+      if (oldest?.isHandshakeStalled !== true) return this.admission.refuse(pending.socket, 'memory');
+      this.handshakes.delete(oldest.socket);
+      this.admission.refuse(oldest.socket, 'memory');
     }
+    pending.noteHandshake();
     this.handshakes.set(pending.socket, pending);
     queueHandshake(this.options.backlog, pending, {
       begin,

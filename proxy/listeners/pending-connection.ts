@@ -21,6 +21,9 @@ export interface PendingConnectionOwner {
   onClosed(connection: ServedConnection): void;
 }
 
+/** Enough for the wait in the backlog and two round trips over a slow network. */
+const usualHandshakeMs = 1000;
+
 export class PendingConnection implements ServedConnection, SocketOwner {
   readonly socket: Socket;
   /** Exempt from `connectionLifetime`, because a pending connection has its own deadlines. */
@@ -32,6 +35,7 @@ export class PendingConnection implements ServedConnection, SocketOwner {
   private first: Buffer | null = null;
   private deadline = 0;
   private admittedAt = Number.POSITIVE_INFINITY;
+  private stallsAt = 0;
   private relaying = false;
   private secured = false;
   private onPeeked: ((data: Buffer) => void) | null = null;
@@ -71,6 +75,16 @@ export class PendingConnection implements ServedConnection, SocketOwner {
     this.first = null;
     this.socket.pause();
     if (rest !== null && rest.length > 0) this.socket.unshift(rest);
+  }
+
+  /** The connection begins its TLS handshake, or starts to wait for it. */
+  noteHandshake(): void {
+    this.stallsAt = deadlineIn(usualHandshakeMs);
+  }
+
+  /** The TLS handshake has lasted longer than that of an ordinary client. */
+  get isHandshakeStalled(): boolean {
+    return clock.now > this.stallsAt;
   }
 
   /** The new owner of the connection handles its end. */

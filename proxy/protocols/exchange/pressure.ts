@@ -24,7 +24,7 @@ export interface Shortage {
 /** One per thread. */
 export const pressure = {
   memory: null as Shortage | null,
-  /** Of descriptors or of the budget. */
+  /** A shortage of file descriptors, or else of the budget for clients. */
   other: null as Shortage | null,
   /** The ports that are short of connections, by port number. Only requests that arrive on these ports give way. */
   ports: new Map<number, Shortage>(),
