@@ -120,6 +120,8 @@ export type MeshCall = z.infer<typeof meshCall>;
 export const topPage = z.object({
   /** Why the proxies' configuration may be outdated. The command adds this field. */
   controlPlane: z.array(z.string()).optional(),
+  /** Operators and proxies that have crashed or were killed. The command adds this field. */
+  restarts: z.array(z.string()).optional(),
   proxies: z.number(),
   /** Whether there is a port for proxies to serve. */
   hasListeners: z.boolean().default(true),

@@ -12,7 +12,7 @@ import { type OperatorFlags, readOperatorFlags } from './operator-flags.ts';
 import { openClient } from './read-cluster.ts';
 import { readPage } from './read-debug.ts';
 
-interface TroubleSources {
+export interface TroubleSources {
   /** Debug addresses of operators. */
   readonly debug: readonly string[];
   /** Null if the command reads no cluster. */
@@ -65,6 +65,15 @@ async function leaderTrouble(client: ApiClient, deployment: Deployment, name: st
   return `no operator has led since ${new Date(renewed).toISOString().replace(/\.\d+/, '')}, ${effect}`;
 }
 
+/** The API server's list of the operators and proxies of a release. */
+export function listGatewayPods(
+  client: ApiClient,
+  { namespace, release }: Pick<Deployment, 'namespace' | 'release'>,
+): Promise<unknown> {
+  const labelSelector = `app.kubernetes.io/name=easegress,app.kubernetes.io/instance=${release},app.kubernetes.io/component in (operator,proxy)`;
+  return client.request({ path: `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`, query: { labelSelector } });
+}
+
 const metadata = z.object({
   name: z.string(),
   creationTimestamp: z.string(),
@@ -79,8 +88,7 @@ const tokenLifetimeMs = 3_600_000;
 /** A token names the uid of its ServiceAccount, so Pods that are older than their ServiceAccount may be locked out. */
 async function recreatedAccounts(client: ApiClient, { namespace, release }: Deployment): Promise<string[]> {
   const base = `/api/v1/namespaces/${encodeURIComponent(namespace)}`;
-  const labelSelector = `app.kubernetes.io/name=easegress,app.kubernetes.io/instance=${release},app.kubernetes.io/component in (operator,proxy)`;
-  const { items } = podList.parse(await client.request({ path: `${base}/pods`, query: { labelSelector } }));
+  const { items } = podList.parse(await listGatewayPods(client, { namespace, release }));
   const running = items.filter((pod) => pod.metadata.deletionTimestamp === undefined);
   const lines = Array.from(
     Map.groupBy(running, ({ spec }) => spec.serviceAccountName),

@@ -10,6 +10,7 @@ import { type ObjectRow, rowsOfCluster, rowsOfFiles, rowsOfOperator } from './ob
 import { aligned, asNotes, lines, printed, reportUnread } from '../print.ts';
 import { debugAddresses, type OperatorPages, readOperator, readStates } from '../input/read-debug.ts';
 import { readInput } from '../input/read-input.ts';
+import { recentRestarts } from '../input/restarts.ts';
 import { stateLines } from '#operator/admin/explain/state-lines.ts';
 import type { Terminal } from '../terminal.ts';
 import { meshRows, meshTable } from './mesh-rows.ts';
@@ -64,6 +65,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   }
   const cluster = asked.cluster && !alone ? asked.settings : null;
   const controlPlane = await controlPlaneTrouble({ debug, cluster }, terminal);
+  const restarts = await recentRestarts(cluster, terminal);
   const proxies = proxyRows(operators, checked);
   const unknown = unknownNote(operators);
   if (unknown !== '') terminal.err(lines([unknown]));
@@ -74,6 +76,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
   const mesh = checked === null || asked.files.length > 0 ? [] : meshRows(checked.units);
   const text = (): string =>
     lines(troubleLines(controlPlane)) +
+    (restarts.length === 0 ? '' : `${lines(restarts.map((line) => `RESTARTED: ${line}`))}\n`) +
     (overloads.length === 0 ? '' : `${lines(overloads)}\n`) +
     formatStatus(objects, operators.length > 0 ? proxies : null) +
     meshTable(mesh) +
@@ -83,6 +86,7 @@ export async function statusCommand(argv: readonly string[], terminal: Terminal)
       output,
       {
         ...(controlPlane.length > 0 && { controlPlane }),
+        ...(restarts.length > 0 && { restarts }),
         objects,
         ...(mesh.length > 0 ? { mesh } : {}),
         ...(operators.length > 0 ? { proxies, live } : {}),

@@ -56,7 +56,7 @@ export function lacksProxies({ proxies, mesh, hasListeners }: TopPage): boolean 
 }
 
 export function problemLines(page: TopPage, now: number): Line[] {
-  const { proxies, problems, live, broken } = page;
+  const { proxies, problems, live, broken, restarts = [] } = page;
   const gone = page.gone.map(
     ({ proxy, secondsAgo }) =>
       `proxy ${proxy} disconnected at ${timeOf(now, secondsAgo)}; its requests are no longer in the statistics`,
@@ -85,6 +85,9 @@ export function problemLines(page: TopPage, now: number): Line[] {
       labelled('STATE', text),
     ),
     ...shortened(objects, count, rest).map((text) => labelled('OBJECT', text)),
+    ...shortened(restarts, restarts.length, 'are listed by `easegress status`').map((text) =>
+      labelled('RESTARTED', text, 'yellow'),
+    ),
     ...shortened(gone, gone.length, 'have disconnected').map((text) => labelled('GONE', text)),
     ...meshLines(page).map((text) => labelled('MESH', text)),
     ...shortened(brokers, brokers.length, 'are listed by `easegress status --debug`').map((text) =>

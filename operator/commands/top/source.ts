@@ -11,6 +11,7 @@ import { openClient } from '../input/read-cluster.ts';
 import { readPage } from '../input/read-debug.ts';
 import type { Terminal } from '../terminal.ts';
 import { controlPlaneTrouble } from '../input/control-plane.ts';
+import { recentRestarts } from '../input/restarts.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 
 export interface SourceSettings {
@@ -26,13 +27,15 @@ const timeoutMs = 30_000;
 /** The cluster is asked for trouble of the control plane at most this often. */
 const troubleMs = 10_000;
 
+type Trouble = Required<Pick<TopPage, 'controlPlane' | 'restarts'>>;
+
 export class TopSource implements Disposable {
   private readonly settings: SourceSettings;
   private readonly terminal: Terminal;
   private readonly ended = new AbortController();
   private target: ForwardTarget | null = null;
   private forward: PortForward | null = null;
-  private trouble: { readonly at: number; readonly lines: readonly string[] } | null = null;
+  private trouble: { readonly at: number; readonly found: Trouble } | null = null;
 
   constructor(settings: SourceSettings, terminal: Terminal) {
     this.settings = settings;
@@ -44,11 +47,11 @@ export class TopSource implements Disposable {
     const name = `top?${new URLSearchParams({ ...query, limit: String(query.limit) }).toString()}`;
     const page = await this.readPage(name, topPage).catch(async (error: unknown) => {
       // Without an operator there are no statistics, and the reason for its absence matters more than this error.
-      const trouble = this.ended.signal.aborted ? [] : await this.readTrouble();
+      const trouble = this.ended.signal.aborted ? [] : Object.values(await this.readTrouble()).flat();
       throw trouble.length === 0 ? error : new Error([...trouble, messageOf(error)].join('; '), { cause: error });
     });
-    const controlPlane = [...(await this.readTrouble())];
-    return controlPlane.length === 0 ? page : { controlPlane, ...page };
+    const { controlPlane, restarts } = await this.readTrouble();
+    return { ...(controlPlane.length > 0 && { controlPlane }), ...(restarts.length > 0 && { restarts }), ...page };
   }
 
   async readPage<Page extends object>(name: string, shape: z.ZodType<Page>): Promise<Page> {
@@ -73,13 +76,17 @@ export class TopSource implements Disposable {
     this.disconnect();
   }
 
-  private async readTrouble(): Promise<readonly string[]> {
+  private async readTrouble(): Promise<Trouble> {
     const { settings, terminal } = this;
-    if (this.trouble !== null && terminal.now() - this.trouble.at < troubleMs) return this.trouble.lines;
+    if (this.trouble !== null && terminal.now() - this.trouble.at < troubleMs) return this.trouble.found;
     const [debug = ''] = settings.debug.split(',');
     const sources = debug === '' ? { debug: [], cluster: settings } : { debug: [debug], cluster: null };
-    this.trouble = { at: terminal.now(), lines: await controlPlaneTrouble(sources, terminal) };
-    return this.trouble.lines;
+    const [controlPlane, restarts] = await Promise.all([
+      controlPlaneTrouble(sources, terminal),
+      recentRestarts(sources.cluster, terminal),
+    ]);
+    this.trouble = { at: terminal.now(), found: { controlPlane, restarts } };
+    return this.trouble.found;
   }
 
   private disconnect(): void {

@@ -185,21 +185,40 @@ it('a leader that may no longer watch a kind says so in status, top and the metr
   await until('the proxy is current again', () => has(proxy, /^easegress_proxy_stale 0/m));
 });
 
+const mergePatch = { method: 'PATCH', contentType: 'application/merge-patch+json' } as const;
+
+/** Gives the operator's Pod the labels of the chart, and returns its path. */
+async function labelOperatorPod(): Promise<string> {
+  const { client, name } = fleet.namespace;
+  const path = `/api/v1/namespaces/${name}/pods/${release}-operator-1`;
+  const labels = {
+    'app.kubernetes.io/name': 'easegress',
+    'app.kubernetes.io/instance': release,
+    'app.kubernetes.io/component': 'operator',
+  };
+  await client.request({ ...mergePatch, path, body: { metadata: { labels } } });
+  return path;
+}
+
+it('status names a container that was killed a moment ago, and still exits with 0', async () => {
+  const path = `${await labelOperatorPod()}/status`;
+  const statusAfter = async (reason: string, minutesAgo: number) => {
+    const terminated = { exitCode: 137, reason, finishedAt: new Date(Date.now() - minutesAgo * 60_000).toISOString() };
+    const containerStatuses = [{ name: 'operator', state: { running: {} }, lastState: { terminated } }];
+    await fleet.namespace.client.request({ ...mergePatch, path, body: { status: { containerStatuses } } });
+    return status();
+  };
+  await expect.poll(status, { timeout: 60_000, interval: 1000 }).toMatchObject({ code: 0 });
+  const killed = /^RESTARTED: operator \S+-operator-1 ended at \S+ with exit code 137; see .* logs --previous/;
+  expect(await statusAfter('Error', 1)).toMatchObject({ code: 0, out: expect.stringMatching(killed) });
+  expect((await statusAfter('OOMKilled', 1)).out).toMatch(/^RESTARTED: .* ran out of memory/);
+  expect((await statusAfter('Error', 16)).out).not.toContain('RESTARTED');
+});
+
 it('status names a ServiceAccount that was created again, and says since when no operator has led', async () => {
   const { namespace, tokens } = fleet;
   const [base, account] = [`/api/v1/namespaces/${namespace.name}`, `${release}-operator`];
-  const labels = Object.fromEntries(
-    Object.entries({ name: 'easegress', instance: release, component: 'operator' }).map(([name, value]) => [
-      `app.kubernetes.io/${name}`,
-      value,
-    ]),
-  );
-  const patch = {
-    method: 'PATCH',
-    contentType: 'application/merge-patch+json',
-    body: { metadata: { labels } },
-  } as const;
-  await namespace.client.request({ ...patch, path: `${base}/pods/${account}-1` });
+  await labelOperatorPod();
   await namespace.client.request({ method: 'DELETE', path: `${base}/serviceaccounts/${account}` });
   await tokens.account(account);
   await server.restart(async () => {});
