@@ -147,6 +147,14 @@ export default defineConfig({
           sequence: { groupOrder: 2 },
         },
       },
+      {
+        test: {
+          name: 'day',
+          globalSetup: [bundled, 'test/kubernetes/cluster/global-setup.ts'],
+          include: ['test/stress/day/*.test.ts'],
+          sequence: { groupOrder: 4 },
+        },
+      },
       ...['cluster', 'nodes', 'neighbours', 'ipv6', 'lifecycle'].map((name) => ({
         test: {
           name,

@@ -4,6 +4,7 @@
 #
 #   cluster      one node
 #   nodes        three nodes that enforce NetworkPolicies
+#   day          the same nodes without the chart, for test/stress/day/day.ts
 #   neighbours   one node, with Knative Serving, cert-manager and Flagger
 #   lifecycle    one node without the chart: `npm run deploy`, and a restore
 #   ipv6         one node that has only IPv6
@@ -36,6 +37,7 @@ fi
       hack/cluster/neighbour.sh network-policies
       for name in valkey mesh-programs; do hack/install/test-servers/$name.sh; done
       ;;
+    day) hack/cluster/neighbour.sh network-policies ;;
     lifecycle)
       hack/cluster/build.sh helm4
       for name in image-registry docker; do hack/install/test-servers/$name.sh; done

@@ -20,7 +20,8 @@ export interface Place {
   readonly groups: string;
 }
 
-const timeoutMs = 60_000;
+/** Three workers that import their images at once need over a minute on a busy machine. */
+const timeoutMs = 180_000;
 
 /** Also provides the sandbox image for Pods. */
 export async function startContainerd(run: AsyncDisposableStack, dir: string, place: Place): Promise<void> {

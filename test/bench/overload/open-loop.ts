@@ -2,7 +2,7 @@
 // frames themselves, because Node's client could not send several times as much as a gateway serves.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, createSecureContext, type TLSSocket } from 'node:tls';
+import { connect, type ConnectionOptions, createSecureContext, type TLSSocket } from 'node:tls';
 
 export interface Tally {
   sent: number;
@@ -21,9 +21,12 @@ const maxStreams = 100;
 const status200 = 0x88;
 
 /** Each client has its own loopback address, so that no limit for one address applies. */
-function dial(port: number, client: number, protocol: string): TLSSocket {
+function dial(port: number, client: number, protocol: string, elsewhere: ConnectionOptions = {}): TLSSocket {
   const options = { host: '127.0.0.1', port, localAddress: `127.1.0.${1 + (client % 200)}`, secureContext };
-  return connect({ ...options, ALPNProtocols: [protocol], rejectUnauthorized: false }).on('error', () => {});
+  return connect({ ...options, ...elsewhere, ALPNProtocols: [protocol], rejectUnauthorized: false }).on(
+    'error',
+    () => {},
+  );
 }
 
 function frame(kind: number, flags: number, stream: number, payload: Buffer = Buffer.alloc(0)): Buffer {
@@ -112,8 +115,13 @@ export class Crowd implements Disposable {
   private readonly timeoutMs: number;
   private readonly timer: NodeJS.Timeout;
 
-  constructor(port: number, host: string, { size = 100, timeoutMs = 1000 } = {}) {
-    this.clients = Array.from({ length: size }, (_, index) => new Http2Client(() => dial(port, index, 'h2'), host));
+  /** `address` is that of a gateway that does not listen on loopback. */
+  constructor(port: number, host: string, { size = 100, timeoutMs = 1000, address = '' } = {}) {
+    const elsewhere = address === '' ? {} : { host: address, servername: host, localAddress: '0.0.0.0' };
+    this.clients = Array.from(
+      { length: size },
+      (_, index) => new Http2Client(() => dial(port, index, 'h2', elsewhere), host),
+    );
     this.timeoutMs = timeoutMs;
     this.timer = setInterval(() => this.clients.forEach((client) => client.cancelOverdue(performance.now())), 20);
   }

@@ -1,6 +1,6 @@
 // One cluster for the whole run of the ring "cluster", with the chart installed as a user would: the image of this
 // tree, two operators and two proxies. Each test applies its objects in its own namespace. The ring "nodes" has the same,
-// on three further nodes.
+// on three further nodes. The rings "lifecycle" and "day" install the chart themselves.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -30,10 +30,10 @@ type Place = Omit<ClusterAccess, 'installed'>;
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   const ring = new AsyncDisposableStack();
   try {
-    const access = await openCluster(ring, project.name === 'nodes');
+    const access = await openCluster(ring, ['nodes', 'day'].includes(project.name));
     project.provide('cluster', {
       ...access,
-      installed: project.name === 'lifecycle' ? [] : await installChart(access),
+      installed: ['lifecycle', 'day'].includes(project.name) ? [] : await installChart(access),
     });
   } catch (error) {
     await ring.disposeAsync();
@@ -52,7 +52,8 @@ async function openCluster(ring: AsyncDisposableStack, hasWorkers: boolean): Pro
   ring.defer(() => rm(dir, { recursive: true, force: true }));
   const archives = makeOwnImages(dir);
   const node = ring.use(await startNode());
-  if (hasWorkers) await startWorkers(ring, node, await archives);
+  const further = process.env['EASEGRESS_FURTHER_IMAGE'] ?? [];
+  if (hasWorkers) await startWorkers(ring, node, (await archives).concat(further));
   else await importImages(await archives);
   ring.use(await startBalancer(node.kubeconfig));
   const control = ring.use(await serveControl(node));

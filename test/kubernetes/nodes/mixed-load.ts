@@ -8,11 +8,11 @@ import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { tlsSecret } from '#test/support/fixtures/ingress-manifests.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { askAt, proxyAddress, type TestSpace, upgradeTo } from '#test/support/kubernetes/cluster.ts';
+import { firstNode, serviceOnFirstNode } from '#test/support/kubernetes/first-node.ts';
 import { EchoClient, EchoServer } from '#test/support/servers/grpc-echo.ts';
 import { startRollingOrigin } from '#test/support/servers/rolling-origin.ts';
 import { startValkey } from '#test/support/servers/valkey-server.ts';
 
-const firstNode = '10.10.0.1';
 const host = 'a.test';
 const apiVersion = 'easegress.megaease.com/v1alpha1';
 
@@ -36,8 +36,8 @@ export async function openMixedLoad(run: AsyncDisposableStack, space: TestSpace)
   const code = { inline: "export default () => new Response('ok')" };
   await space.apply([
     tlsSecret('mixed', authority.server(host)),
-    ...outside('origin', origin.port, 'http'),
-    ...outside('grpc', echo.port, 'kubernetes.io/h2c'),
+    ...serviceOnFirstNode('origin', origin.port, 'http'),
+    ...serviceOnFirstNode('grpc', echo.port, 'kubernetes.io/h2c'),
     {
       apiVersion,
       kind: 'MQTTProxy',
@@ -76,15 +76,6 @@ export async function openMixedLoad(run: AsyncDisposableStack, space: TestSpace)
       await Promise.all(running);
     }
   };
-}
-
-function outside(name: string, port: number, appProtocol: string): object[] {
-  const metadata = { name, labels: { 'kubernetes.io/service-name': name } };
-  const slice = { addressType: 'IPv4', endpoints: [{ addresses: [firstNode] }], ports: [{ port }] };
-  return [
-    { apiVersion: 'v1', kind: 'Service', metadata, spec: { ports: [{ port: 80, appProtocol }] } },
-    { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', metadata, ...slice },
-  ];
 }
 
 async function repeat(load: Load, counts: Tally, attempt: () => Promise<string>): Promise<void> {

@@ -51,6 +51,8 @@ export class MixedOrigin implements AsyncDisposable {
   hostile = 0;
   /** Responses that wait for their client to leave. */
   open = 0;
+  /** Requests that arrive while this is set never get a response. */
+  hangs = false;
   private readonly sockets = new Set<Socket>();
   private readonly http1: Server;
   private readonly http2: Server;
@@ -80,10 +82,10 @@ export class MixedOrigin implements AsyncDisposable {
     }
   }
 
-  static async start(leavers: Leavers): Promise<MixedOrigin> {
+  static async start(leavers: Leavers, address = '127.0.0.1'): Promise<MixedOrigin> {
     const origin = new MixedOrigin(leavers);
     for (const server of [origin.http1, origin.http2]) {
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', 1024, resolve));
+      await new Promise<void>((resolve) => server.listen(0, address, 1024, resolve));
     }
     return origin;
   }
@@ -110,6 +112,7 @@ export class MixedOrigin implements AsyncDisposable {
   private answer(request: Request, response: Response): void {
     request.on('error', () => {});
     response.on('error', () => {});
+    if (this.hangs) return;
     const [, verb = '', value = '', more = ''] = (request.url ?? '').split('/');
     if (verb === 'k') {
       request.resume();

@@ -5,7 +5,6 @@
 //        one fifth: memory                        end: memory    what is open, as before the load
 
 import { request } from 'node:http';
-import { connect } from 'node:tls';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { Fleet, until, type Member } from '#test/support/gateway/fleet.ts';
@@ -18,6 +17,7 @@ import { MixedLoad } from './mixed-load.ts';
 import { host, markerOf, writeMixed, type MixedWorld } from './mixed-manifests.ts';
 import { Leavers, MixedOrigin } from './mixed-origin.ts';
 import { probe, type Probe } from './probe.ts';
+import { namesServed } from './served-certificate.ts';
 import { Pace } from './tally.ts';
 import { formatStats, minuteLine, problemsOf, type MixedOutcome } from './verdict.ts';
 
@@ -140,9 +140,8 @@ export class Swaps {
     });
     const newest = `rotation-${this.rotations}.test`;
     if (this.rotations === 0 || this.done % rotationEvery !== 0) return;
-    await until(`rotation ${this.rotations} is served`, async () =>
-      (await namesServed(this.world.secure, this.authority.ca)).includes(newest),
-    );
+    const target = { host: '127.0.0.1', port: this.world.secure, servername: host, ca: this.authority.ca };
+    await until(`rotation ${this.rotations} is served`, async () => (await namesServed(target)).includes(newest));
   }
 }
 
@@ -157,17 +156,5 @@ function get(port: number, target: string): Promise<{ status: number; text: stri
     });
     sending.on('error', () => resolve({ status: 0, text: '' }));
     sending.end();
-  });
-}
-
-function namesServed(port: number, ca: string): Promise<string> {
-  return new Promise((resolve) => {
-    const socket = connect({ port, host: '127.0.0.1', servername: host, ca });
-    socket.on('secureConnect', () => {
-      const names = socket.getPeerX509Certificate()?.subjectAltName ?? '';
-      socket.destroy();
-      resolve(names);
-    });
-    socket.on('error', () => resolve(''));
   });
 }

@@ -30,7 +30,7 @@ export interface Totals {
 
 /** A process grows for its first minutes because of code and garbage, so shorter runs only check the heap. */
 const warmMinutes = 10;
-const maxGrowth = 1.1;
+export const maxGrowth = 1.1;
 
 /** Excludes aborts and attacks, which have their own criteria. */
 export function totalsOf({ tallies }: Pick<MixedLoad, 'tallies'>): Totals {

@@ -63,7 +63,7 @@ async function anew(former: KeptConnection, load: RollingLoad): Promise<KeptConn
 }
 
 /** A session that reconnects after a GOAWAY. */
-class Sessions {
+export class Sessions {
   private readonly load: RollingLoad;
   private readonly counts: Tally;
   private session: ClientHttp2Session | null = null;

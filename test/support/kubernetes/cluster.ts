@@ -117,10 +117,10 @@ export class TestSpace {
 
   /**
    * Creates echo Pods and their Service, both with this name. The Pods keep running for `preStop` seconds after
-   * deletion.
+   * deletion. Sturdy Pods stay ready on a saturated machine, because they request CPU and have a patient probe.
    */
-  async echo(name: string, { replicas = 2, preStop = 0 } = {}): Promise<void> {
-    await this.apply(echoObjects(name, replicas, preStop));
+  async echo(name: string, { replicas = 2, preStop = 0, isSturdy = false } = {}): Promise<void> {
+    await this.apply(echoObjects(name, { replicas, preStop, isSturdy }));
     await this.kubectl('rollout', 'status', `deployment/${name}`, '--timeout=60s');
   }
 
@@ -131,7 +131,10 @@ export class TestSpace {
   }
 }
 
-function echoObjects(name: string, replicas: number, preStop: number): object[] {
+function echoObjects(
+  name: string,
+  { replicas, preStop, isSturdy }: { replicas: number; preStop: number; isSturdy: boolean },
+): object[] {
   const labels = { app: name };
   const field = (fieldPath: string): object => ({ fieldRef: { fieldPath } });
   const container = {
@@ -143,7 +146,8 @@ function echoObjects(name: string, replicas: number, preStop: number): object[] 
       { name: 'POD_NAMESPACE', valueFrom: field('metadata.namespace') },
       { name: 'SERVICE_NAME', value: name },
     ],
-    readinessProbe: { httpGet: { path: '/', port: 'http' }, periodSeconds: 1 },
+    readinessProbe: { httpGet: { path: '/', port: 'http' }, periodSeconds: 1, timeoutSeconds: isSturdy ? 20 : 1 },
+    ...(isSturdy && { resources: { requests: { cpu: '250m' } } }),
     ...(preStop === 0 ? {} : { lifecycle: { preStop: { sleep: { seconds: preStop } } } }),
   };
   return [

@@ -1,0 +1,107 @@
+// What the steady clients may lose, and the output of the day: one line for each step, and a table at the end.
+
+import type { Attempt } from './clients.ts';
+
+/** A time in which a failure may cost requests, in milliseconds since 1970. */
+export interface Period {
+  readonly kind: 'rush' | 'hang' | 'kill';
+  /** The host that the failure concerns. */
+  readonly host: string;
+  readonly from: number;
+  to: number;
+}
+
+export interface Traffic {
+  readonly sent: number;
+  /** Lost requests that no failure accounts for. */
+  readonly lost: number;
+  /** The lowest percentage of timely responses among the quiet clients in a rush. */
+  readonly quiet: number | null;
+  /** What each client lost. */
+  readonly text: string;
+  readonly problems: readonly string[];
+}
+
+export interface Outcome {
+  readonly title: string;
+  readonly minute: number;
+  readonly traffic: Traffic;
+  /** What `top` or `status` said, and what the failures remarked. */
+  readonly notes: readonly string[];
+  readonly memory: string;
+  readonly problems: readonly string[];
+}
+
+/** The target for a quiet host during a rush. */
+const quietTarget = { percent: 95, withinMs: 1000 };
+
+export function judgeTraffic(attempts: readonly Attempt[], periods: readonly Period[]): Traffic {
+  const [parts, problems, shares]: [string[], string[], number[]] = [[], [], []];
+  let lost = 0;
+  for (const [client, own] of Map.groupBy(attempts, (attempt) => attempt.client)) {
+    const {
+      concerned = [],
+      killed = [],
+      quiet = [],
+      ordinary = [],
+    } = Object.groupBy(own, (one) => classOf(one, periods));
+    const failed = ordinary.filter(hasFailed);
+    const missed = quiet.filter((one) => hasFailed(one) || one.ended - one.began > quietTarget.withinMs);
+    lost += failed.length;
+    if (failed.length > 0) problems.push(`${client} lost ${failed.length} requests: ${reasonsOf(failed)}`);
+    if (quiet.length > 0) shares.push(100 - (100 * missed.length) / quiet.length);
+    if (100 * missed.length > (100 - quietTarget.percent) * quiet.length) {
+      problems.push(`${client} missed ${missed.length} of ${quiet.length} in the rush: ${reasonsOf(missed)}`);
+    }
+    const counts = Object.entries({
+      lost: failed.length,
+      'in the killed proxy': killed.length,
+      'to its own failure': concerned.filter(hasFailed).length,
+      [`of ${quiet.length} late or lost in the rush`]: missed.length,
+    }).flatMap(([what, count]) => (count === 0 ? [] : `${count} ${what}`));
+    if (counts.length > 0) parts.push(`${client} ${counts.join(', ')}`);
+  }
+  const text = parts.join('; ') || 'nothing lost';
+  return { sent: attempts.length, lost, quiet: shares.length === 0 ? null : Math.min(...shares), text, problems };
+}
+
+function classOf(attempt: Attempt, periods: readonly Period[]): 'concerned' | 'killed' | 'quiet' | 'ordinary' {
+  const met = periods.filter(({ from, to }) => attempt.ended >= from && attempt.began <= to);
+  if (met.some(({ host }) => host === attempt.host)) return 'concerned';
+  // A dead proxy sends no response, so a wrong status is never its fault.
+  if (attempt.isCut && met.some(({ kind }) => kind === 'kill')) return 'killed';
+  return met.some(({ kind }) => kind === 'rush') ? 'quiet' : 'ordinary';
+}
+
+function hasFailed({ fault }: Attempt): boolean {
+  return fault !== null;
+}
+
+function reasonsOf(attempts: readonly Attempt[]): string {
+  const timeOf = (attempt?: Attempt): string => new Date(attempt?.began ?? 0).toISOString().slice(11, 21);
+  return Array.from(
+    Map.groupBy(attempts, ({ fault }) => fault?.slice(0, 120) ?? 'late'),
+    ([reason, some]) => `${some.length} × ${reason} (${timeOf(some[0])} to ${timeOf(some.at(-1))})`,
+  )
+    .slice(0, 4)
+    .join(', ');
+}
+
+export function formatOutcome({ title, minute, traffic, notes, memory, problems }: Outcome): string {
+  const parts = [`${traffic.sent} requests: ${traffic.text}`, ...notes, memory];
+  const line = `minute ${minute.toFixed(1)}, ${title}: ${problems.length === 0 ? 'passed' : 'FAILED'} | ${parts.join(' | ')}`;
+  return [line, ...problems.map((problem) => `    ${problem}`)].join('\n');
+}
+
+export function formatTable(outcomes: readonly Outcome[]): string {
+  const rows = outcomes.map(({ title, minute, traffic: { sent, lost, quiet }, memory, problems }) => [
+    minute.toFixed(1),
+    title,
+    `${lost} of ${sent}`,
+    quiet === null ? '' : `${quiet.toFixed(1)} %`,
+    memory,
+    problems.length === 0 ? 'passed' : `FAILED (${problems.length})`,
+  ]);
+  const titles = ['Minute', 'Step', 'Lost', 'Worst quiet client in the rush', 'Memory', 'Result'];
+  return [titles, titles.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}
