@@ -215,14 +215,20 @@ describe('a thread in a rush', () => {
   });
 
   it('finishes some handshakes of a storm, and keeps serving its clients', () => {
-    const sources = [shop(0.2), { host: handshakeQueue, load: 3, costMs: 2.5, timeoutMs: 1000 }];
+    const sources = [shop(0.2), { host: handshakeQueue, load: 3, costMs: 2.5 }];
     const thread = warm()
-      .run(3000, ...sources)
+      .run(8000, ...sources)
       .forget()
       .run(2000, ...sources);
     expect([...thread.refused.keys()]).toEqual([handshakeQueue]);
     expect(thread.served.get(handshakeQueue)?.length).toBeGreaterThan(0.7 * 800);
     expect(thread.longestWait(handshakeQueue)).toBeLessThan(300);
+  });
+
+  it('finishes all handshakes of clients that reconnect together during a rush', () => {
+    const thread = warm().run(2000, shop(3));
+    for (let count = 0; count < 200; count++) thread.arrive({ host: handshakeQueue, costMs: 2.5 });
+    expect(thread.run(3000, shop(3)).served.get(handshakeQueue)).toHaveLength(200);
   });
 
   it('reports each refusal once, by host', () => {

@@ -47,6 +47,11 @@ const longTurnMs = 250;
 const leastSliceMs = 2;
 /** When a rush is noticed, thousands of requests are overdue. Refusing all in one turn would delay the quiet hosts. */
 const refusalsPerTurn = 200;
+/**
+ * A refused handshake is a broken connection, whose client tries again at once, so handshakes may wait this long. A wave
+ * of reconnecting clients is then served whole. In a lasting storm the newest begin first, whose clients still wait.
+ */
+const maxHandshakeWaitMs = 2000;
 /** A host counts as one of the busiest for this long after a refusal. */
 const busyMs = 1000;
 /** Estimates of CPU time, from the benchmarks. Only their proportions matter. */
@@ -93,11 +98,18 @@ export class HostQueue {
     this.items.push(work);
   }
 
-  shift(): void {
+  shift(): Work | undefined {
+    const work = this.oldest;
     this.items[this.head++] = undefined;
-    if (this.head * 2 < this.items.length) return;
-    this.items = this.items.slice(this.head);
-    this.head = 0;
+    if (this.head * 2 >= this.items.length) {
+      this.items = this.items.slice(this.head);
+      this.head = 0;
+    }
+    return work;
+  }
+
+  pop(): Work | undefined {
+    return this.items.pop();
   }
 
   /** One measurement has little weight, because it may include a pause of the thread. */
@@ -230,9 +242,10 @@ export class Backlog {
     let oldest = now;
     for (const queue of this.round) {
       // A pause of the thread during this slice must not count against work that was about to begin.
-      if (refuses && this.markOverdue(queue, from - maxWaitMs)) {
+      if (refuses && (this.oldestIn(queue)?.since ?? now) <= from - maxWaitMs) {
         this.lateness.refused((queue.refusedAt = now));
         this.limited.add(queue);
+        this.markOverdue(queue, from - (queue.host === handshakeQueue ? maxHandshakeWaitMs : maxWaitMs));
       }
       oldest = Math.min(oldest, this.oldestIn(queue)?.since ?? now);
     }
@@ -257,7 +270,10 @@ export class Backlog {
   private limitQueues(now: number): void {
     for (const queue of this.limited) {
       const isBusy = now - queue.refusedAt < busyMs;
-      queue.maxLength = isBusy ? (2 * this.fittedSliceMs) / queue.costMs / this.limited.size : Number.POSITIVE_INFINITY;
+      const isShort = isBusy && queue.host !== handshakeQueue;
+      queue.maxLength = isShort
+        ? (2 * this.fittedSliceMs) / queue.costMs / this.limited.size
+        : Number.POSITIVE_INFINITY;
       if (!isBusy) this.limited.delete(queue);
     }
   }
@@ -269,8 +285,7 @@ export class Backlog {
     // A queue that is added again comes up again in this loop.
     for (const queue of this.round) {
       if (spentMs >= maxMs || now - from >= maxMs) break;
-      const work = this.oldestIn(queue);
-      if (work === undefined) continue;
+      if (this.oldestIn(queue) === undefined) continue;
       this.round.delete(queue);
       this.round.add(queue);
       queue.creditMs += requestMs;
@@ -280,8 +295,8 @@ export class Backlog {
       // thread accepts faster than clients connect. Otherwise it only gets the clients that have given up in the kernel.
       const isStorm = queue.host === handshakeQueue && this.limited.has(queue);
       spentMs += isStorm ? maxMs : queue.costMs;
-      this.take(queue);
-      run(work, 'begin', queue);
+      const work = this.take(queue, isStorm ? 'newest' : 'oldest');
+      if (work?.isGone === false) run(work, 'begin', queue);
       const before = now;
       now = this.now();
       queue.noteBegin(now - before);
@@ -289,14 +304,12 @@ export class Backlog {
     return now;
   }
 
-  /** Takes the work that arrived before `time` out of its queue. Returns false if there was none. */
-  private markOverdue(queue: HostQueue, time: number): boolean {
-    const before = this.overdue.length;
+  /** Takes the work that arrived before `time` out of its queue. */
+  private markOverdue(queue: HostQueue, time: number): void {
     for (let work = this.oldestIn(queue); work !== undefined && work.since <= time; work = this.oldestIn(queue)) {
       this.take(queue);
       this.overdue.push({ work, queue });
     }
-    return this.overdue.length > before;
   }
 
   private refuseOverdue(): void {
@@ -317,10 +330,11 @@ export class Backlog {
     return queue.oldest;
   }
 
-  private take(queue: HostQueue): void {
-    queue.shift();
+  private take(queue: HostQueue, which: 'oldest' | 'newest' = 'oldest'): Work | undefined {
+    const work = which === 'oldest' ? queue.shift() : queue.pop();
     this.size--;
     if (queue.oldest === undefined) this.round.delete(queue);
+    return work;
   }
 }
 
