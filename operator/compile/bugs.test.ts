@@ -40,7 +40,7 @@ function faulty(place: string, key: string) {
   const faults: { key: string; frames: string[] }[] = [];
   let graph: Graph;
   const hooks: CompileHooks = {
-    start: (started) => void (graph = started),
+    start: (started) => void (graph = started as Graph),
     restrict: (parsed) => (place === 'parse' && parsed.value?.labels['broken'] ? bug() : parsed),
     claims: ({ labels }) => (place === 'claims' && labels['broken'] ? bug() : undefined),
   };

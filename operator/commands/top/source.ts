@@ -27,7 +27,7 @@ const timeoutMs = 30_000;
 /** The cluster is asked for trouble of the control plane at most this often. */
 const troubleMs = 10_000;
 
-type Trouble = Required<Pick<TopPage, 'controlPlane' | 'restarts'>>;
+type Trouble = Readonly<Record<'controlPlane' | 'restarts', string[]>>;
 
 export class TopSource implements Disposable {
   private readonly settings: SourceSettings;

@@ -15,7 +15,7 @@ interface ExternalNameOptions {
 }
 
 export function externalTarget(
-  service: BackendService,
+  service: Pick<BackendService, 'externalName' | 'ports'>,
   port: number | string,
   { externalNames, namespaces, namespace }: ExternalNameOptions,
 ): { readonly url: string } | { readonly refused: string } {

@@ -88,7 +88,7 @@ async function start() {
   const options = optionsOf();
   const compiler = createCompiler({
     ...options,
-    hooks: [...options.hooks, { start: (started) => void (graph = started) }],
+    hooks: [...options.hooks, { start: (started) => void (graph = started as Graph) }],
     trace() {
       if (faulty.some((one) => knownObject(graph, keyOf(one))?.raw.labels['broken'])) throw new Error('a bug');
     },

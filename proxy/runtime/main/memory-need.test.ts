@@ -5,7 +5,7 @@ import { MemoryNeed } from './memory-need.ts';
 const mebibyte = 2 ** 20;
 
 function proxyWith(threads: number, limitMiB: number) {
-  const warnings = [];
+  const warnings: Record<string, unknown>[] = [];
   const need = new MemoryNeed(
     threads,
     limitMiB * mebibyte,
@@ -15,8 +15,8 @@ function proxyWith(threads: number, limitMiB: number) {
   /** Sends all units of that many routes again, and removes the others. */
   const setRoutes = (routes: number): void => {
     const names = new Set(Array.from({ length: routes * 7 }, (_, index) => `unit/${index}`));
-    const upserts = Array.from(names, (name) => ({ name, kind: 'rule', hash: '', content: {} }));
-    need.expect({ version: '', upserts, removes: [...running.difference(names)] }, running);
+    const upserts = Array.from(names, (name) => ({ name, kind: 'rule', hash: '', origins: [], content: {} }));
+    need.expect({ version: '', upserts, removes: [...running].filter((name) => !names.has(name)) }, running);
     running = names;
   };
   return { need, warnings, setRoutes };
@@ -40,8 +40,8 @@ it('names the limit that is enough, and suggests fewer threads only where there 
   several.setRoutes(10_000);
   one.setRoutes(10_000);
   expect(several.warnings).toMatchObject([{ units: 70_000, threads: 3, neededMiB: 876, limitMiB: 512 }]);
-  expect(several.warnings[0].remedy).toContain('above 1095 MiB, or lower --threads');
-  expect(one.warnings[0].remedy).toContain('above 480 MiB;');
+  expect(several.warnings[0]?.remedy).toContain('above 1095 MiB, or lower --threads');
+  expect(one.warnings[0]?.remedy).toContain('above 480 MiB;');
 });
 
 it('warns while the routes still fit, and again only when they have grown by a tenth', () => {

@@ -160,7 +160,9 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
     const atEnd = peer.metrics === true ? await usedMebibytes(gateway) : 0;
     for (const socket of sockets) socket[Symbol.dispose]();
     if (peer.metrics === true) {
-      console.error((await metricsOf(gateway)).match(/^easegress_\w*(refused|turned_away|closed_idle)_total.* [1-9]\d*$/gm));
+      console.error(
+        (await metricsOf(gateway)).match(/^easegress_\w*(refused|turned_away|closed_idle)_total.* [1-9]\d*$/gm),
+      );
       await sleep(20_000);
       const later = noted('the same: memory 20 s after the clients have left', await usedMebibytes(gateway), ' MiB');
       memory.push({ ...later, detail: `${shown(atEnd, ' MiB')} before` });

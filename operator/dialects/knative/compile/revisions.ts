@@ -20,7 +20,7 @@ import { backendService } from '#operator/compile/tenancy/references.ts';
  */
 export function revisionHeaders(read: Reader, namespace: string, backend: KnativeBackend): KnativeBackend['headers'] {
   const { service, headers } = backend;
-  if (!isStrictRevision(read, namespace, service)) return headers;
+  if (!isStrictRevision(read, namespace, service, String(backend.port))) return headers;
   const revision = headers['knative-serving-revision']?.trim() || service;
   return { ...headers, 'knative-serving-namespace': namespace, 'knative-serving-revision': revision };
 }
