@@ -108,7 +108,8 @@ function http1({ address, ca, host }: Target, agent: PlainAgent | false, exchang
   return async (n) => {
     const { path, key, status = 200, expected } = exchange(n);
     const headers = { host, ...(key !== undefined && { 'x-api-key': key }) };
-    const response = await answerOf(request({ host: address, servername: host, ca, path, headers, agent }).end());
+    const options = { host: address, servername: host, ca, path, headers, agent };
+    const response = await answerOf(request(options).end());
     const text = await readText(response);
     return response.statusCode === status && text.includes(expected) ? null : wrong(response.statusCode, text);
   };
