@@ -26,6 +26,8 @@ it.each([
   expect(openContainerMemory(mount.path, path.join(mount.path, 'self'))()).toBe(600);
 });
 
-it('counts the resident size without a cgroup', () => {
-  expect(openContainerMemory('/nowhere', '/nowhere')()).toBeGreaterThan(10 * 1024 * 1024);
+it('counts the memory of the process without a cgroup, on Linux without the pages of files', () => {
+  const bytes = openContainerMemory('/nowhere', '/nowhere')();
+  expect(bytes).toBeGreaterThan(10 * 1024 * 1024);
+  if (process.platform === 'linux') expect(bytes).toBeLessThan(process.memoryUsage.rss() - 10 * 1024 * 1024);
 });

@@ -10,7 +10,7 @@ const layouts = [
   { line: /^0::(.*)$/m, root: '', usage: 'memory.current', prefix: '' },
 ] as const;
 
-/** Returns a function that reads the bytes in use. Without a cgroup, it reads the resident size of the process. */
+/** Returns a function that reads the bytes in use. Without a cgroup, it reads the memory of the process. */
 export function openContainerMemory(mount = '/sys/fs/cgroup', membership = '/proc/self/cgroup'): () => number {
   const groups = readOptionalFile(membership);
   for (const { line, root, usage, prefix } of layouts) {
@@ -29,7 +29,17 @@ export function openContainerMemory(mount = '/sys/fs/cgroup', membership = '/pro
       return bytes;
     };
   }
-  return residentBytes;
+  return openProcessMemory();
+}
+
+/** The resident size without the pages of files, which are 58 MB of Node's code. Only Linux tells the two apart. */
+function openProcessMemory(): () => number {
+  let fileBytes = 0;
+  return () => {
+    const kibibytes = /^RssFile:\s+(\d+) kB$/m.exec(readOptionalFile('/proc/self/status'))?.[1];
+    if (kibibytes !== undefined) fileBytes = Number(kibibytes) * 1024;
+    return residentBytes() - fileBytes;
+  };
 }
 
 let resident = 0;
