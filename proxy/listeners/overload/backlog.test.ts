@@ -186,6 +186,21 @@ describe('a thread in a rush', () => {
     expect(thread.backlog.takeReport().refused.map(([host]) => host)).toEqual(['*']);
   });
 
+  it('does not refuse a quiet host whose turn a pause has cut off', () => {
+    const thread = warm().run(2000, shop(3));
+    thread.arrive({ host: 'shop' });
+    thread.backlog.add('paused', {
+      since: thread.now,
+      isGone: false,
+      begin: () => void (thread.now += 90),
+      refuse() {},
+      abort() {},
+    });
+    thread.arrive({ host: 'quiet' });
+    thread.now += 250;
+    expect(thread.run(500, shop(3)).served.get('quiet')).toHaveLength(1);
+  });
+
   it('notices the rush although its turns are long and uneven', () => {
     const [thread, source] = [warm(), shop(3, { timeoutMs: 1000 })];
     for (let turn = 0; turn < 8; turn++) {
@@ -264,6 +279,6 @@ it('keeps the turns of an overloaded thread short although most of the cost of a
     }
     turns.shift()?.();
   }
-  expect(Math.max(...lengths.slice(-20))).toBeLessThan(300);
-  expect(Math.min(...lengths.slice(-20))).toBeGreaterThan(150);
+  expect(Math.max(...lengths.slice(-20))).toBeLessThan(200);
+  expect(Math.min(...lengths.slice(-20))).toBeGreaterThan(90);
 });

@@ -40,10 +40,10 @@ const sliceMs = 10;
 /** An overloaded thread takes longer turns, because each turn costs a read and a write for every busy connection. */
 const overloadedSliceMs = 20;
 /**
- * A request needs two or three turns. Under a CPU quota, or while V8 compiles, a full slice can make a turn last half
- * a second, and clients then give up on the requests that were begun. So the slice shrinks until turns are this short.
+ * A request needs two or three turns, and five on a new TLS connection. Under a CPU quota, or while V8 compiles, a full
+ * slice can make a turn last half a second, and clients then give up. So the slice shrinks until turns are this short.
  */
-const longTurnMs = 250;
+const longTurnMs = 150;
 const leastSliceMs = 2;
 /** When a rush is noticed, thousands of requests are overdue. Refusing all in one turn would delay the quiet hosts. */
 const refusalsPerTurn = 200;
@@ -52,6 +52,9 @@ const refusalsPerTurn = 200;
  * of reconnecting clients is then served whole. In a lasting storm the newest begin first, whose clients still wait.
  */
 const maxHandshakeWaitMs = 2000;
+/** A queue with less work is only late because a pause has cut a slice short, or because very many hosts are busy. */
+const shortQueueMs = 1;
+const maxShortQueueWaitMs = 4 * maxWaitMs;
 /** A host counts as one of the busiest for this long after a refusal. */
 const busyMs = 1000;
 /** Estimates of CPU time, from the benchmarks. Only their proportions matter. */
@@ -84,6 +87,11 @@ export class HostQueue {
 
   get costMs(): number {
     return this.host === handshakeQueue ? handshakeMs : Math.max(requestMs, this.beginMs + this.bodyMs);
+  }
+
+  /** For how long its work may wait while the thread is overloaded. */
+  get patienceMs(): number {
+    return (this.items.length - this.head) * this.costMs < shortQueueMs ? maxShortQueueWaitMs : maxWaitMs;
   }
 
   get isFull(): boolean {
@@ -242,7 +250,7 @@ export class Backlog {
     let oldest = now;
     for (const queue of this.round) {
       // A pause of the thread during this slice must not count against work that was about to begin.
-      if (refuses && (this.oldestIn(queue)?.since ?? now) <= from - maxWaitMs) {
+      if (refuses && (this.oldestIn(queue)?.since ?? now) <= from - queue.patienceMs) {
         this.lateness.refused((queue.refusedAt = now));
         this.limited.add(queue);
         this.markOverdue(queue, from - (queue.host === handshakeQueue ? maxHandshakeWaitMs : maxWaitMs));
