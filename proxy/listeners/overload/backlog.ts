@@ -35,10 +35,19 @@ export const unroutedQueue = '';
 /** The queue of TLS handshakes. No host pattern has this name. */
 export const handshakeQueue = '(TLS handshakes)';
 
-/** The estimated CPU time of the work that one turn may begin. */
+interface Pace {
+  /** The estimated CPU time of the work that one turn may begin. */
+  readonly sliceMs: number;
+  /** An overloaded thread takes longer turns, because each turn costs a read and a write for every busy connection. */
+  readonly overloadedSliceMs: number;
+  /** The factor for all waits before a refusal. */
+  readonly patience: number;
+}
+
 const sliceMs = 10;
-/** An overloaded thread takes longer turns, because each turn costs a read and a write for every busy connection. */
-const overloadedSliceMs = 20;
+const usualPace: Pace = { sliceMs, overloadedSliceMs: 20, patience: 1 };
+/** At this pace, a handful of clients overloads a thread. */
+const rehearsalPace: Pace = { sliceMs: 0.1, overloadedSliceMs: 0.1, patience: 0 };
 /**
  * A request needs two or three turns, and five on a new TLS connection. Under a CPU quota, or while V8 compiles, a full
  * slice can make a turn last half a second, and clients then give up. So the slice shrinks until turns are this short.
@@ -136,7 +145,8 @@ export class Backlog {
   private readonly mayRefuse: boolean;
   private readonly now: () => number;
   private readonly later: (turn: () => void) => void;
-  private readonly lateness = new Lateness();
+  private pace = usualPace;
+  private lateness = new Lateness();
   private readonly queues = new Map<string, HostQueue>();
   /** The queues that have work, in the order of their turns. */
   private readonly round = new Set<HostQueue>();
@@ -148,7 +158,7 @@ export class Backlog {
   /** When the last turn with a backlog ended. */
   private workedAt = 0;
   /** The slice of an overloaded thread. */
-  private fittedSliceMs = overloadedSliceMs;
+  private fittedSliceMs = usualPace.overloadedSliceMs;
   private isScheduled = false;
   private turnBeganAt = 0;
   private admittedMs = 0;
@@ -174,7 +184,7 @@ export class Backlog {
     }
     this.lateness.arrivals++;
     this.admittedMs += costMs;
-    return this.size === 0 && this.admittedMs <= sliceMs && now - this.turnBeganAt <= sliceMs;
+    return this.size === 0 && this.admittedMs <= this.pace.sliceMs && now - this.turnBeganAt <= sliceMs;
   }
 
   get isRefusing(): boolean {
@@ -207,6 +217,19 @@ export class Backlog {
     this.lateness.arrivals++;
     this.countRefusal(queue);
     return true;
+  }
+
+  /** Until disposal, acts as if the thread were overloaded, so that a warm-up runs the code that queues and refuses. */
+  rehearseOverload(): Disposable {
+    this.pace = rehearsalPace;
+    this.lateness.refused(this.now());
+    return {
+      [Symbol.dispose]: () => {
+        this.pace = usualPace;
+        this.lateness = new Lateness();
+        this.limitQueues(Number.POSITIVE_INFINITY);
+      },
+    };
   }
 
   /** Returns what has happened since the last call. */
@@ -245,15 +268,16 @@ export class Backlog {
     const unrouted = this.queues.get(unroutedQueue);
     if (refuses && unrouted !== undefined) this.markOverdue(unrouted, from);
     if (refuses) this.fitSlice(from - this.workedAt);
-    const now = this.beginSlice(from, refuses ? this.fittedSliceMs : sliceMs);
+    const now = this.beginSlice(from, refuses ? this.fittedSliceMs : this.pace.sliceMs);
     this.workedAt = now;
     let oldest = now;
+    const { patience } = this.pace;
     for (const queue of this.round) {
       // A pause of the thread during this slice must not count against work that was about to begin.
-      if (refuses && (this.oldestIn(queue)?.since ?? now) <= from - queue.patienceMs) {
+      if (refuses && (this.oldestIn(queue)?.since ?? now) <= from - patience * queue.patienceMs) {
         this.lateness.refused((queue.refusedAt = now));
         this.limited.add(queue);
-        this.markOverdue(queue, from - (queue.host === handshakeQueue ? maxHandshakeWaitMs : maxWaitMs));
+        this.markOverdue(queue, from - patience * (queue.host === handshakeQueue ? maxHandshakeWaitMs : maxWaitMs));
       }
       oldest = Math.min(oldest, this.oldestIn(queue)?.since ?? now);
     }
@@ -266,7 +290,7 @@ export class Backlog {
   private fitSlice(turnMs: number): void {
     const growth = turnMs < longTurnMs / 2 ? 1.25 : 1.1;
     const factor = turnMs > longTurnMs ? longTurnMs / turnMs / 1.25 : growth;
-    this.fittedSliceMs = Math.max(leastSliceMs, Math.min(overloadedSliceMs, this.fittedSliceMs * factor));
+    this.fittedSliceMs = Math.min(this.pace.overloadedSliceMs, Math.max(leastSliceMs, this.fittedSliceMs * factor));
   }
 
   private countRefusal(queue: HostQueue): void {

@@ -4,7 +4,7 @@
 import { connect, type Socket } from 'node:net';
 import { ListenSockets } from '#proxy/listeners/listen-sockets.ts';
 import { answerLimits, connectionLimits } from '#proxy/protocols/http/limits.ts';
-import { ownSocket, readCheaply } from '#proxy/protocols/http/socket-events.ts';
+import { ownSocket, readCheaply, resetSocket } from '#proxy/protocols/http/socket-events.ts';
 import { MessageParser, parseEvent } from '#proxy/protocols/http1/parser.ts';
 import { warmUpHost } from './units.ts';
 
@@ -38,9 +38,17 @@ const closingResponse = message(['HTTP/1.1 204 No Content', 'Connection: close']
 /** Connections are renewed, since a new proxy gets all its clients at once and has no upstream connections yet. */
 const requestsPerConnection = 40;
 
+export interface SteppedClient {
+  /** Resolves with the status of the response, or with 0 if the connection has closed. */
+  ask(): Promise<number>;
+  leave(): void;
+}
+
 export class WarmUpPeers implements Disposable {
   /** The number of responses that have come back through the gateways. */
   answered = 0;
+  /** While this is set, the server leaves requests unanswered. */
+  hangs = false;
   readonly server = new ListenSockets(
     (socket) => this.serve(socket),
     () => {},
@@ -71,6 +79,24 @@ export class WarmUpPeers implements Disposable {
     });
   }
 
+  /** Opens a connection that sends a request whenever it is asked to. */
+  openClient(port: number): SteppedClient {
+    const socket = connect({ host: this.server.host, port, noDelay: true });
+    const parser = new MessageParser('response', answerLimits);
+    let onStatus = (_status: number): void => {};
+    socket.on('close', () => onStatus(0));
+    this.readMessages(socket, parser, () => onStatus(parser.status));
+    return {
+      ask: () =>
+        new Promise((resolve) => {
+          onStatus = resolve;
+          if (socket.destroyed) resolve(0);
+          else socket.write(requests[0] as Buffer);
+        }),
+      leave: () => resetSocket(socket),
+    };
+  }
+
   [Symbol.dispose](): void {
     this.server.close();
     for (const socket of this.sockets) socket.destroy();
@@ -79,6 +105,7 @@ export class WarmUpPeers implements Disposable {
   private serve(socket: Socket): void {
     let served = 0;
     this.readMessages(socket, new MessageParser('request', connectionLimits), () => {
+      if (this.hangs) return;
       socket.write(
         ++served < requestsPerConnection ? (responses[served % responses.length] as Buffer) : closingResponse,
       );

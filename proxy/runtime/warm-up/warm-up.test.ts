@@ -51,7 +51,9 @@ it.each([false, true])('leaves no sockets, log lines or counts (TLS: %s)', async
   };
   const before = await counts();
   const sockets = openSockets();
-  expect(await warmUp({ usesTls })).toEqual({ requests: 160, error: null });
+  const result = await warmUp({ usesTls });
+  expect(result).toMatchObject({ requests: 160, error: null });
+  expect(result?.refused).toBeGreaterThan(0);
   await expect.poll(openSockets).toBeLessThanOrEqual(sockets);
   expect(before).not.toEqual([]);
   expect(await counts()).toEqual(before);
@@ -72,7 +74,7 @@ it('sends nothing while a client is connected', async () => {
   await using run = new AsyncDisposableStack();
   const { runtime, warmUp } = await start(run);
   await fetch(`http://127.0.0.1:${runtime.addressOf(listener)?.port}/`);
-  expect(await warmUp()).toEqual({ requests: 0, error: null });
+  expect(await warmUp()).toEqual({ requests: 0, refused: 0, error: null });
 });
 
 it('delays readiness once, and does not prevent it if loopback is unusable', async () => {
@@ -81,7 +83,7 @@ it('delays readiness once, and does not prevent it if loopback is unusable', asy
   vi.spyOn(ListenSockets.prototype, 'listen').mockRejectedValue(new Error('EADDRNOTAVAIL'));
   expect(runtime.notReady()).toBe('warming up');
   await expect.poll(() => runtime.notReady()).toBeNull();
-  expect(await warmUp()).toEqual({ requests: 0, error: 'EADDRNOTAVAIL' });
+  expect(await warmUp()).toEqual({ requests: 0, refused: 0, error: 'EADDRNOTAVAIL' });
   await runtime.apply({ version: '2', upserts: [], removes: [] });
   expect(runtime.notReady()).toBeNull();
 });

@@ -17,6 +17,7 @@ import { runLater } from '#proxy/common/process/clock.ts';
 import { firstPageBytes, firstSlot } from '#proxy/common/process/metrics/series.ts';
 import { createAddressTable } from '#proxy/listeners/address-slots.ts';
 import { createClientCounters } from '#proxy/listeners/client-slots.ts';
+import { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import { wordsFor } from '#proxy/listeners/stats.ts';
 import { createArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { connectionsKey } from '#proxy/runtime/threads/shared-memory.ts';
@@ -25,6 +26,7 @@ import type { ThreadFeature } from '#proxy/runtime/worker/thread-feature.ts';
 import type { ThreadStart } from '#proxy/runtime/worker/thread-settings.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { WarmUpPeers } from './peers.ts';
+import { rehearseRush } from './rehearsal.ts';
 import { type WarmUpGateway, unitName, warmUpUnits } from './units.ts';
 
 export interface WarmUpRequest {
@@ -35,13 +37,15 @@ export interface WarmUpRequest {
 
 export interface WarmUpResult {
   readonly requests: number;
+  /** During the rehearsal of a rush. */
+  readonly refused: number;
   readonly error: string | null;
 }
 
 export interface WarmUpDeps {
   /** The settings of the data plane that serves users. */
   readonly start: ThreadStart;
-  readonly startPlane: (start: ThreadStart, feature: ThreadFeature) => DataPlane;
+  readonly startPlane: (start: ThreadStart, feature: ThreadFeature, backlog: Backlog) => DataPlane;
   /** Clients that do not wait for readiness end the warm-up, which would only delay them. */
   readonly hasClients: () => boolean;
 }
@@ -51,6 +55,7 @@ const clients = 4;
 /** Never rejects. When it resolves, all its sockets are closed. */
 export async function warmUp({ usesTls, maxMs, maxRequests }: WarmUpRequest, deps: WarmUpDeps): Promise<WarmUpResult> {
   const peers = new WarmUpPeers();
+  let refused = 0;
   try {
     await using cleanup = new AsyncDisposableStack();
     const timeout = new Promise<void>((resolve) => cleanup.defer(runLater(maxMs, resolve)));
@@ -58,26 +63,37 @@ export async function warmUp({ usesTls, maxMs, maxRequests }: WarmUpRequest, dep
     await peers.listen();
     const isolated = { ...deps, start: isolatedSettings(deps.start) };
     let { port } = peers.server;
+    const backlogs: Backlog[] = [];
     for (const kind of ['Ingress', 'HTTPServer'] as const) {
-      port = await openHop({ kind, address: peers.server.host, serverPort: port, usesTls }, isolated, cleanup);
+      const backlog = new Backlog(true);
+      backlogs.push(backlog);
+      port = await openHop({ kind, address: peers.server.host, serverPort: port, usesTls }, backlog, isolated, cleanup);
     }
     const runClient = async (): Promise<void> => {
       while (peers.server.listening && peers.answered < maxRequests && !deps.hasClients())
         await peers.sendRequests(port);
     };
-    await Promise.race([Promise.all(Array.from({ length: clients }, runClient)), timeout]);
-    return { requests: peers.answered, error: null };
+    const runAll = async (): Promise<void> => {
+      if (!deps.hasClients()) refused = await rehearseRush(peers, port, backlogs);
+      await Promise.all(Array.from({ length: clients }, runClient));
+    };
+    await Promise.race([runAll(), timeout]);
+    return { requests: peers.answered, refused, error: null };
   } catch (error) {
-    return { requests: peers.answered, error: messageOf(error) };
+    return { requests: peers.answered, refused, error: messageOf(error) };
   }
 }
 
 /** Starts a data plane, and returns the port that the system chose for its listener. */
-async function openHop(hop: WarmUpGateway, deps: WarmUpDeps, cleanup: AsyncDisposableStack): Promise<number> {
+async function openHop(
+  hop: WarmUpGateway,
+  backlog: Backlog,
+  deps: WarmUpDeps,
+  cleanup: AsyncDisposableStack,
+): Promise<number> {
   let port = 0;
-  const plane = deps.startPlane(deps.start, () => ({
-    transport: (_content, { address }) => void (port = address.port),
-  }));
+  const readPort: ThreadFeature = () => ({ transport: (_content, { address }) => void (port = address.port) });
+  const plane = deps.startPlane(deps.start, readPort, backlog);
   cleanup.defer(async () => void (await plane.drain(0, 0)));
   const upserts = warmUpUnits(hop);
   const listener = unitName('listener', hop);

@@ -63,12 +63,12 @@ export function startPlane(
 ): DataPlane {
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
-  const plane = assemblePlane(start, answer, features);
+  const plane = assemblePlane(start, answer, features, new Backlog(start.earlyRefusal ?? true));
   const clients = new ClientSlots(start.maxClients, start.clients);
   plane.answers['warmUp'] = (request: WarmUpRequest) =>
     warmUp(request, {
       start,
-      startPlane: (isolated, feature) => assemblePlane(isolated, () => {}, [feature]),
+      startPlane: (isolated, feature, backlog) => assemblePlane(isolated, () => {}, [feature], backlog),
       hasClients: () => clients.open > 0,
     });
   return plane;
@@ -78,6 +78,7 @@ function assemblePlane(
   start: ThreadStart,
   answer: (message: FromThread) => void,
   features: readonly ThreadFeature[],
+  backlog: Backlog,
 ): DataPlane & Pick<DataThread, 'answers'> {
   const log = logThrough(answer);
   const series = new SeriesPages(start.firstPage);
@@ -127,7 +128,6 @@ function assemblePlane(
     sendToMain: (subject, value) => answer({ type: 'notice', subject, value }),
   });
   const idle = countedIdle(series.thread);
-  const backlog = new Backlog(start.earlyRefusal ?? true);
   const watch = watchPressure(start, { idle, backlog }, answer);
   const plane = createDataPlane({
     log,
