@@ -128,3 +128,14 @@ function usedCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }
+
+/**
+ * Turns V8's slowest compiler off or on again, for all threads. Its helper threads can take half of a small CPU quota for
+ * seconds, while the code of the faster compiler is nearly as good.
+ */
+export function pauseOptimizer(isPaused: boolean): void {
+  const userFlags = `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS'] ?? ''}`;
+  if (/--(jitless|lite[-_]mode|no[-_]?(opt|turbofan))/.test(userFlags)) return;
+  // Threads may call this at the same time, which is not safe for a flag with a text, such as `--turbo-filter`.
+  setFlagsFromString(isPaused ? '--no-turbofan' : '--turbofan');
+}

@@ -2,6 +2,7 @@
 // result goes into `pressure`, on which listeners and pools act. Once a second, the main thread is told what was refused.
 
 import { openContainerMemory } from '#proxy/common/process/container-memory.ts';
+import { pauseOptimizer } from '#proxy/common/process/engine-flags.ts';
 import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
 import type { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -42,6 +43,8 @@ const criticalMemoryShare = 0.9;
 const bytesOfCall = 52 * 1024;
 /** Addresses above their share give way at three quarters of the budget, and all requests above the whole budget. */
 const shortBudgetShare = 7 / 8;
+/** In a longer overload, faster code is worth the CPU that compiling takes. */
+const maxOptimizerPauseMs = 60_000;
 const reportMs = 1000;
 /** Shorter waits are ordinary under a CPU quota. */
 const notableWaitMs = 100;
@@ -50,6 +53,9 @@ export class PressureWatch implements Swept, Disposable {
   private readonly deps: PressureDeps;
   private readonly usedMemory: (() => number) | null;
   private reportedAt = 0;
+  /** When the thread was last not overloaded. */
+  private calmAt = 0;
+  private pausesOptimizer = false;
 
   constructor(deps: PressureDeps) {
     this.deps = deps;
@@ -69,12 +75,22 @@ export class PressureWatch implements Swept, Disposable {
       shortageOf('descriptors', sockets, descriptors, threads) ??
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
+    this.pauseOptimizerInRush(now);
     if (now - this.reportedAt >= reportMs) this.report(now);
   }
 
   [Symbol.dispose](): void {
     unwatchClock(this);
+    if (this.pausesOptimizer) pauseOptimizer(false);
     Object.assign(pressure, { memory: null, other: null, excessDescriptors: 0 });
+  }
+
+  private pauseOptimizerInRush(now: number): void {
+    if (!this.deps.backlog.isRefusing) this.calmAt = now;
+    const isPaused = this.calmAt !== now && now - this.calmAt < maxOptimizerPauseMs;
+    // Repeated, because another thread may have ended its own pause.
+    if (isPaused || this.pausesOptimizer) pauseOptimizer(isPaused);
+    this.pausesOptimizer = isPaused;
   }
 
   private memoryShortage(): Shortage | null {

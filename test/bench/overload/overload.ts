@@ -86,8 +86,8 @@ async function rush(peer: Peer, setup: Setup) {
   using _unlimited = { [Symbol.dispose]: () => group.limitCpu(null) };
   using crowd = new Crowd(gateway.port, mainHost);
   using neighbour = new Crowd(gateway.port, secondHost, { size: 2 });
-  // V8 needs this long to compile a process that has just started. Until then, the capacity would be measured too low.
-  const warmUpSeconds = peer.isCompiled === true ? 1 : 20;
+  // In its first half minute, V8 compiles a process and collects the garbage of its start, which lowers the capacity.
+  const warmUpSeconds = peer.isCompiled === true ? 1 : 35;
   await Promise.all([crowd.saturate(warmUpSeconds), neighbour.offer(20, warmUpSeconds)]);
   group.limitCpu(millicores);
   const capacity = await capacityOf(crowd, 2);
