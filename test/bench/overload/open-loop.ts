@@ -126,6 +126,10 @@ export class Crowd implements Disposable {
     this.timer = setInterval(() => this.clients.forEach((client) => client.cancelOverdue(performance.now())), 20);
   }
 
+  get isIdle(): boolean {
+    return this.clients.every(({ streams }) => streams.size === 0);
+  }
+
   /** Responses still count after this has resolved. */
   offer(perSecond: number, seconds: number | AbortSignal): Promise<Tally> {
     return atRate(perSecond, seconds, (tally) => {

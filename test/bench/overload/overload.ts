@@ -224,8 +224,11 @@ export async function measureBelowCapacity({ dir }: Settings): Promise<Figure[]>
     await sleep(4000);
     stop.abort();
     const tally = await offered;
-    await crowd.saturate(0.5);
-    const detail = `${shown(capacity / 2, '/s')}; ${shown(tally.good)} of ${shown(tally.sent)} served`;
+    const waiting = tally.sent - tally.good - tally.refused;
+    // The next situation must not inherit a backlog.
+    await until('all requests have a response', () => crowd.isIdle);
+    const served = `${shown(tally.good)} of ${shown(tally.sent)} served`;
+    const detail = `${shown(capacity / 2, '/s')}; ${served}, of which ${shown(waiting)} after the load had ended`;
     figures.push({ ...exactly(`requests refused at half the capacity: ${what}`, 0, tally.refused), detail });
   };
   await atHalfLoad('a fresh start', () => sleep(4000));
