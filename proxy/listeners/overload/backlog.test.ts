@@ -139,6 +139,11 @@ describe('a thread below its capacity', () => {
     expect(thread.refused).toEqual(new Map());
   });
 
+  it('does not take the return of its load after a quiet second for a rush', () => {
+    const thread = warm().run(2000, shop(0.8)).run(1800, shop(0.1));
+    expect(thread.run(2000, shop(1.6, { costMs: 0.4 })).run(8000, shop(0.4)).refused).toEqual(new Map());
+  });
+
   it('serves a burst that takes seconds to work off', () => {
     const thread = warm();
     for (let count = 0; count < 30_000; count++) thread.arrive(shop(0));

@@ -17,6 +17,8 @@ export const maxWaitMs = 200;
 const shrinkingShare = 0.975;
 /** The factor by which a rush exceeds the rate that the thread last kept up with. */
 const rushFactor = 1.5;
+/** That rate falls slowly, so that the return of the load after a quiet second does not look like a rush. */
+const usualHalfLifeMs = 2000;
 /** Until this much work has arrived, V8 has not compiled the thread's code, so any rate counts as the usual one. */
 const coldArrivals = 20_000;
 /** The thread stays overloaded for this long after its last refusal. */
@@ -63,9 +65,15 @@ export class Lateness {
 
   /** Called in each turn of the event loop that gets work and begins without a backlog. */
   keptUp(now: number): void {
-    const { since, arrivals } = this.usual;
-    if (now - since < 1000) return;
-    this.usual = { since: now, arrivals: this.arrivals, perMs: (this.arrivals - arrivals) / (now - since) };
+    const { since, arrivals, perMs } = this.usual;
+    const ms = now - since;
+    if (ms < 1000) return;
+    const earlierPerMs = perMs * 0.5 ** (ms / usualHalfLifeMs);
+    this.usual = {
+      since: now,
+      arrivals: this.arrivals,
+      perMs: Math.max(earlierPerMs, (this.arrivals - arrivals) / ms),
+    };
   }
 
   /** Called at the end of each turn that had a backlog. */
