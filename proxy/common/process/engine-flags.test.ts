@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { afterEach, expect, it, vi } from 'vitest';
 import { compileWhenBusy } from './engine-flags.ts';
 
@@ -26,4 +27,22 @@ it.each([
     vi.advanceTimersByTime(1000);
   }
   expect(resume).toHaveBeenCalledTimes(resumed);
+});
+
+it.each([
+  ['optimises code from the pause once the pause has ended', [], 'false true'],
+  ['stays off if the user has turned it off', ['--no-opt'], 'false false'],
+  ['stays off if the user has turned off all optimising compilers', ['--disable-optimizing-compilers'], 'false false'],
+])('the top-tier compiler %s', (_, flags, expected) => {
+  const script = `
+    const { pauseOptimizer } = await import(${JSON.stringify(new URL('engine-flags.ts', import.meta.url).href)});
+    function work(n) { let sum = 0; for (let i = 0; i < 20; i++) sum += (i * n) & 7; return sum; }
+    function isOptimised() { for (let n = 0; n < 200_000; n++) work(n); return %ActiveTierIsTurbofan(work); }
+    %NeverOptimizeFunction(isOptimised);
+    pauseOptimizer(true);
+    const during = isOptimised();
+    pauseOptimizer(false);
+    process.stdout.write(during + ' ' + isOptimised());`;
+  const options = ['--allow-natives-syntax', '--no-concurrent-recompilation', '--input-type=module', ...flags];
+  expect(execFileSync(process.execPath, [...options, '-e', script], { encoding: 'utf8' })).toBe(expected);
 });

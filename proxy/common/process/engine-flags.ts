@@ -130,12 +130,14 @@ function usedCpuMs(): number {
 }
 
 /**
- * Turns V8's slowest compiler off or on again, for all threads. Its helper threads can take half of a small CPU quota for
- * seconds, while the code of the faster compiler is nearly as good.
+ * Turns V8's top-tier compiler, TurboFan, off or on again for all threads. Its helper threads can take half of a small CPU
+ * quota for seconds, while the code of the mid-tier compiler is nearly as fast. Does nothing if the user has turned it off.
  */
 export function pauseOptimizer(isPaused: boolean): void {
   const userFlags = `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS'] ?? ''}`;
-  if (/--(jitless|lite[-_]mode|no[-_]?(opt|turbofan))/.test(userFlags)) return;
+  if (/--(jitless|lite[-_]mode|no[-_]?(opt|turbofan)|disable[-_]optimizing)/.test(userFlags)) return;
+  // Without this flag, mid-tier code from the pause would not count its calls, and so would never be optimised further.
+  if (isPaused) setFlagsFromString('--force-emit-interrupt-budget-checks');
   // Threads may call this at the same time, which is not safe for a flag with a text, such as `--turbo-filter`.
   setFlagsFromString(isPaused ? '--no-turbofan' : '--turbofan');
 }

@@ -46,3 +46,32 @@ it.each([
   });
   expect(loads.ticks(0)).toBe(1);
 });
+
+it('pauses the optimiser for the first minute of each overload, and never leaves it paused', () => {
+  const backlog = { isRefusing: false, takeReport: () => ({ waitMs: 0, refused: [] }) };
+  const calls: boolean[] = [];
+  const watch = new PressureWatch({
+    index: 0,
+    threads: 1,
+    memoryLimit: Infinity,
+    descriptors: Infinity,
+    clients: new ClientSlots(1000),
+    loads: new ThreadLoads(createThreadLoads(1)),
+    backlog,
+    idle: new IdleConnections(() => {}),
+    report() {},
+    pauseOptimizer: (isPaused) => void calls.push(isPaused),
+  });
+  const callsAt = (second: number, isRefusing: boolean): boolean[] => {
+    backlog.isRefusing = isRefusing;
+    watch.sweep(second * 1000);
+    return calls.splice(0);
+  };
+  // The first call ends the pause of a crashed predecessor. After that, a calm thread leaves the pauses of others alone.
+  expect([callsAt(1, false), callsAt(100, false)]).toEqual([[false], []]);
+  expect([101, 159, 160, 161].map((second) => callsAt(second, true))).toEqual([[true], [true], [false], []]);
+  expect([callsAt(162, false), callsAt(163, true), callsAt(164, false)]).toEqual([[], [true], [false]]);
+  callsAt(165, true);
+  watch[Symbol.dispose]();
+  expect(calls).toEqual([false]);
+});

@@ -1,5 +1,6 @@
 // Measures what a data thread is short of: the container's memory, file descriptors, and its budget for clients. The
 // result goes into `pressure`, on which listeners and pools act. Once a second, the main thread is told what was refused.
+// While the thread refuses requests for lack of CPU, the watch also pauses V8's top-tier compiler.
 
 import { openContainerMemory } from '#proxy/common/process/container-memory.ts';
 import { pauseOptimizer } from '#proxy/common/process/engine-flags.ts';
@@ -29,11 +30,13 @@ export interface PressureDeps {
   readonly descriptors: number;
   readonly clients: ClientSlots;
   readonly loads: ThreadLoads;
-  readonly backlog: Backlog;
+  readonly backlog: Pick<Backlog, 'isRefusing' | 'takeReport'>;
   readonly idle: IdleConnections;
   readonly report: (report: OverloadReport) => void;
   /** Default: reads the container's cgroup. */
   readonly usedMemory?: () => number;
+  /** Default: sets the flags of V8. */
+  readonly pauseOptimizer?: (isPaused: boolean) => void;
 }
 
 /** Shares of the memory limit. The rest is for the growth between two garbage collections, and for the pages of code. */
@@ -52,14 +55,17 @@ const notableWaitMs = 100;
 export class PressureWatch implements Swept, Disposable {
   private readonly deps: PressureDeps;
   private readonly usedMemory: (() => number) | null;
+  private readonly pauseOptimizer: (isPaused: boolean) => void;
   private reportedAt = 0;
   /** When the thread was last not overloaded. */
   private calmAt = 0;
-  private pausesOptimizer = false;
+  /** True at first, because this thread may replace one that crashed during its pause. */
+  private mayHavePaused = true;
 
   constructor(deps: PressureDeps) {
     this.deps = deps;
     this.usedMemory = Number.isFinite(deps.memoryLimit) ? (deps.usedMemory ?? openContainerMemory()) : null;
+    this.pauseOptimizer = deps.pauseOptimizer ?? pauseOptimizer;
     watchClock(this);
   }
 
@@ -81,16 +87,17 @@ export class PressureWatch implements Swept, Disposable {
 
   [Symbol.dispose](): void {
     unwatchClock(this);
-    if (this.pausesOptimizer) pauseOptimizer(false);
+    if (this.mayHavePaused) this.pauseOptimizer(false);
     Object.assign(pressure, { memory: null, other: null, excessDescriptors: 0 });
   }
 
   private pauseOptimizerInRush(now: number): void {
-    if (!this.deps.backlog.isRefusing) this.calmAt = now;
-    const isPaused = this.calmAt !== now && now - this.calmAt < maxOptimizerPauseMs;
-    // Repeated, because another thread may have ended its own pause.
-    if (isPaused || this.pausesOptimizer) pauseOptimizer(isPaused);
-    this.pausesOptimizer = isPaused;
+    const { isRefusing } = this.deps.backlog;
+    if (!isRefusing) this.calmAt = now;
+    const isPaused = isRefusing && now - this.calmAt < maxOptimizerPauseMs;
+    // The pause is renewed in each sweep, because all threads share the flag and another thread may have cleared it.
+    if (isPaused || this.mayHavePaused) this.pauseOptimizer(isPaused);
+    this.mayHavePaused = isPaused;
   }
 
   private memoryShortage(): Shortage | null {
