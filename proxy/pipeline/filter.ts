@@ -122,6 +122,10 @@ export interface SideEffectRecords {
   of(key: string): SideEffect;
   /** Callbacks for onResponse() that the later routes register too, because the filter will not do so again. */
   readonly responseHooks: ((response: PipelineResponse) => void)[];
+  /** The consumers whose plans have counted the request. Each route must still identify its consumer itself. */
+  readonly countedConsumers: Set<Consumer>;
+  /** API keys that filters have removed from the query, by parameter. A later route only gets the headers back. */
+  readonly removedQueryKeys: Map<string, string>;
 }
 
 /** What a filter sees of one request. Filters run one after the other, so the active namespace is unambiguous. */

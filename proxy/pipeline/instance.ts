@@ -193,7 +193,7 @@ export class PipelineInstance implements RunningFlow {
   /** The result of a call that the node has made on an earlier route of the request. Null if the node must run. */
   private replay(ctx: Context, { name, namespace, schema, step }: FlowNode): string | null {
     const { sideEffects } = ctx.shared;
-    // A step makes each of its calls through a flow of its own.
+    // The node of a step is skipped, because each of its calls comes here again in a flow of its own.
     if (sideEffects === null || namespace === defaultNamespace || schema?.role !== 'forwarder' || step !== undefined)
       return null;
     return sideEffects.replayCall(ctx, `${this.name} ${name}`);
@@ -241,6 +241,7 @@ export class PipelineInstance implements RunningFlow {
     reportUnexpected(thrown, { filter: node.name });
     endTurn(ctx);
     this.record(ctx, node, 'failed');
+    ctx.shared.sideEffects?.recordCall(ctx, null);
     const reason = messageOf(thrown);
     const error = new ProxyError(code, `filter ${node.name}: ${reason}`, { cause: thrown });
     ctx.fail(error);

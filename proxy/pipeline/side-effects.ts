@@ -6,13 +6,16 @@ import { createHash } from 'node:crypto';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { shareBody } from './bodies/shared-body.ts';
-import { maxWholeBody } from './bodies/whole-body.ts';
+import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import { RecordedBody } from './bodies/recorded-body.ts';
+import type { Consumer } from './consumer-directory.ts';
 import type { SideEffect, PipelineRequest, PipelineResponse, RequestContext, SideEffectRecords } from './filter.ts';
 
 interface SentCall {
   readonly result: string;
+  /** Without its body. */
   readonly response: PipelineResponse | null;
+  readonly body: RecordedBody | null;
   readonly failure: ProxyError | null;
 }
 
@@ -24,6 +27,8 @@ export const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS
 
 export class SideEffects implements SideEffectRecords {
   readonly responseHooks: ((response: PipelineResponse) => void)[] = [];
+  readonly countedConsumers = new Set<Consumer>();
+  readonly removedQueryKeys = new Map<string, string>();
   private readonly records = new Map<string, RecordedEffect>();
   /** How often the current route has asked for each key, because a flow may do the same thing twice on purpose. */
   private readonly uses = new Map<string, number>();
@@ -45,23 +50,32 @@ export class SideEffects implements SideEffectRecords {
     if (digest === null) return null;
     const effect = this.of(`${node} ${ctx.namespace} ${digest}`);
     const { call } = effect;
-    if (call === null) {
+    if (call === null || call.body?.isRepeatable === false) {
+      call?.body?.release(null);
+      effect.call = null;
       this.callsInProgress.set(ctx, effect);
       return null;
     }
-    ctx.response = call.response && copyOf(call.response);
+    ctx.response = call.response && copyOf(call.response, call.body?.copy() ?? null);
     if (call.failure !== null) ctx.fail(call.failure);
     return call.result;
   }
 
-  /** Call this when any node of `ctx` has ended. */
-  recordCall(ctx: RequestContext, result: string): void {
+  /** Call this when any node of `ctx` has ended. `result` is null if the node has thrown. */
+  recordCall(ctx: RequestContext, result: string | null): void {
     const effect = this.callsInProgress.get(ctx);
     if (effect === undefined) return;
     this.callsInProgress.delete(ctx);
     const { response, failure, aborted } = ctx;
-    if (aborted !== null || (response !== null && mustStream(response))) return;
-    effect.call = { result, response: response && copyOf(response), failure: result === '' ? null : failure };
+    if (result === null || aborted !== null) return;
+    const body = response?.body ? new RecordedBody(response.body) : null;
+    effect.call = {
+      result,
+      response: response && copyOf(response, null),
+      body,
+      failure: result === '' ? null : failure,
+    };
+    if (response !== null && body !== null) response.body = body.copy();
   }
 
   leaveRoute(): void {
@@ -70,8 +84,9 @@ export class SideEffects implements SideEffectRecords {
 
   /** No further route follows. */
   release(): void {
-    for (const { call } of this.records.values()) call?.response?.body?.cancel(null);
+    for (const { call } of this.records.values()) call?.body?.release(null);
     this.records.clear();
+    this.callsInProgress.clear();
   }
 }
 
@@ -83,13 +98,7 @@ function digestOf({ method, authority, target, headers, body }: PipelineRequest)
   return hash.digest('base64');
 }
 
-/** A body that has a copy is buffered when it is read, which would hold up a stream and fail a download. */
-function mustStream({ headers, body }: PipelineResponse): boolean {
-  if (body === null) return false;
-  if (body.length !== -1) return body.length > maxWholeBody;
-  return !/[/+](?:json|xml|plain)\s*(?:;|$)/i.test(headers.get('content-type') ?? '');
-}
-
-function copyOf(response: PipelineResponse): PipelineResponse {
-  return { ...response, headers: response.headers.clone(), body: shareBody(response, 'UpstreamTooLarge') };
+/** Filters change responses in place, so the record and each route need their own headers. */
+function copyOf(response: PipelineResponse, body: Body | null): PipelineResponse {
+  return { ...response, headers: response.headers.clone(), body };
 }

@@ -49,16 +49,19 @@ function inQuery(name: string): KeyPlace {
       .join('&');
     return query === '' ? rawPathOf(target) : `${rawPathOf(target)}?${query}`;
   };
+  const keyIn = (pair: string): string => headerBytes(decodeEscapes(pair.slice(pair.indexOf('=') + 1)));
   return {
     title: `the query parameter ${name}`,
     read({ target }, ctx) {
       const [pair, second] = queryPairs(target).filter(isKey);
-      if (pair === undefined) return '';
+      if (pair === undefined) return ctx.sideEffects?.removedQueryKeys.get(name) ?? '';
       // Wrong keys stay out of the log too: most are a typo away from a right one.
       ctx.loggedTarget = without(ctx.loggedTarget);
-      return second === undefined ? headerBytes(decodeEscapes(pair.slice(pair.indexOf('=') + 1))) : null;
+      return second === undefined ? keyIn(pair) : null;
     },
     remove(request, ctx) {
+      const [pair, second] = ctx.sideEffects === null ? [] : queryPairs(request.target).filter(isKey);
+      if (pair !== undefined && second === undefined) ctx.sideEffects?.removedQueryKeys.set(name, keyIn(pair));
       request.target = without(request.target);
       ctx.sentTarget = without(ctx.sentTarget);
     },

@@ -14,9 +14,9 @@ import { firstPiece, Pieces } from './pieces.ts';
 
 export const maxKept = 64 * 1024;
 
-/** Returns `body` itself if it can already be read more than once. */
-export function repeatable(body: Body | RepeatableBody): RepeatableBody {
-  return 'copy' in body ? body : new KeptBody(body);
+/** Returns `body` itself if it can already be read more than once. Otherwise up to `maxBytes` are buffered. */
+export function repeatable(body: Body | RepeatableBody, maxBytes = maxKept): RepeatableBody {
+  return 'copy' in body ? body : new KeptBody(body, maxBytes);
 }
 
 /** Created once, because an error per request would cost more than the rest of this file. */
@@ -55,6 +55,7 @@ export abstract class CopiedBody implements RepeatableBody {
 class KeptBody extends CopiedBody implements BodySink {
   readonly length: number;
   private readonly source: Body;
+  private readonly maxBytes: number;
   /** Null when the beginning is no longer buffered. */
   private kept: Buffer[] | null = [];
   private pieces: Pieces | null = null;
@@ -67,9 +68,10 @@ class KeptBody extends CopiedBody implements BodySink {
   private failure: ProxyError | null = null;
   private reader: Copy | null = null;
 
-  constructor(source: Body) {
+  constructor(source: Body, maxBytes: number) {
     super();
     this.source = source;
+    this.maxBytes = maxBytes;
     this.length = source.length;
   }
 
@@ -159,7 +161,7 @@ class KeptBody extends CopiedBody implements BodySink {
   }
 
   private keep(kept: Buffer[], data: Buffer): void {
-    if (this.size > maxKept || overBudget() || this.account?.over === true) {
+    if (this.size > this.maxBytes || overBudget() || this.account?.over === true) {
       this.letGo();
       if (this.reader === null) this.stop(null);
       return;

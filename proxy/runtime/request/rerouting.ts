@@ -3,7 +3,8 @@
 //
 // Within one rule, such as the paths of one Ingress, the request keeps its variables and the URL that the client asked for.
 // For any other rule it is a request for the new path, so that no filter there judges a path that the backend does not get.
-// On any route it keeps its consumer, its workflow, and the record of what must not happen twice (pipeline/side-effects.ts).
+// On any route it keeps its workflow, and the record of what must not happen twice (pipeline/side-effects.ts). It does not
+// keep its consumer, because the new route may accept other credentials than the former route did.
 
 import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
 import { SideEffects } from '#proxy/pipeline/side-effects.ts';
@@ -81,7 +82,6 @@ export class Rerouting {
     ctx.traces.push(...former.traces);
     for (const hook of sideEffects.responseHooks) ctx.onResponse(hook);
     ctx.upstreamNotes = former.upstreamNotes;
-    ctx.consumer = former.consumer;
     ctx.consumerName = former.consumerName;
     ctx.shared.workflow = former.shared.workflow;
     ctx.shared.workflow?.continueIn(ctx);

@@ -57,8 +57,9 @@ export class PlanLimits {
     this.rates.countLimit(1);
   }
 
-  /** Null if the request is admitted. It is counted once, however many filters admit it. */
+  /** Null if the request is admitted. It is counted once, however many filters and routes admit it. */
   admit(ctx: RequestContext, consumer: Consumer): ConsumerRefusal | null {
+    if (ctx.sideEffects?.countedConsumers.has(consumer) === true) ctx.consumer = consumer;
     if (ctx.consumer === consumer) return null;
     const plan = this.planOf(consumer);
     if (plan === undefined) return refusals.noPlan;
@@ -77,6 +78,7 @@ export class PlanLimits {
       return new ConsumerRefusal(429, 'rate_limited', 'you send requests faster than your plan allows', resetMs);
     }
     ctx.consumer = consumer;
+    ctx.sideEffects?.countedConsumers.add(consumer);
     if (settle === undefined) return null;
     // The headers describe the limit that the client will reach first.
     let limit = this.announces ? rate?.headers : undefined;

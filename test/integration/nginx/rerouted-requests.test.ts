@@ -2,7 +2,9 @@
 // still happen only once.
 
 import { once } from 'node:events';
+import { request as httpRequest } from 'node:http';
 import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { plainLiteral } from '#proxy/toolkit/credentials/signature/signer-schema.ts';
@@ -36,6 +38,7 @@ const limiter = (prefix: string) => ({
   urls: [{ url: { prefix }, policyRef: 'p' }],
 });
 const login = (keyFrom: object[]) => ({ name: 'key', kind: 'ConsumerAuth', keyFrom, rateLimitHeaders: 'always' });
+const pass = { name: 'pass', kind: 'ResponseBuilder', sourceNamespace: 'paid' };
 const build = { name: 'build', kind: 'RequestBuilder', template: 'method: POST\nurl: /text/7\nbody: a' };
 
 const attached: Record<string, [filters: Record<string, unknown>[], flow?: object[]]> = {
@@ -61,6 +64,12 @@ const attached: Record<string, [filters: Record<string, unknown>[], flow?: objec
   ],
   asking: [[proxy], [posting('/check', { body: '{{ .req.URL.Path }}' })]],
   slow: [[proxy], [posting('/hold/pay')]],
+  download: [
+    [proxy, pass],
+    [posting('/hold/download'), { filter: 'pass' }],
+  ],
+  admin: [[login([{ header: 'X-Admin-Key' }])]],
+  unread: [[proxy], [posting('/bytes/5000000')]],
   mirror: [[{ name: 'mirror', kind: 'Mirror', pools }]],
   signed: [[{ name: 'signed', kind: 'Validator', signature: { accessKeys: { id: 'secret' } } }]],
   prefix: [[{ name: 'prefix', kind: 'RequestAdaptor', path: { addPrefix: '/api' } }]],
@@ -73,6 +82,9 @@ const gateway = await startNginxWorld(
       nginxIngress(name, snippet, attaching(`Pipeline/${name}`)),
     ]),
     nginxIngress('closed', { 'allowlist-source-range': '10.0.0.0/8' }, { host: 'slow', paths: { '/new/shut': 'app' } }),
+    nginxIngress('inner', {}, { ...attaching('Pipeline/admin'), host: 'header', paths: { '/new/admin': 'app' } }),
+    nginxIngress('same', {}, { ...attaching('Pipeline/query'), host: 'query', paths: { '/new/same': 'app' } }),
+    consumer('free'),
     object('Plan', 'small', { quota: { requestsPerMonth: 2 } }),
     consumer('header', { plan: 'small' }),
     consumer('query', { plan: 'small' }),
@@ -108,6 +120,33 @@ it.each([
 ])('does not repeat an unsafe call, and keeps its response: %s', async (host, paid, calls) => {
   const { url, headers } = seenBy(await gateway.ask(host, '/old/old'));
   expect([url, headers['x-paid'], bank.calls.length]).toEqual(['/new/new', paid, calls]);
+});
+
+it('does not repeat an unsafe call whose large response nobody reads', async () => {
+  expect([await gateway.outcome('unread', '/old'), bank.calls.length]).toEqual(['app /new', 1]);
+});
+
+it('streams a chunked response of any size to the client, although the request might be routed again', async () => {
+  const asked = httpRequest({
+    host: '127.0.0.1',
+    port: gateway.http,
+    headers: { host: 'download' },
+    agent: false,
+  }).end();
+  const { response } = await bank.call('POST /hold/download');
+  response.write('[');
+  const [answer] = await once(asked, 'response');
+  await once(answer, 'readable');
+  response.end('1'.repeat(5_000_000));
+  expect(await text(answer)).toHaveLength(5_000_001);
+});
+
+it("asks for the credentials of the new route, although the former route has identified the request's consumer", async () => {
+  expect(await gateway.outcome('header', '/old/admin', 'X-Key: key-of-free')).toBe('401');
+  expect(await gateway.outcome('header', '/old/admin', 'X-Key: key-of-free', 'X-Admin-Key: key-of-free')).toBe(
+    'app /new/admin',
+  );
+  expect(await gateway.outcome('query', '/old/same?key=key-of-free')).toBe('app /new/same');
 });
 
 it('sends a call that differs for the new path, because its server may refuse that path', async () => {
