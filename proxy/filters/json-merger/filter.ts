@@ -1,5 +1,6 @@
 // JSONMerger: reads the responses of several namespaces at once, and merges them in the order of its parts.
 
+import { parseExactly } from '#proxy/common/primitives/exact-json.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
@@ -11,7 +12,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
 import { answerFailedCall, inheritCaching, jsonTextOf, statusAfter } from '#proxy/toolkit/steps/combining.ts';
 import { jsonMergerSchema, type PartSpec } from './schema.ts';
-import { compileShape, isObject, merged, parseExactly } from './values.ts';
+import { compileShape, isObject, merged } from './values.ts';
 
 interface Part extends PartSpec {
   readonly shape: (value: unknown) => unknown;

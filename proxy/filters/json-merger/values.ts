@@ -1,21 +1,12 @@
 // Reads, reshapes and merges JSON. Numbers keep their digits, and a field called `__proto__` is like any other.
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { isExactNumber } from '#proxy/common/primitives/exact-json.ts';
 import { isMapping, type Mapping, memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { PartSpec } from './schema.ts';
 
-/** Node has rawJSON() and isRawJSON(), but TypeScript's library does not declare them. */
-const json = JSON as JSON & { rawJSON(text: string): unknown; isRawJSON(value: unknown): boolean };
-
-/** Parses JSON without rounding numbers. Throws SyntaxError, or RangeError if the text is nested too deeply. */
-export function parseExactly(text: string): unknown {
-  return JSON.parse(text, (_, value: unknown, { source = '' } = {}) =>
-    typeof value === 'number' && String(value) !== source ? json.rawJSON(source) : value,
-  );
-}
-
 export function isObject(value: unknown): value is Mapping {
-  return isMapping(value) && !json.isRawJSON(value);
+  return isMapping(value) && !isExactNumber(value);
 }
 
 /** What `pick` and `rename` say about a field and those inside it. */

@@ -304,7 +304,7 @@ describe('a provider that only supports OAuth 2', () => {
     expect(headers?.has('x-id-token')).toBe(false);
     const token = headers?.get('x-access-token');
     const userInfo = Buffer.from(headers?.get('x-user-info') ?? '', 'base64').toString();
-    expect(JSON.parse(userInfo)).toEqual({ id: '9007199254740993', login: 'Ada Ü.', asks: `Bearer ${token}` });
+    expect(userInfo).toBe(`{"id":9007199254740993,"login":"Ada Ü.","asks":"Bearer ${token}"}`);
   });
 
   it('needs all three of its URLs', () => {

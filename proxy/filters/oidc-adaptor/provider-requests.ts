@@ -3,8 +3,8 @@
 // does not.
 
 import { withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
-import { parseClaims } from '#proxy/pipeline/claims.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { parseWithLongIntegers } from '#proxy/common/primitives/exact-json.ts';
 import { isMapping, type Mapping } from '#proxy/common/primitives/mapping.ts';
 import { statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
 import { jsonObjectIn, type OAuthAnswer, OAuthClient } from '#proxy/toolkit/credentials/oauth-client.ts';
@@ -64,7 +64,9 @@ export class ProviderRequests {
     if (url === URL.parse(endpoints.jwks_uri ?? '')?.href)
       return Response.json(keysIn(await this.outbound.fetch(call)));
     const { type, body: text } = await this.userInfo(call);
-    return new Response(text, { headers: { 'Content-Type': type } });
+    // The library calls json(), which would round long integers, such as the IDs of users.
+    const json = async (): Promise<unknown> => parseWithLongIntegers(text.trimStart());
+    return Object.assign(new Response(text, { headers: { 'Content-Type': type } }), { json });
   }
 
   async userInfo(call: Parameters<FilterScope['outbound']['ask']>[0]): Promise<{ type: string; body: string }> {
@@ -72,17 +74,7 @@ export class ProviderRequests {
     const { status } = answer;
     if (status === 401 || status === 403) throw new LoginRefused(`UserInfo refuses the access token with ${status}`);
     if (status !== 200) throw statusError(status);
-    return { type: answer.type, body: withExactIntegers(answer.body) };
-  }
-}
-
-/** The library would round long integers, which may be the IDs of users. */
-function withExactIntegers(userInfo: string): string {
-  try {
-    return JSON.stringify(parseClaims(userInfo.trimStart()));
-  } catch {
-    // Signed UserInfo is not JSON. The caller reports any other text.
-    return userInfo;
+    return answer;
   }
 }
 

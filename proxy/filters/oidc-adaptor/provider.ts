@@ -4,6 +4,7 @@ import type * as Client from 'openid-client';
 import { withoutEmptyMembers } from '#proxy/toolkit/credentials/jwt/keys.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { parseWithLongIntegers } from '#proxy/common/primitives/exact-json.ts';
 import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { LoginRefused, ProviderRequests, timeoutMs, unwrapped } from './provider-requests.ts';
 import type { OidcSpec } from './schema.ts';
@@ -117,7 +118,7 @@ export async function openProvider(spec: OidcSpec, secret: string, scope: Filter
     if (url === undefined) return btoa('{}');
     const headers = { Authorization: `Bearer ${accessToken}` };
     const { body } = await requests.userInfo({ url, headers, signal: AbortSignal.timeout(timeoutMs) });
-    return Buffer.from(JSON.stringify(JSON.parse(body.trimStart()))).toString('base64');
+    return Buffer.from(JSON.stringify(parseWithLongIntegers(body.trimStart()))).toString('base64');
   }
 
   /** Adds the UserInfo claims (OpenID Connect Core 5.3). During an outage, the claims of `former` are kept. */

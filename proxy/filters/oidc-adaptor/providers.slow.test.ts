@@ -138,6 +138,17 @@ describe('UserInfo', () => {
     expect([(await claimsOf(browser))['groups'], callsOf('/me')]).toEqual([['guests'], 2]);
   });
 
+  it('passes long integers on as numbers with all their digits, also after a refresh during an outage', async () => {
+    login.fail('/me', 200, '{"sub": "ada", "id": 9007199254740993, "level": 1.0}');
+    const browser = await loggedIn();
+    const sent = async () => atob((await browser.get('/')).ctx.request?.headers.get('x-user-info') ?? '');
+    expect(await sent()).toContain('"id":9007199254740993,"level":1}');
+    login.fail('/me', 503, '<html>');
+    minutes = 11;
+    expect(await sent()).toContain('"id":9007199254740993,"level":1}');
+    expect(callsOf('/me')).toBeGreaterThan(1);
+  });
+
   it('is not requested with skipUserInfo', async () => {
     expect([(await claimsOf(await loggedIn({ skipUserInfo: true })))['groups'], callsOf('/me')]).toEqual([
       undefined,

@@ -1,6 +1,7 @@
 // The claims that servers receive in `X-User-Info`: the ID token's claims, followed by those found only in UserInfo.
 
-import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { parseWithLongIntegers } from '#proxy/common/primitives/exact-json.ts';
+import { type Mapping, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { jsonObjectIn } from '#proxy/toolkit/credentials/oauth-client.ts';
 import type { Session } from './session.ts';
 
@@ -18,7 +19,10 @@ export function idClaimsOf(idToken: string): Mapping {
 }
 
 export function addedClaimsOf({ idToken, userInfo }: Session): Mapping {
-  return without(jsonObjectIn(Buffer.from(userInfo, 'base64').toString()), idClaimsOf(idToken));
+  return without(
+    mappingOf(parseWithLongIntegers(Buffer.from(userInfo, 'base64').toString().trimStart())),
+    idClaimsOf(idToken),
+  );
 }
 
 function payloadOf(token: string): Buffer {
