@@ -166,9 +166,14 @@ export class TlsAcceptor {
     this.defaultCertificate = certificate;
   }
 
-  /** Removes the ticket keys of a previous secret at once, not with the next connection. */
+  /** Removes outdated ticket keys and private keys at once, because the next connection may never come. */
   forgetOldKeys(): void {
-    if (this.server !== null && this.deps.tickets.at(this.deps.wallClock()) !== this.secret) this.server = null;
+    const { certificates, tickets, wallClock, selfMade } = this.deps;
+    this.contexts.dropOutdated((name) => certificates.find(name));
+    if (this.server === null) return;
+    if (this.findDefault() === this.foundDefault && tickets.at(wallClock()) === this.secret) return;
+    this.server = this.foundDefault = null;
+    this.servedByDefault = selfMade;
   }
 
   /** Called if the acceptor is replaced or the listener removed. Running handshakes continue. */
@@ -312,8 +317,12 @@ export class TlsAcceptor {
     raw.once('close', () => clearTimeout(late));
   }
 
+  private findDefault(): ServedCertificate | null {
+    return this.defaultCertificate === null ? null : this.deps.certificates.find(this.defaultCertificate);
+  }
+
   private current(): Server {
-    const found = this.defaultCertificate === null ? null : this.deps.certificates.find(this.defaultCertificate);
+    const found = this.findDefault();
     const secret = this.deps.tickets.at(this.deps.wallClock());
     if (this.server !== null && found === this.foundDefault && secret === this.secret) return this.server;
     this.foundDefault = found;

@@ -54,6 +54,15 @@ export class TlsContexts {
     return context;
   }
 
+  /** Drops the contexts of deleted and replaced certificates, so that their private keys do not stay in memory. */
+  dropOutdated(find: (name: string) => ServedCertificate | null): void {
+    for (const [name, { served }] of this.kept) {
+      if (find(name) === served) continue;
+      this.kept.delete(name);
+      if (!this.closed) this.counted(-1);
+    }
+  }
+
   /** Stops counting, because the listener has a new policy or was removed. */
   close(): void {
     if (this.closed) return;

@@ -67,6 +67,19 @@ describe('an https listener', () => {
     client.socket.destroy();
   });
 
+  it('drops the private keys of deleted and replaced certificates without waiting for a client', async () => {
+    await using harness = await startTls({ ...both, 'c/c': [a, 'c.test'] }, { defaultCertificate: 'c/a' });
+    const { port } = harness.listener;
+    for (const servername of ['x.b.test', 'c.test']) await askTls({ port, servername });
+    expect(harness.kept.contexts).toBe(3);
+    harness.remove('c/a');
+    harness.put('c/c', b, 'c.test');
+    await expect.poll(() => harness.kept.contexts, { timeout: 5000 }).toBe(1);
+    expect((await askTls({ port, servername: 'c.test' })).names).toBe('*.b.test');
+    await askTls({ port, servername: 'a.test' });
+    expect(harness.defaulted).toEqual(['a.test self-made']);
+  });
+
   it('reports what the handshake negotiated', async () => {
     await using harness = await startTls(both, { defaultCertificate: 'c/a', maxVersion: 'TLSv1.2' });
     await askTls({ port: harness.listener.port, servername: 'A.test' });

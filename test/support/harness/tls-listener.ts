@@ -30,6 +30,7 @@ export interface TlsListener extends AsyncDisposable {
   readonly connections: Int32Array;
   until(condition: () => boolean): Promise<void>;
   put(unit: string, certificate: KeyedCertificate | CertificateContent, ...names: string[]): void;
+  remove(unit: string): void;
   update(tls: Partial<TlsContent>): void;
 }
 
@@ -110,6 +111,7 @@ export async function startTls(
       while (!condition()) await new Promise((resolve) => setImmediate(resolve));
     },
     put,
+    remove: (name) => void served.delete(name),
     update: (changes) => listener.update(contentOf(changes)),
     [Symbol.asyncDispose]: () => listener.close(),
   };
