@@ -16,7 +16,15 @@ export function isTimeout(startedAt: number | undefined): boolean {
   return startedAt !== undefined && performance.now() - startedAt >= timeoutMs;
 }
 
+/**
+ * A reset frees its stream, so the limit of streams does not bound the work of a peer that may reset at any rate, as a
+ * sidecar's peers may. After this many resets, the other connections of the thread get their turn.
+ */
+export const resetsPerTurn = 1024;
+
 export class AbuseBudget {
+  /** The receiver clears this count when it lets other connections take their turn. */
+  resetsInTurn = 0;
   private readonly limits: Http2Limits;
   private resets = 0;
   private idleFrames = 0;
@@ -27,6 +35,7 @@ export class AbuseBudget {
 
   /** Counts a reset stream. Returns false if the limit is exceeded. */
   reset(): boolean {
+    this.resetsInTurn++;
     return ++this.resets <= this.limits.resetBurst;
   }
 

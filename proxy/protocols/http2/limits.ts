@@ -5,7 +5,7 @@ export interface Http2Limits {
   readonly maxStreams: number;
   /**
    * The requests that are read before other connections of the thread get their turn. A read of 64 KB can contain a
-   * thousand requests.
+   * thousand requests. The thread's backlog does not see the rest, which is harmless as long as `maxStreams` is small.
    */
   readonly requestsPerTurn: number;
   /** Initial receive windows in bytes, for a stream and the connection. They limit the data held for slow readers. */
@@ -50,6 +50,7 @@ export const sidecarHttp2Limits: Http2Limits = {
   maxStreams: 65_536,
   // One connection may carry a whole rush. Unread requests and their cancellations would be hidden from the thread's
   // backlog, so the sidecar would refuse nothing, and would serve calls whose clients have long given up.
+  // A flood of resets still ends the connection's turn (abuse-budget.ts).
   requestsPerTurn: Infinity,
   connectionWindow: 16 * 1024 * 1024,
   headsUnderWay: 64 * 1024 * 1024,

@@ -3,7 +3,7 @@
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { tooManyBytesMessage } from '#proxy/protocols/http/limits.ts';
-import { isTimeout } from './abuse-budget.ts';
+import { isTimeout, resetsPerTurn } from './abuse-budget.ts';
 import type { Connection } from './connection.ts';
 import { blockOf, FieldBlock } from './fields/field-block.ts';
 import { frameEvent, FrameReader, uint31, uint32 } from './frame-reader.ts';
@@ -63,7 +63,10 @@ class Receiver {
     let completed = false;
     this.opened = 0;
     while (!connection.over) {
-      if (this.opened === connection.limits.http2.requestsPerTurn && at < data.length) {
+      const isTurnOver =
+        this.opened === connection.limits.http2.requestsPerTurn || connection.abuseBudget.resetsInTurn >= resetsPerTurn;
+      if (isTurnOver && at < data.length) {
+        connection.abuseBudget.resetsInTurn = 0;
         connection.postpone(data.subarray(at));
         break;
       }
