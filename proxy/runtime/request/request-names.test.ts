@@ -78,3 +78,16 @@ describe('concurrent requests', () => {
     expect(world.send().answer).toBeNull();
   });
 });
+
+it('tells the client when to try again if a flow ends without a response because a call was shed', () => {
+  const world = new RequestWorld({
+    scripts: {
+      main(ctx) {
+        ctx.fail(new ProxyError('Overloaded', 'the call of a branch was shed'));
+        return '';
+      },
+    },
+  });
+  const { answer: sent } = world.send();
+  expect([sent?.status, sent?.headers.get('retry-after')]).toEqual([503, '1']);
+});

@@ -396,6 +396,7 @@ export class RequestRun implements OpenRequest {
       this.refusal = ctx.failure?.code ?? 'NoResponse';
       this.refusalDetail = ctx.failure?.message ?? '';
       response = emptyResponse(proxyErrors.NoResponse.status);
+      if (this.refusal === 'Overloaded') response.headers.set('Retry-After', '1');
       ctx.answer = response;
     }
     response = this.runHooks(ctx, response);
