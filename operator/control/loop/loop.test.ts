@@ -21,6 +21,8 @@ interface World {
   /** The names in each compile, in order. */
   readonly compiled: string[][];
   readonly statuses: StatusChange[];
+  /** What `loop.quiet` was while each result was published. */
+  readonly quietness: boolean[];
   change(name: string, value: unknown, kind?: string): void;
   emit(...events: ObjectEvent[]): void;
 }
@@ -32,6 +34,7 @@ async function started(...first: RawObject[]): Promise<World> {
   world.clock.advance(1000);
   world.compiled.length = 0;
   world.statuses.length = 0;
+  world.quietness.length = 0;
   return world;
 }
 
@@ -40,9 +43,10 @@ function begin(...first: RawObject[]): World {
   const store = createStore();
   const compiled: string[][] = [];
   const statuses: StatusChange[] = [];
+  const quietness: boolean[] = [];
   const { promise, resolve } = Promise.withResolvers<void>();
   let emit: (events: readonly ObjectEvent[]) => void = () => {};
-  const loop = startLoop({
+  const loop: Loop = startLoop({
     isLive: (kind) => kind === 'EndpointSlice',
     source: {
       start(listener) {
@@ -60,7 +64,7 @@ function begin(...first: RawObject[]): World {
       compiled.push(changes.map((change) => (change.type === 'delete' ? `-${change.key}` : change.object.name)));
       return { upserts: [], removes: [], diagnostics: new Map() };
     },
-    publish: () => {},
+    publish: () => void quietness.push(loop.quiet),
     status: (change) => void statuses.push(change),
     clock,
     log: silent,
@@ -68,7 +72,7 @@ function begin(...first: RawObject[]): World {
   const change = (name: string, value: unknown, kind?: string): void =>
     emit([{ type: 'upsert', object: object(name, value, kind) }]);
   for (const one of first) emit([{ type: 'upsert', object: one }]);
-  return { clock, store, loop, compiled, statuses, change, emit: (...events) => emit(events) };
+  return { clock, store, loop, compiled, statuses, quietness, change, emit: (...events) => emit(events) };
 }
 
 describe('the loop', () => {
@@ -85,6 +89,18 @@ describe('the loop', () => {
     const world = await started(object('a', 1));
     world.change('a', 2);
     expect(world.compiled).toEqual([['a']]);
+  });
+
+  it('is quiet while it publishes the last change, so that proxies learn how recent their units are', async () => {
+    const world = await started();
+    world.change('a', 1);
+    world.change('b', 1);
+    world.change('slice', 1, 'EndpointSlice');
+    world.clock.advance(20);
+    expect([world.compiled, world.quietness]).toEqual([
+      [['a'], ['slice'], ['b']],
+      [true, false, true],
+    ]);
   });
 
   it('waits for 20 ms of quiet while changes keep coming', async () => {

@@ -64,7 +64,7 @@ export interface Loop extends Disposable {
   readonly started: Promise<void>;
   /** The store's sequence up to which everything was compiled and published. */
   readonly sequence: number;
-  /** Nothing in the store is waiting to be compiled. */
+  /** Everything in the store is compiled. Already true while the result is published, which dated.ts relies on. */
   readonly quiet: boolean;
   /** Resolves when `sequence` has caught up with the store and status has received all acks. */
   settled(): Promise<void>;
@@ -89,7 +89,7 @@ class ReconcileLoop implements Loop {
   private readonly live = new Map<string, ObjectChange>();
   private running: SlicedCompile | null = null;
   /** The running compile has paused at least once, and is not being published yet. */
-  private mayOvertake = false;
+  private isPaused = false;
   private cancel: (() => void) | null = null;
   private firstPending = 0;
   private lastChange = Number.NEGATIVE_INFINITY;
@@ -136,7 +136,7 @@ class ReconcileLoop implements Loop {
   }
 
   get quiet(): boolean {
-    return this.parts.store.synced && this.running === null && this.pending.size + this.live.size === 0;
+    return this.parts.store.synced && !this.isPaused && this.pending.size + this.live.size === 0;
   }
 
   async settled(): Promise<void> {
@@ -188,7 +188,7 @@ class ReconcileLoop implements Loop {
         this.pending.set(key, change);
       }
     }
-    if (this.mayOvertake) this.overtake(live);
+    if (this.isPaused) this.overtake(live);
     this.next();
     if (held) this.hold();
   }
@@ -257,13 +257,13 @@ class ReconcileLoop implements Loop {
       sliceMs: sliceMs.later,
       synced: () => true,
       paused: () => {
-        if (this.mayOvertake) return;
-        this.mayOvertake = true;
+        if (this.isPaused) return;
+        this.isPaused = true;
         // The compile turns out to be long, so its own endpoints do not wait for it either.
         this.overtake([...changes, ...this.live.values()]);
       },
       done: () => {
-        this.mayOvertake = false;
+        this.isPaused = false;
         this.compile(changes, start);
         this.running = null;
         this.sequence = reached;
