@@ -115,7 +115,7 @@ export async function startOperator(settings: OperatorSettings, options: Operato
   const control = run.use(
     await start({ ...recorded, compiling, extend: extended.start, observer, log, print, ...abortable, ...writing }),
   );
-  await hosts?.start();
+  await hosts?.start(control);
 
   const parts: OpenFleetDeps = { ...deps, replica, identity, control };
   fleet = joinFleet(settings, parts);

@@ -82,7 +82,8 @@ export function recordInputs(graph: Graph): (index: number, shard: RecordShard |
     graph.set(recordedHost, area, entry);
     const domain = domainOf(area);
     if (domain === null) return;
-    const entries = domains.get(domain) ?? new Map<string, HostEntry>();
+    const known = domains.get(domain);
+    const entries = known !== undefined && graph.ownsInput(recordedDomain, domain) ? known : new Map(known);
     if (entry === null) entries.delete(area);
     else entries.set(area, entry);
     if (entries.size === 0) domains.delete(domain);

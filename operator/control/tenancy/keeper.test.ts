@@ -86,9 +86,18 @@ async function operator(
       clock.advance(0);
     }
   };
-  keeper.follow((index, spec) => update([upsert(rawObject(hostRecordKind, String(index), spec, { namespace: '' }))]));
+  const progress = { store: { sequence: 0 }, loop: { sequence: 0 } };
+  /** The shards that wait for a long compile. Null if none is running. */
+  let waiting: CompileChange[] | null = null;
+  keeper.follow((index, spec) => {
+    const change = upsert(rawObject(hostRecordKind, String(index), spec, { namespace: '' }));
+    progress.store.sequence++;
+    if (waiting !== null) return void waiting.push(change);
+    update([change]);
+    progress.loop.sequence++;
+  });
   update(objects.map(upsert));
-  await keeper.start();
+  await keeper.start(progress);
   await wait();
   return {
     keeper,
@@ -101,6 +110,19 @@ async function operator(
       update(gone.map((one) => ({ type: 'delete', key: keyOf(one) }))),
       wait()
     ),
+    /** Holds new shards back, as a compile in slices does. */
+    beginCompile() {
+      const shards: CompileChange[] = (waiting = []);
+      return {
+        prepare: () => compiler.prepare(shards),
+        finish() {
+          waiting = null;
+          update(shards);
+          progress.loop.sequence = progress.store.sequence;
+          return wait(1000);
+        },
+      };
+    },
     lead: () => (elected((leadership.leading = true)), wait()),
     assign: (area: string, namespace: string) => keeper.reassign({ area, namespace }).then(() => wait()),
     findings: (object: RawObject) => (compiler.diagnostics().get(keyOf(object)) ?? []).filter(isAboutHost),
@@ -229,6 +251,25 @@ describe('a recorded host', () => {
     expect(findings(waiting)[0]?.message).toContain(`belongs to namespace b, which keeps ${host} for 10 minutes`);
     await wait(1);
     expect([serves('b.test'), keeper.counts]).toEqual(['a', { held: 1, reserved: 0, unrecorded: 0 }]);
+  });
+
+  it('does not return to its former holder if it is released during a long compile', async () => {
+    const { apply, assign, beginCompile, serves } = await operator([server('b', 2, 'b.test')]);
+    await apply(server('a', 1, 'b.test'));
+    const running = beginCompile();
+    await assign('b.test', '');
+    await running.finish();
+    expect(serves('b.test')).toBe('a');
+  });
+
+  it('is not known to the webhook before the compile of its entry has finished', async () => {
+    const { assign, beginCompile, compiler } = await operator([server('b', 2, 'b.test')]);
+    const running = beginCompile();
+    await assign('.shop.test', 'b');
+    running.prepare();
+    expect(compiler.lostHosts(server('a', 3, 'a.shop.test'))).toEqual([]);
+    await running.finish();
+    expect(compiler.lostHosts(server('a', 3, 'a.shop.test'))).toMatchObject([{ code: 'HostNotGranted' }]);
   });
 
   it('is not released while its namespace cannot be read', async () => {

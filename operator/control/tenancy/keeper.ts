@@ -37,6 +37,12 @@ interface KeeperDeps {
   readonly log: Log;
 }
 
+/** Tells how far compile is behind its inputs. */
+export interface CompileProgress {
+  readonly store: { readonly sequence: number };
+  readonly loop: { readonly sequence: number };
+}
+
 interface Slot {
   readonly storage: ShardStorage;
   /** The shard as last read; null if it has never been read. */
@@ -51,6 +57,7 @@ interface Slot {
 }
 
 const releaseMs = releaseMinutes * 60_000;
+const compileCheckMs = 20;
 const retryMs = 1_000;
 const maxRetryMs = 30_000;
 
@@ -60,6 +67,9 @@ export class HostKeeper implements Disposable {
   private readonly slots: readonly Slot[];
   private onShard: (index: number, shard: RecordShard) => void = () => undefined;
   private state: 'new' | 'idle' | 'writing' | 'ended' = 'new';
+  private progress: CompileProgress | null = null;
+  /** The store's sequence that includes the shard that was read last. */
+  private shardSequence = 0;
   private failures = 0;
   private next: { readonly at: number; readonly cancel: () => void } | null = null;
 
@@ -98,7 +108,7 @@ export class HostKeeper implements Disposable {
 
   /**
    * Calls `onShard` with each shard, now and whenever the shard changes. Once the keeper has started, `onShard` must
-   * pass the shard to compile before it returns.
+   * put the shard into the store before it returns.
    */
   follow(onShard: (index: number, shard: RecordShard) => void): void {
     this.onShard = onShard;
@@ -117,7 +127,8 @@ export class HostKeeper implements Disposable {
   }
 
   /** Call after the initial compile, before which a missing claim means nothing. Awaits the first writes. */
-  start(): Promise<void> {
+  start(progress: CompileProgress): Promise<void> {
+    this.progress = progress;
     this.state = 'idle';
     return this.pass();
   }
@@ -153,6 +164,7 @@ export class HostKeeper implements Disposable {
       if (slot.shard !== null) this.logChanges(slot.shard, shard);
       slot.shard = shard;
       this.onShard(index, shard);
+      this.shardSequence = this.progress?.store.sequence ?? 0;
     }
     this.schedule(0);
   }
@@ -180,6 +192,8 @@ export class HostKeeper implements Disposable {
   private async pass(): Promise<void> {
     const { clock, leadership, random } = this.deps;
     this.next = null;
+    // Claims from before the newest shard could give a released host back to its former holder.
+    if ((this.progress?.loop.sequence ?? 0) < this.shardSequence) return this.schedule(compileCheckMs);
     this.state = 'writing';
     const now = clock.now();
     const due = this.slots.filter((slot) => slot.isDirty || releaseTime(slot) <= now);

@@ -12,7 +12,7 @@ import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import type { Leadership } from '#operator/kubernetes/election/leadership.ts';
 import type { ObjectSource } from '#operator/control/sources/object-event.ts';
 import { type RecordPlace, watchShards } from './config-maps.ts';
-import { HostKeeper, type ShardStorage } from './keeper.ts';
+import { type CompileProgress, HostKeeper, type ShardStorage } from './keeper.ts';
 import { openShardFiles } from './state-files.ts';
 
 interface HostRecordDeps {
@@ -30,7 +30,7 @@ interface HostRecord {
   /** Options for the control plane: the source with the shards added, and the callback for claims. */
   join(source: ObjectSource): { readonly source: ObjectSource; readonly onHostClaims: HostKeeper['take'] };
   /** Call after the initial compile. */
-  start(): Promise<void>;
+  start(progress: CompileProgress): Promise<void>;
 }
 
 /** Resolves when the record has been read. Null without `tenancy: strict`. */
@@ -63,8 +63,8 @@ export async function openHostRecord(
   }
   return {
     join: (source) => ({ source: withShards(source, keeper), onHostClaims: (claims) => keeper.take(claims) }),
-    async start() {
-      const written = keeper.start();
+    async start(progress) {
+      const written = keeper.start(progress);
       // A slow API server must not delay the start.
       if (!inCluster) await written;
     },
