@@ -61,7 +61,8 @@ export interface SourcedPortClaim extends PortClaim {
 
 /**
  * By object key. Helm changes labels with every release, so a step does not run again if only the labels or the
- * resourceVersion of an object change, unless the kind is live. A step that needs either must use withMetadata().
+ * resourceVersion of an object change, unless the kind is live. A step that needs either must use withMetadata(), which
+ * labels.test.ts checks.
  */
 export const objects: InputKind<Parsed | null> = { name: 'object', level: 0, absent: null };
 
