@@ -146,7 +146,10 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     for (const part of added) deliver(delta, (some) => part.compiled?.(some));
     return delta;
   };
-  const loop = run.use(
+  // A collection between the slices of a compile would delay endpoints, and shrink the heap that the compile needs. A
+  // proxy's first ack changes the status of every object, which leaves new garbage.
+  const expectsWork = (): boolean => !loop.quiet || sessions.opened().some(({ ackedSeq }) => ackedSeq === -1);
+  const loop: Loop = run.use(
     startLoop({
       source,
       store,
@@ -165,8 +168,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
         for (const part of added) deliver(delta, (some) => part.published?.(some));
         contain({ work: 'feature', feature: 'recent changes' }, () => recent.published(delta));
         contain(verdicts, () => history.published(delta));
-        // A proxy's first ack changes the status of every object, which leaves new garbage.
-        trimAfter(delta.upserts.length, trimMemory, () => sessions.opened().some(({ ackedSeq }) => ackedSeq === -1));
+        trimAfter(delta.upserts.length, trimMemory, expectsWork);
       },
       status: (change) => contain({ work: 'feature', feature: 'status' }, () => reporter.update(change)),
       // An exception that reaches the loop has left no consistent state, so it must end the process.
