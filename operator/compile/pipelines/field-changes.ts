@@ -48,7 +48,10 @@ export function fieldChanges(field: Field, [before, after]: Pair, parents: Paren
   if (presence !== undefined && (before === undefined || after === undefined))
     return judged(presence(before, after, parents));
   if (shape.type !== 'object') return judged('unknown');
-  return Object.entries(shape.fields).flatMap(([name, inner]) => below(name, { schema: inner, access: fields[name] }));
+  // A group is compared even if it is unchanged, because the pairing of a list can depend on the fields beside it.
+  return Object.entries(shape.fields)
+    .filter(([name]) => typeof fields[name] === 'object' || memberOf(old, name) !== memberOf(now, name))
+    .flatMap(([name, inner]) => below(name, { schema: inner, access: fields[name] }));
 }
 
 /**

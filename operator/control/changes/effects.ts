@@ -61,7 +61,12 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
   const effects = new Map<string, Effect>();
   const effectOf = ({ namespace }: Versions): Effect =>
     getOrInsert(effects, namespace, () => ({ edited: new Set(), hosts: [], omittedHosts: 0, isProtective: false }));
-  const direct = new Set([...units.changed].flatMap(editsOf));
+  const direct = new Set<Versions>();
+  for (const name of units.changed) {
+    // One edit can change thousands of units, and endpoints wait while this function runs.
+    if (direct.size === byKey.size) break;
+    for (const object of editsOf(name)) direct.add(object);
+  }
   // Some objects, such as a Secret or a ReferenceGrant, change units without being among their origins.
   const indirect = edited.filter((object) => !direct.has(object));
   const isOneNamespace = new Set(edited.map(({ namespace }) => namespace)).size === 1;

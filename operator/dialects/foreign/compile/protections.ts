@@ -36,9 +36,7 @@ interface Protection extends Pick<ForeignPolicySpec, 'id' | 'purposes'> {
 
 type TargetedProtection = Protection & PolicyTarget;
 
-/**
- * Protections by the object key of their target, which has no name for a selector.
- */
+/** Protections by the object key of their target, which has no name for a selector. */
 const protections: InputKind<Group<TargetedProtection> | null> = {
   name: 'foreign-protections',
   level: 0,
@@ -110,9 +108,11 @@ function groupFindings(read: Reader, chain: RequestChain): Diagnostic[] {
 }
 
 function targetFindings(read: Reader, chain: RequestChain): Diagnostic[] {
-  return chain.passes.flatMap(([key, section]) =>
-    [key, key.replace(/[^/]*$/, '')]
-      .filter((group) => read.get(attachments, group) !== null)
+  const isAttached = (group: string): boolean => read.get(attachments, group) !== null;
+  // This runs for every rule of every route, and almost none has a protection.
+  const passes = chain.passes.filter(([key]) => isAttached(key) || isAttached(selectorKey(key)));
+  return passes.flatMap(([key, section]) =>
+    [key, selectorKey(key)]
       .flatMap((group) => Array.from(read.get(protections, group)?.entries() ?? [], ([, one]) => one))
       .filter((one) => one.section === '' || one.section === section || one.kind === 'Service')
       .filter(({ selector }) => selector === undefined || read.get(selectedCell, JSON.stringify([key, selector])))
@@ -120,6 +120,11 @@ function targetFindings(read: Reader, chain: RequestChain): Diagnostic[] {
       .filter(({ id }) => !ignores(read, key, id) && !ignores(read, keyOf(chain.route), id))
       .map((one) => findingOf(read, chain, key, one)),
   );
+}
+
+/** The key of the protections that select objects of this kind and namespace by their labels. */
+function selectorKey(key: string): string {
+  return key.slice(0, key.lastIndexOf('/') + 1);
 }
 
 /** Whether a selector matches the labels of an object. Key: the object key and the selector, as JSON. */

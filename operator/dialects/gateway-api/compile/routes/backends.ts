@@ -4,6 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { functionSchema } from '#proxy/filters/schemas.ts';
 import { tlsOf } from '#operator/compile/upstreams/upstreams.ts';
 import { holdEndpoints } from '#operator/compile/routes/stream-units.ts';
@@ -54,8 +55,8 @@ export type Backend = { readonly diagnostics: readonly Diagnostic[] } & (
       /** Fields of the filter that has the pool. They belong to this backend alone. */
       readonly proxy: Fields;
       /**
-       * The Service that has the endpoints, followed by the Service that the route names. They differ if the route
-       * names an ExternalName.
+       * The Service that has the endpoints. If the route names an ExternalName that leads there, the ExternalName
+       * follows.
        */
       readonly services: readonly ServiceReference[];
     }
@@ -211,16 +212,15 @@ function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): B
   }
   const servers = serversOf(read, { target, service, port, number, secure: tls !== null }, use);
   if ('invalid' in servers) return servers.invalid;
+  const serving = { namespace: target.namespace, name: target.name, port: number };
+  const named = { namespace: namespaceOf(ref, use), name: ref.name, port: number };
   const http2 = route.kind === 'GRPCRoute' || http2Protocols.has(appProtocolOf(port));
   return {
     type: 'pool',
     title: `${target.namespace}/${target.name}:${number}`,
     pool: { ...servers.fields, ...(http2 ? { protocol: 'http2' } : {}) },
     proxy: { serverMaxBodySize: -1, ...tls },
-    services: [
-      { namespace: target.namespace, name: target.name, port: number },
-      { namespace: namespaceOf(ref, use), name: ref.name, port: number },
-    ],
+    services: sameValue(serving, named) ? [serving] : [serving, named],
     diagnostics: [],
   };
 }
