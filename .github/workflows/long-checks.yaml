@@ -32,6 +32,7 @@ jobs:
           - mutants
           - chaos
           - chaos with kills
+          - day of failures
           - bench
           - oldest node
     runs-on: ubuntu-24.04
