@@ -206,6 +206,13 @@ describe('a thread in a rush', () => {
     expect(thread.run(500, shop(3)).served.get('quiet')).toHaveLength(1);
   });
 
+  it('does not refuse a quiet host whose few requests are expensive', () => {
+    const thread = Object.assign(warm(), { quotaMs: 20 });
+    const sources = [shop(3, { timeoutMs: 1000 }), { host: 'quiet', load: 0.2, costMs: 4 }];
+    for (let second = 0; second < 10; second++) thread.run(1000, ...sources).now += 300;
+    expect([...thread.refused.keys()]).toEqual(['shop']);
+  });
+
   it('notices the rush although its turns are long and uneven', () => {
     const [thread, source] = [warm(), shop(3, { timeoutMs: 1000 })];
     for (let turn = 0; turn < 8; turn++) {

@@ -61,9 +61,11 @@ const refusalsPerTurn = 200;
  * of reconnecting clients is then served whole. In a lasting storm the newest begin first, whose clients still wait.
  */
 const maxHandshakeWaitMs = 2000;
-/** A queue with less work is only late because a pause has cut a slice short, or because very many hosts are busy. */
-const shortQueueMs = 1;
-const maxShortQueueWaitMs = 4 * maxWaitMs;
+/** A host is quiet if its demand is less than this share of the busiest host's. */
+const quietShare = 0.25;
+/** The work of a quiet host is only late because a pause has cut a slice short, or because very many hosts have work. */
+const maxQuietWaitMs = 4 * maxWaitMs;
+const demandHalfLifeMs = 1000;
 /** A host counts as one of the busiest for this long after a refusal. */
 const busyMs = 1000;
 /** Estimates of CPU time, from the benchmarks. Only their proportions matter. */
@@ -78,6 +80,8 @@ export class HostQueue {
   /** Counts that only grow until the next report. */
   begun = 0;
   refused = 0;
+  /** The amount of work that has arrived, in which older work counts less. */
+  recentWork = 0;
   /** Whether work has arrived since unused queues were last removed. */
   isUsed = false;
   /** CPU time that the host may still use in this round. */
@@ -98,9 +102,9 @@ export class HostQueue {
     return this.host === handshakeQueue ? handshakeMs : Math.max(requestMs, this.beginMs + this.bodyMs);
   }
 
-  /** For how long its work may wait while the thread is overloaded. */
-  get patienceMs(): number {
-    return (this.items.length - this.head) * this.costMs < shortQueueMs ? maxShortQueueWaitMs : maxWaitMs;
+  /** The CPU time that its recent work has asked for, whether the work was begun or refused. */
+  get demandMs(): number {
+    return this.recentWork * this.costMs;
   }
 
   get isFull(): boolean {
@@ -165,6 +169,7 @@ export class Backlog {
   private lostClients = 0;
   private longestWaitMs = 0;
   private prunedAt = 0;
+  private agedAt = 0;
 
   /** `later` runs its argument at the end of the current turn of the event loop. */
   constructor(mayRefuse: boolean, now = () => performance.now(), later: (turn: () => void) => void = setImmediate) {
@@ -197,6 +202,7 @@ export class Backlog {
     let queue = this.queues.get(key);
     if (queue === undefined) this.queues.set(key, (queue = new HostQueue(host)));
     queue.isUsed = true;
+    queue.recentWork++;
     if (queue.isFull) {
       this.countRefusal(queue);
       return run(work, 'refuse', queue);
@@ -215,6 +221,7 @@ export class Backlog {
     const queue = this.queues.get(queueKey(host, listener));
     if (queue?.isFull !== true || queue.refused === 0) return false;
     this.lateness.arrivals++;
+    queue.recentWork++;
     this.countRefusal(queue);
     return true;
   }
@@ -270,21 +277,38 @@ export class Backlog {
     if (refuses) this.fitSlice(from - this.workedAt);
     const now = this.beginSlice(from, refuses ? this.fittedSliceMs : this.pace.sliceMs);
     this.workedAt = now;
+    if (now - this.agedAt > demandHalfLifeMs) this.ageDemands(now);
+    // A pause of the thread during this slice must not count against work that was about to begin.
+    if (refuses) this.findOverdue(from, now);
     let oldest = now;
-    const { patience } = this.pace;
-    for (const queue of this.round) {
-      // A pause of the thread during this slice must not count against work that was about to begin.
-      if (refuses && (this.oldestIn(queue)?.since ?? now) <= from - patience * queue.patienceMs) {
-        this.lateness.refused((queue.refusedAt = now));
-        this.limited.add(queue);
-        this.markOverdue(queue, from - patience * (queue.host === handshakeQueue ? maxHandshakeWaitMs : maxWaitMs));
-      }
-      oldest = Math.min(oldest, this.oldestIn(queue)?.since ?? now);
-    }
+    for (const queue of this.round) oldest = Math.min(oldest, this.oldestIn(queue)?.since ?? now);
     this.limitQueues(now);
     this.longestWaitMs = Math.max(this.longestWaitMs, now - oldest);
     this.lateness.observe(now, { size: this.size, waitMs: now - oldest, lostClients: this.lostClients });
     this.lostClients = 0;
+  }
+
+  /** Takes the work that has waited too long out of the queues, and limits the queues of the busiest hosts. */
+  private findOverdue(before: number, now: number): void {
+    const { patience } = this.pace;
+    let mostMs = 0;
+    for (const queue of [...this.round, ...this.limited]) mostMs = Math.max(mostMs, queue.demandMs);
+    for (const queue of this.round) {
+      const isHandshakes = queue.host === handshakeQueue;
+      if (!isHandshakes && queue.demandMs < mostMs * quietShare) {
+        this.markOverdue(queue, before - maxQuietWaitMs);
+      } else if ((this.oldestIn(queue)?.since ?? now) <= before - patience * maxWaitMs) {
+        this.lateness.refused((queue.refusedAt = now));
+        this.limited.add(queue);
+        this.markOverdue(queue, before - patience * (isHandshakes ? maxHandshakeWaitMs : maxWaitMs));
+      }
+    }
+  }
+
+  private ageDemands(now: number): void {
+    const factor = 0.5 ** ((now - this.agedAt) / demandHalfLifeMs);
+    this.agedAt = now;
+    for (const queue of this.queues.values()) queue.recentWork *= factor;
   }
 
   private fitSlice(turnMs: number): void {
