@@ -258,6 +258,15 @@ describe('a thread in a rush', () => {
     expect(thread.run(3000, shop(3)).served.get(handshakeQueue)).toHaveLength(200);
   });
 
+  it('begins handshakes in every turn of a rush, however short its slices are', () => {
+    const thread = warm().run(2000, shop(3));
+    const slowTurn = (): void => void (thread.run(1, shop(0.2)).now += 200);
+    for (let turn = 0; turn < 20; turn++) slowTurn();
+    for (let count = 0; count < 10; count++) thread.arrive({ host: handshakeQueue, costMs: 2.5 });
+    for (let turn = 0; turn < 5; turn++) slowTurn();
+    expect(thread.served.get(handshakeQueue)).toHaveLength(10);
+  });
+
   it('reports each refusal once, by host', () => {
     const thread = warm().run(2000, shop(3));
     expect(thread.backlog.takeReport().refused).toEqual([...thread.refused]);

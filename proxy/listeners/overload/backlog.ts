@@ -61,6 +61,8 @@ const refusalsPerTurn = 200;
  * of reconnecting clients is then served whole. In a lasting storm the newest begin first, whose clients still wait.
  */
 const maxHandshakeWaitMs = 2000;
+/** In a rush of requests, a slice may be shorter than one handshake. Each turn then begins this many beside its slice. */
+const handshakesInRush = 2;
 /** A host is quiet if its demand is less than this share of the busiest host's. */
 const quietShare = 0.25;
 /** The work of a quiet host is only late because a pause has cut a slice short, or because very many hosts have work. */
@@ -275,6 +277,7 @@ export class Backlog {
     const unrouted = this.queues.get(unroutedQueue);
     if (refuses && unrouted !== undefined) this.markOverdue(unrouted, from);
     if (refuses) this.fitSlice(from - this.workedAt);
+    if (refuses) this.beginHandshakesInRush();
     const now = this.beginSlice(from, refuses ? this.fittedSliceMs : this.pace.sliceMs);
     this.workedAt = now;
     if (now - this.agedAt > demandHalfLifeMs) this.ageDemands(now);
@@ -334,6 +337,21 @@ export class Backlog {
     }
   }
 
+  private beginHandshakesInRush(): void {
+    const queue = this.queues.get(handshakeQueue);
+    if (queue === undefined) return;
+    const isStorm = this.limited.has(queue);
+    const hasBusyHost = this.limited.size > (isStorm ? 1 : 0);
+    for (let count = 0; hasBusyHost && count < handshakesInRush && this.oldestIn(queue) !== undefined; count++) {
+      this.beginOne(queue, isStorm);
+    }
+  }
+
+  private beginOne(queue: HostQueue, isStorm: boolean): void {
+    const work = this.take(queue, isStorm ? 'newest' : 'oldest');
+    if (work?.isGone === false) run(work, 'begin', queue);
+  }
+
   /** Begins the work of one turn, and returns the time afterwards. */
   private beginSlice(from: number, maxMs: number): number {
     let now = from;
@@ -351,8 +369,7 @@ export class Backlog {
       // thread accepts faster than clients connect. Otherwise it only gets the clients that have given up in the kernel.
       const isStorm = queue.host === handshakeQueue && this.limited.has(queue);
       spentMs += isStorm ? maxMs : queue.costMs;
-      const work = this.take(queue, isStorm ? 'newest' : 'oldest');
-      if (work?.isGone === false) run(work, 'begin', queue);
+      this.beginOne(queue, isStorm);
       const before = now;
       now = this.now();
       queue.noteBegin(now - before);
