@@ -18,7 +18,7 @@ function staleReads(scene: readonly RawObject[], options: TestOptions, ...more: 
   let isInSteps = false;
   const found = new Set<string>();
   const product = optionsOf(options);
-  const hooks = [...product.hooks, ...more, { start: (started: Graph) => void (graph = started) }];
+  const hooks = [...product.hooks, ...more, { start: (started: unknown) => void (graph = started as Graph) }];
   const compiler = createCompiler({ ...product, hooks });
   const watched = (object: RawObject): RawObject => {
     const key = keyOf(object);

@@ -111,7 +111,7 @@ async function operator(
       wait()
     ),
     /** Holds new shards back, as a compile in slices does. */
-    beginCompile() {
+    beginCompile(this: void) {
       const shards: CompileChange[] = (waiting = []);
       return {
         prepare: () => compiler.prepare(shards),

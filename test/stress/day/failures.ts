@@ -127,7 +127,7 @@ async function kill(component: Component, scene: Scene): Promise<Failure> {
   const isNoticed = (pod?: Pod): boolean => pod?.isReady !== true || pod.restarts > victim.restarts;
   // Nodes send new connections to the dead proxy until they have learned that it is not ready.
   await poll('Kubernetes notices the kill', 30, async () => isNoticed(await now()), 200).finally(() =>
-    endPeriod?.(2000),
+    endPeriod?.(5000),
   );
   return {
     naming: new RegExp(`^(RESTARTED|GONE)\\W+${component} ${victim.name} .*`, 'm'),
