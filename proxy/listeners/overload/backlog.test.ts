@@ -3,7 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { fc } from '#test/support/property.ts';
-import { Backlog, handshakeMs, handshakeQueue, requestMs, unroutedQueue } from './backlog.ts';
+import { Backlog } from './backlog.ts';
+import { handshakeMs, handshakeQueue, requestMs, unroutedQueue } from './host-queue.ts';
 
 interface Source {
   readonly host: string;

@@ -1,7 +1,8 @@
 // A connection whose TLS handshake waits in the thread's backlog. Nothing is read from it meanwhile.
 
 import type { PendingConnection } from '../pending-connection.ts';
-import { type Backlog, handshakeMs, handshakeQueue } from './backlog.ts';
+import type { Backlog } from './backlog.ts';
+import { handshakeMs, handshakeQueue } from './host-queue.ts';
 
 /** Calls `begin`, now or when the thread has time for it, or else `refuse`. Calls neither if the connection closes first. */
 export function queueHandshake(

@@ -1,7 +1,7 @@
 // A request that waits in the thread's backlog, because the current turn of the event loop has begun enough work. It has
 // no route, ID or record yet, so refusing it costs a small part of what serving it would.
 
-import type { HostQueue, Work } from '#proxy/listeners/overload/backlog.ts';
+import type { HostQueue, Work } from '#proxy/listeners/overload/host-queue.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, ExchangeHandler, Outcome } from '#proxy/protocols/exchange/exchange.ts';
 import { overloadedHead } from '#proxy/protocols/exchange/overloaded.ts';

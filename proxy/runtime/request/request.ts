@@ -18,7 +18,7 @@ import type { Exchange, ExchangeHandler, RequestHead } from '#proxy/protocols/ex
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { type Edge, prevailingEdge } from '#proxy/pipeline/edge.ts';
-import { requestMs } from '#proxy/listeners/overload/backlog.ts';
+import { requestMs } from '#proxy/listeners/overload/host-queue.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';

@@ -5,7 +5,7 @@
 import { overloadKind, type UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { counted, truncated } from '#proxy/common/primitives/text/wording.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { handshakeQueue, unroutedQueue } from '#proxy/listeners/overload/backlog.ts';
+import { handshakeQueue, unroutedQueue } from '#proxy/listeners/overload/host-queue.ts';
 import { type Resource, resourceNames } from '#proxy/protocols/exchange/pressure.ts';
 import { type OverloadReport, shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
 

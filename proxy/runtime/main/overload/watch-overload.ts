@@ -8,7 +8,7 @@ import { memoryLimit } from '#proxy/common/process/memory-room.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { threadCell } from '#proxy/common/process/metrics/series.ts';
 import { FreedMemory } from '#proxy/common/process/trim.ts';
-import { handshakeQueue } from '#proxy/listeners/overload/backlog.ts';
+import { handshakeQueue } from '#proxy/listeners/overload/host-queue.ts';
 import { statIndex, turnedAway } from '#proxy/listeners/stats.ts';
 import { overloadNotice, type OverloadReport } from '#proxy/runtime/worker/pressure-watch.ts';
 import { ofListeners } from '../metrics/runtime-metrics.ts';
