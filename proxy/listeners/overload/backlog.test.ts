@@ -151,11 +151,14 @@ describe('a thread below its capacity', () => {
     expect([thread.run(5000).served.get('shop')?.length, thread.refused.size]).toEqual([30_000, 0]);
   });
 
-  it('serves 3,000 clients that keep it busy, because each waits for its response', () => {
+  it.each([
+    { clients: 3000, costMs: 0.1 },
+    { clients: 32, costMs: 40 },
+  ])('serves clients that keep it busy, because each waits for its response: %o', ({ clients, costMs }) => {
     const thread = warm();
-    let ready = 3000;
-    for (const end = thread.now + 5000; thread.now < end; thread.finishTurn()) {
-      for (let count = ready; count > 0; count--, ready--) thread.arrive(shop(0), () => ready++);
+    let ready = clients;
+    for (const end = thread.now + 10_000; thread.now < end; thread.finishTurn()) {
+      for (let count = ready; count > 0; count--, ready--) thread.arrive(shop(0, { costMs }), () => ready++);
     }
     expect(thread.refused.size).toBe(0);
   });

@@ -13,6 +13,8 @@ const lateIntervals = { urgent: 2, patient: 20 } as const;
 const lateMs = 500;
 /** The longest wait while the thread is overloaded. It exceeds the 100 ms for which a CPU quota may stop a thread. */
 export const maxWaitMs = 200;
+/** So few requests cannot make a thread collapse, however slow the thread is, as long as their clients wait. */
+const fewWaiting = 64;
 /** At this rate the backlog is gone within ten seconds. */
 const shrinkingShare = 0.975;
 /** The factor by which a rush exceeds the rate that the thread last kept up with. */
@@ -110,6 +112,6 @@ export class Lateness {
     this.late = isBehind && waitMs > lateMs ? this.late + 1 : 0;
     this.urgent = isUrgent && waitMs > maxWaitMs / 2 ? this.urgent + 1 : 0;
     const isLasting = this.urgent >= lateIntervals.urgent || this.late >= lateIntervals.patient;
-    if (isLasting && waitMs > maxWaitMs) this.refused(now);
+    if (isLasting && waitMs > maxWaitMs && (size > fewWaiting || interval.lostClients > 0)) this.refused(now);
   }
 }
