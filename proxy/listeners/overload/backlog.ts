@@ -266,12 +266,14 @@ export class Backlog {
   private beginSlice(from: number, maxMs: number): number {
     let now = from;
     let spentMs = 0;
-    // A queue that is added again comes up again in this loop.
-    for (const queue of this.round) {
-      if (spentMs >= maxMs || now - from >= maxMs) break;
+    while (spentMs < maxMs && now - from < maxMs) {
+      const queue = this.round.values().next().value;
+      if (queue === undefined) break;
       if (this.oldestIn(queue) === undefined) continue;
-      this.round.delete(queue);
-      this.round.add(queue);
+      if (this.round.size > 1) {
+        this.round.delete(queue);
+        this.round.add(queue);
+      }
       queue.creditMs += requestMs;
       if (queue.creditMs <= 0) continue;
       queue.creditMs -= queue.costMs;
