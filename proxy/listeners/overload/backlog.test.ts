@@ -256,6 +256,12 @@ describe('a thread in a rush', () => {
     expect(thread.longestWait(handshakeQueue)).toBeLessThan(300);
   });
 
+  it('begins the newest handshakes of a storm before it counts as overloaded', () => {
+    const storm = { host: handshakeQueue, load: 3, costMs: 2.5 };
+    const thread = warm().run(1000, storm).forget().run(1000, storm);
+    expect([thread.refused.size, thread.longestWait(handshakeQueue) < 100]).toEqual([0, true]);
+  });
+
   it('finishes all handshakes of clients that reconnect together during a rush', () => {
     const thread = warm().run(2000, shop(3));
     for (let count = 0; count < 200; count++) thread.arrive({ host: handshakeQueue, costMs: 2.5 });

@@ -257,6 +257,11 @@ export class Backlog {
     }
   }
 
+  /** Changing the order of handshakes refuses none, so it need not wait until the thread counts as overloaded. */
+  private isStorm(handshakes: HostQueue, now: number): boolean {
+    return this.limited.has(handshakes) || (this.mayRefuse && now - (handshakes.oldest?.since ?? now) > maxWaitMs);
+  }
+
   private beginOne(queue: HostQueue, isStorm: boolean): void {
     const work = this.take(queue, isStorm ? 'newest' : 'oldest');
     if (work?.isGone === false) run(work, 'begin', queue);
@@ -279,7 +284,7 @@ export class Backlog {
       queue.creditMs -= queue.costMs;
       // A listening socket accepts one connection per turn. In a storm of handshakes, turns must be so short that the
       // thread accepts faster than clients connect. Otherwise it only gets the clients that have given up in the kernel.
-      const isStorm = queue.host === handshakeQueue && this.limited.has(queue);
+      const isStorm = queue.host === handshakeQueue && this.isStorm(queue, from);
       spentMs += isStorm ? maxMs : queue.costMs;
       this.beginOne(queue, isStorm);
       const before = now;
