@@ -50,7 +50,8 @@ export function judgeTraffic(attempts: readonly Attempt[], periods: readonly Per
     lost += failed.length;
     if (failed.length > 0) problems.push(`${client} lost ${failed.length} requests: ${reasonsOf(failed)}`);
     if (quiet.length > 0) shares.push(100 - (100 * missed.length) / quiet.length);
-    if (100 * missed.length > (100 - quietTarget.percent) * quiet.length) {
+    // A host whose own failure begins soon after the rush has too few requests for a percentage.
+    if (missed.length > Math.max(1, (quiet.length * (100 - quietTarget.percent)) / 100)) {
       problems.push(`${client} missed ${missed.length} of ${quiet.length} in the rush: ${reasonsOf(missed)}`);
     }
     const counts = Object.entries({
