@@ -32,7 +32,10 @@ export interface CellKind<T> {
   /** `before` may be reused to save work, but must not influence the value. */
   compute(key: string, read: Reader, before: T | undefined): T;
   same(before: T, after: T): boolean;
-  /** The step only reads inputs, and only makes endpoints units. Those may be published during a compile (overtaking.ts). */
+  /**
+   * Set for a step that reads only inputs and makes only units of endpoints. Such units may be published while another
+   * compile is still running (overtaking.ts).
+   */
   readonly overtakes?: true;
 }
 

@@ -105,7 +105,7 @@ export function backendService(
   return read.get(backendServiceCell, JSON.stringify([namespace, name, String(port), protocol])) ?? undefined;
 }
 
-/** Key: namespace, name, port and protocol, as JSON. */
+/** The parts of a Service that one reference needs. The key is a JSON list of namespace, name, port and protocol. */
 const backendServiceCell: CellKind<BackendService | null> = {
   name: 'backend-service',
   level: levels.lookups,

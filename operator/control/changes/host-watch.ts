@@ -74,7 +74,7 @@ export class HostWatch {
     this.startedAt = this.askedAt = now;
   }
 
-  /** The counts with which `after` is compared. */
+  /** The host's request counts before the change, with which the counts after the change are compared. */
   get before(): Counts {
     return this.baseline.forBlame;
   }

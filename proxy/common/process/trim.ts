@@ -88,7 +88,7 @@ export function trimAfter(size: number, trim: () => void = trimHeap, expectsWork
   watch = looking;
 }
 
-/** Like trimAfter(), but at once. For a thread whose pause delays no client. */
+/** Collects garbage at once after a large change. The collection blocks, so the thread must not be serving clients. */
 export function trimIfLarge(size: number): void {
   if (size < large) return;
   trimHeap();

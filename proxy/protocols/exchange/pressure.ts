@@ -38,7 +38,10 @@ const closingShare = 0.85;
 const refusingShare = 0.9;
 /** A thread with this many calls to one backend is still in ordinary use. */
 export const ordinaryCalls = 64;
-/** While memory is short. An unfinished handshake holds about as much as a waiting request, but belongs to no pool yet. */
+/**
+ * The limit on unfinished TLS handshakes while memory is short. A handshake holds about as much memory as a waiting
+ * request, but belongs to no pool that could refuse it.
+ */
 export const maxHandshakesUnderPressure = 128;
 
 /** How many idle connections should close if `used` of `limit` connections or descriptors are in use. */
