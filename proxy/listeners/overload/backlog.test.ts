@@ -1,7 +1,10 @@
 // A thread is simulated on its own clock: each turn reads what has arrived, and beginning a request takes its whole cost.
 
+import { PassThrough } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { WriteBatch } from '#proxy/protocols/http/write-batch.ts';
 import { fc } from '#test/support/property.ts';
 import { Backlog } from './backlog.ts';
 import { handshakeMs, handshakeQueue, requestMs, unroutedQueue } from './host-queue.ts';
@@ -277,6 +280,24 @@ describe('a thread in a rush', () => {
     expect(thread.served.get(handshakeQueue)).toHaveLength(10);
   });
 
+  it('stops refusing the small bursts of an expensive host when the rush has ended', () => {
+    const expensive = shop(3, { costMs: 40, timeoutMs: 1000 });
+    const thread = warm().run(12_000, expensive);
+    expect(thread.refused.has('shop')).toBe(true);
+    thread.run(400).forget();
+    for (let burst = 0; burst < 10; burst++) {
+      for (let count = 0; count < 4; count++) thread.arrive(expensive);
+      thread.run(600);
+    }
+    expect(thread.refused).toEqual(new Map());
+  });
+
+  it('does not delay a quiet host because of its expensive request of some seconds ago', () => {
+    const thread = warm().run(6000, shop(2), { host: 'quiet', load: 0.25, costMs: 40 });
+    thread.run(2500, shop(2)).forget().arrive({ host: 'quiet' });
+    expect(thread.run(1, shop(2)).served.get('quiet')).toHaveLength(1);
+  });
+
   it('reports each refusal once, by host', () => {
     const thread = warm().run(2000, shop(3));
     expect(thread.backlog.takeReport().refused).toEqual([...thread.refused]);
@@ -312,4 +333,17 @@ it('keeps the turns of an overloaded thread short although most of the cost of a
   }
   expect(Math.max(...lengths.slice(-20))).toBeLessThan(200);
   expect(Math.min(...lengths.slice(-20))).toBeGreaterThan(90);
+});
+
+it('sends the writes of queued work in the turn in which the work begins', async () => {
+  const [backlog, socket] = [new Backlog(true), new PassThrough()];
+  const batch = new WriteBatch(socket as never, { writable() {}, flushed() {} });
+  const send = async () => {
+    for (let filter = 0; filter < 3; filter++) await Promise.resolve();
+    batch.add('GET /');
+  };
+  expect(backlog.admits(performance.now(), 1000)).toBe(false);
+  backlog.add('shop', { since: performance.now(), isGone: false, begin: () => void send(), refuse() {}, abort() {} });
+  await nextTurn();
+  expect(String(socket.read())).toBe('GET /');
 });

@@ -6,10 +6,12 @@
 //       └── no ─▶ add() ─▶ queue of its host ─┬─ its turn comes ─▶ begin()
 //                                             └─ has waited too long, and the thread is overloaded ─▶ refuse()
 //
-// Only the busiest hosts wait long, so only they are refused. From then on their queues are kept short, and further work
-// is refused on arrival, which costs less. lateness.ts decides when the thread is overloaded.
+// The busiest hosts wait longest, so their work is refused first. From then on their queues are kept short, and further
+// work is refused on arrival, which costs less. lateness.ts decides when the thread is overloaded.
 
 import { contain, containBug } from '#proxy/common/process/contain.ts';
+import { flushBatches } from '#proxy/protocols/http/write-batch.ts';
+import { flushFrames } from '#proxy/protocols/http2/frame-writer.ts';
 import { handshakeQueue, HostQueue, requestMs, unroutedQueue, type Work } from './host-queue.ts';
 import { Lateness, maxWaitMs } from './lateness.ts';
 
@@ -72,9 +74,11 @@ export class Backlog {
   private readonly overdue: { readonly work: Work; readonly queue: HostQueue }[] = [];
   private size = 0;
   /** When the last turn with a backlog ended. */
+  private backlogAt = 0;
+  /** The same, or the beginning of a later turn in which queues were limited. */
   private workedAt = 0;
   /** The slice of an overloaded thread. */
-  private fittedSliceMs = usualPace.overloadedSliceMs;
+  private fittedSliceMs = sliceMs;
   private isScheduled = false;
   private turnBeganAt = 0;
   private admittedMs = 0;
@@ -97,7 +101,7 @@ export class Backlog {
       this.turnBeganAt = now;
       this.admittedMs = 0;
       this.lateness.keptUp(now);
-      if (this.limited.size > 0) this.limitQueues((this.workedAt = now));
+      if (this.limited.size > 0) this.reviewLimits(now);
     }
     this.lateness.arrivals++;
     this.admittedMs += costMs;
@@ -175,7 +179,10 @@ export class Backlog {
   }
 
   private readonly endTurn = (): void => {
-    if (this.size > 0) this.work();
+    if (this.size > 0) {
+      this.work();
+      flushInThisTurn();
+    }
     if (this.overdue.length > 0) this.refuseOverdue();
     if (this.size > 0 || this.overdue.length > 0) this.schedule();
     else this.isScheduled = false;
@@ -188,8 +195,8 @@ export class Backlog {
     if (refuses && unrouted !== undefined) this.markOverdue(unrouted, from);
     if (refuses) this.fitSlice(from - this.workedAt);
     if (refuses) this.beginHandshakesInRush();
-    const now = this.beginSlice(from, refuses ? this.fittedSliceMs : this.pace.sliceMs);
-    this.workedAt = now;
+    const now = this.beginSlice(this.now(), refuses ? this.fittedSliceMs : this.pace.sliceMs);
+    this.backlogAt = this.workedAt = now;
     if (now - this.agedAt > demandHalfLifeMs) this.ageDemands(now);
     // A pause of the thread during this slice must not count against work that was about to begin.
     if (refuses) this.findOverdue(from, now);
@@ -221,7 +228,11 @@ export class Backlog {
   private ageDemands(now: number): void {
     const factor = 0.5 ** ((now - this.agedAt) / demandHalfLifeMs);
     this.agedAt = now;
-    for (const queue of this.queues.values()) queue.recentWork *= factor;
+    for (const queue of this.queues.values()) {
+      queue.recentWork *= factor;
+      // Otherwise the next request of a quiet host would wait for many rounds because of an expensive one long ago.
+      if (queue.oldest === undefined && !this.limited.has(queue)) queue.creditMs = 0;
+    }
   }
 
   private fitSlice(turnMs: number): void {
@@ -233,6 +244,15 @@ export class Backlog {
   private countRefusal(queue: HostQueue): void {
     queue.refused++;
     this.lateness.refused((queue.refusedAt = this.workedAt));
+  }
+
+  /**
+   * Each refusal keeps the limit of its queue in force, and the queue of a host with expensive requests is full after a
+   * small burst. So all limits end once no work has waited for a while.
+   */
+  private reviewLimits(now: number): void {
+    this.workedAt = now;
+    this.limitQueues(now - this.backlogAt > maxWaitMs ? Number.POSITIVE_INFINITY : now);
   }
 
   /** The busiest hosts share room for the work of two turns. */
@@ -326,6 +346,17 @@ export class Backlog {
     if (queue.oldest === undefined) this.round.delete(queue);
     return work;
   }
+}
+
+/**
+ * Queued work begins at the end of a turn, when Node defers the usual flush of its writes to the end of the next turn.
+ * A tick that a microtask schedules runs after all microtasks, so this also sends the requests of asynchronous filters.
+ */
+function flushInThisTurn(): void {
+  queueMicrotask(() => {
+    process.nextTick(flushBatches);
+    process.nextTick(flushFrames);
+  });
 }
 
 /** Servers for any host are different sites if their ports differ. */

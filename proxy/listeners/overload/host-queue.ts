@@ -17,7 +17,7 @@ export const unroutedQueue = '';
 /** The queue of TLS handshakes. No host pattern has this name. */
 export const handshakeQueue = '(TLS handshakes)';
 
-/** The estimated CPU time of a request, a TLS handshake and a byte of a body. Only their proportions matter. */
+/** The estimated CPU time of a request, a TLS handshake and a byte of a body, in milliseconds. */
 export const requestMs = 0.08;
 export const handshakeMs = 2.5;
 const msPerByte = 2e-6;

@@ -179,7 +179,7 @@ export class WriteBatch {
   private schedule(): void {
     this.scheduled = true;
     waiting.push(this);
-    if (waiting.length === 1) setImmediate(flushAll);
+    if (waiting.length === 1) setImmediate(flushBatches);
   }
 }
 
@@ -203,7 +203,8 @@ function copyInto(whole: Buffer, parts: readonly (string | Buffer)[]): Buffer {
 let waiting: WriteBatch[] = [];
 let flushing: WriteBatch[] = [];
 
-function flushAll(): void {
+/** Writes what all sockets have queued. */
+export function flushBatches(): void {
   const batch = waiting;
   waiting = flushing;
   flushing = batch;

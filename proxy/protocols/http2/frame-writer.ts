@@ -213,7 +213,7 @@ export class FrameWriter {
   private schedule(): void {
     this.scheduled = true;
     waiting.push(this);
-    if (waiting.length === 1) setImmediate(flushAll);
+    if (waiting.length === 1) setImmediate(flushFrames);
   }
 }
 
@@ -221,7 +221,8 @@ export class FrameWriter {
 let waiting: FrameWriter[] = [];
 let flushing: FrameWriter[] = [];
 
-function flushAll(): void {
+/** Writes what all connections have queued. */
+export function flushFrames(): void {
   const batch = waiting;
   waiting = flushing;
   flushing = batch;
