@@ -9,12 +9,11 @@ import type { Body, RequestHead, Scheme } from '#proxy/protocols/exchange/exchan
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Destination, ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
 import { clock, deadlineIn, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
-import { answerHeadLimits } from '#proxy/protocols/http/limits.ts';
 import { readAfterReset } from '#proxy/protocols/http/read-after-reset.ts';
 import { ClientStream } from './client-stream.ts';
 import { Connection, type ConnectionRole } from './connection.ts';
 import { codeName, errorCode, lastStreamId, preface, setting } from './frames.ts';
-import { type Http2Limits, streamLimits } from './limits.ts';
+import { announcedHeadBytes, type Http2Limits, streamLimits } from './limits.ts';
 import { settingsFrame } from './peer-settings.ts';
 import { receiverOf } from './receiver.ts';
 
@@ -211,15 +210,13 @@ export class Http2ClientConnection implements ConnectionRole {
 }
 
 const limits = streamLimits.http2;
-/** The highest limit of any Proxy filter, because the actual limit depends on the request. */
-const maxHeaderListSize = answerHeadLimits(10_000).maxHeaderBytes;
 const opening: Buffer = Buffer.concat([
   preface,
   settingsFrame([
     [setting.enablePush, 0],
     [setting.maxConcurrentStreams, 0],
     [setting.initialWindowSize, limits.streamWindow],
-    [setting.maxHeaderListSize, maxHeaderListSize],
+    [setting.maxHeaderListSize, announcedHeadBytes],
     [setting.noRfc7540Priorities, 1],
   ]),
 ]);

@@ -1,4 +1,4 @@
-import { connectionLimits, type ConnectionLimits } from '#proxy/protocols/http/limits.ts';
+import { answerHeadLimits, connectionLimits, type ConnectionLimits } from '#proxy/protocols/http/limits.ts';
 
 export interface Http2Limits {
   /** Maximum concurrent requests of a client (RFC 9113 5.1.2). */
@@ -57,5 +57,11 @@ export const sidecarHttp2Limits: Http2Limits = {
   resetBurst: Infinity,
   idleFrameBurst: Infinity,
 };
+
+/**
+ * The size of a head that upstream servers are told they may send. It is the highest limit of any Proxy filter, because
+ * the actual limit depends on the request.
+ */
+export const announcedHeadBytes = answerHeadLimits(10_000).maxHeaderBytes;
 
 export const streamLimits: StreamLimits = { ...connectionLimits, http2: http2Limits };

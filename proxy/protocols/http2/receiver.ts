@@ -10,6 +10,7 @@ import { frameEvent, FrameReader, uint31, uint32 } from './frame-reader.ts';
 import { codeName, drainPing, errorCode, flag, frameHeaderBytes, frameType, largestWindow, preface } from './frames.ts';
 import { HeadCollector } from './fields/head-collector.ts';
 import { decodeResult, HpackDecoder } from './hpack/hpack-decoder.ts';
+import { announcedHeadBytes } from './limits.ts';
 import type { Stream } from './stream.ts';
 import { urgencyOf } from './urgency.ts';
 
@@ -27,12 +28,18 @@ class Receiver {
   private readonly reader = new FrameReader();
   private readonly decoder = new HpackDecoder(tableBytes);
   private readonly collector = new HeadCollector();
+  /**
+   * Field blocks up to this size are decoded whatever the limit of their stream, which keeps the HPACK table in step. An
+   * oversized response then fails alone, and not with the requests of other routes on the same connection.
+   */
+  private readonly toleratedBytes: number;
   private prefaceLeft: number;
   /** Requests since the last turn of other connections. */
   private opened = 0;
 
   constructor(connection: Connection) {
     this.connection = connection;
+    this.toleratedBytes = connection.role.server ? 0 : announcedHeadBytes;
     this.prefaceLeft = connection.role.server ? preface.length : 0;
   }
 
@@ -215,7 +222,7 @@ class Receiver {
     const ended = (flags & flag.endStream) !== 0;
     if ((flags & flag.endHeaders) === 0) {
       const { maxHeaderBytes } = this.connection.streams.get(stream)?.headLimits ?? this.connection.limits;
-      collector.begin(stream, ended, maxHeaderBytes * 2);
+      collector.begin(stream, ended, Math.max(maxHeaderBytes * 2, this.toleratedBytes));
       if (!collector.add(data, start, end)) this.onLargeBlock();
       return;
     }
@@ -240,7 +247,7 @@ class Receiver {
     else if (this.connection.role.server && id > this.connection.lastPeer && id <= this.connection.lastTaken)
       kind = blockOf.request;
     const { limits } = this.connection;
-    block.begin(kind, stream?.headLimits ?? limits);
+    block.begin(kind, stream?.headLimits ?? limits, this.toleratedBytes);
     const result = this.decoder.decode(data, start, end, block);
     if (result === decodeResult.invalid) return this.connection.fail(errorCode.compressionError, 'invalid field block');
     if (result === decodeResult.tooMuch) return this.onLargeBlock();

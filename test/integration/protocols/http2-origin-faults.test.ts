@@ -202,6 +202,36 @@ describe('the gateway, with a faulty HTTP/2 origin,', () => {
     expect(upstream.stats()).toMatchObject({ active: 0, open: 1, idle: 1 });
   });
 
+  it.each([
+    ['a head', 700_000, 502],
+    ['a head of the announced size', 2_559_000, 502],
+    ['trailers', 700_000, 200],
+    ['the head of a cancelled request', 700_000, 0],
+  ])('keeps the other requests of the connection after oversized fields: %s', async (_, size, status) => {
+    const { client, origin, world } = await place();
+    client.headers(1, get).headers(3, get);
+    const peer = await origin.request(0, 3);
+    if (status === 200) {
+      peer.headers(1, ok, 0);
+      await client.until(() => client.status(1) === 200);
+    } else if (status === 0) {
+      client.reset(1);
+      await peer.until(() => peer.resetCode(1) !== -1);
+    }
+    const large = fieldBlock([...(status === 200 ? [] : ok), ['x-large', 'a'.repeat(size)]]);
+    peer.frame(frameType.headers, flag.endStream, 1);
+    for (let at = 0; at < large.length; at += 16_384)
+      peer.frame(frameType.continuation, 0, 1, large.subarray(at, at + 16_384));
+    // The last field of the oversized block enters the HPACK table, and the other response refers to that entry.
+    peer.frame(frameType.continuation, flag.endHeaders, 1, '\x40\x06x-last\x02ok');
+    peer.frame(frameType.headers, flag.endHeaders | flag.endStream, 3, '\x88\xbe');
+    await client.untilDone(3);
+    await world.waitForRecords(2);
+    expect([client.status(1), client.status(3), peer.goaway]).toEqual([status, 200, -1]);
+    expect(client.heads.get(3)?.[0]?.headers.get('x-last')).toBe('ok');
+    expect(world.records[0]?.errorDetail).toMatch(status === 0 ? /reset/ : /raise `serverMaxHeaderFields`/);
+  });
+
   it('responds to every request that the origin resets, and retains none of them', async () => {
     const { client, origin, world, upstream } = await place();
     client.headers(1, post);

@@ -41,6 +41,7 @@ export class FieldBlock implements FieldSink {
   excess = '';
   private kind: number = blockOf.request;
   private limits: ParserLimits = parserLimits;
+  private toleratedBytes = 0;
   /** Size of the fields so far (RFC 9113 6.5.2). */
   size = 0;
   private fields = 0;
@@ -49,7 +50,8 @@ export class FieldBlock implements FieldSink {
   private seen = 0;
   private regular = false;
 
-  begin(kind: number, limits: ParserLimits): void {
+  /** A block of up to `toleratedBytes` is decoded to its end, however far it exceeds `limits`. */
+  begin(kind: number, limits: ParserLimits, toleratedBytes = 0): void {
     this.headers = new HeaderList();
     this.method = '';
     this.path = '';
@@ -66,6 +68,7 @@ export class FieldBlock implements FieldSink {
     this.excess = '';
     this.kind = kind;
     this.limits = limits;
+    this.toleratedBytes = toleratedBytes;
     this.size = 0;
     this.fields = 0;
     this.crumbs = 0;
@@ -80,7 +83,7 @@ export class FieldBlock implements FieldSink {
     if (this.size > limits.maxHeaderBytes) {
       if (this.excess === '') this.excess = tooManyBytesMessage(limits);
       // Blocks slightly above the limit are decoded, so that the client gets a 431. Decoding of much larger ones stops.
-      return this.size <= limits.maxHeaderBytes * 4;
+      return this.size <= Math.max(limits.maxHeaderBytes * 4, this.toleratedBytes);
     }
     if (this.kind === blockOf.nobody || this.malformed !== '') return true;
     if (kind >= fieldKind.method && kind <= fieldKind.status) {
