@@ -56,15 +56,21 @@ export function exchangeContract(adapter: ContractAdapter): void {
     }
 
     describe('heads', () => {
-      it('hands over method, target and authority as they came, and no body where there is none', async () => {
+      it('hands over method, target and authority as they came', async () => {
         const { client, seen } = await exchangeOf({ method: 'PURGE', target: '/a%2Fb?x=%20' }, ({ exchange }) =>
           exchange.respond(ok(), null),
         );
         expect(seen.exchange.head).toMatchObject({ method: 'PURGE', target: '/a%2Fb?x=%20', authority: 'a.test' });
-        expect(seen.exchange.body).toBeNull();
-        expect(seen.exchange.tunnel).toBeNull();
         await client.until(() => client.ending === 'clean');
         expect(client.status).toBe(200);
+      });
+
+      // In HTTP/3, the end of a request may arrive after its head. Other methods do not wait for the end, because their
+      // client may expect the response first, and so they may get an empty body.
+      it.each(['GET', 'HEAD', 'OPTIONS', 'DELETE'])('hands over no body where there is none: %s', async (method) => {
+        const { client, seen } = await exchangeOf({ method }, ({ exchange }) => exchange.respond(ok(), null));
+        expect([seen.exchange.body, seen.exchange.tunnel]).toEqual([null, null]);
+        await client.until(() => client.ending === 'clean');
       });
 
       it('keeps repeated fields, in order, both ways', async () => {

@@ -10,6 +10,7 @@ import { errorCode as code, varints } from './frames.ts';
 
 const quic = new RawQuic();
 const late = Promise.withResolvers<string>();
+const begun = Promise.withResolvers<void>();
 let server: Http3Listener;
 
 beforeAll(async () => {
@@ -17,6 +18,7 @@ beforeAll(async () => {
     limits: { headerTimeout: 5000 },
     handler(exchange) {
       if (exchange.head.target === '/never') return;
+      if (exchange.head.target === '/empty') begun.resolve();
       if (exchange.head.target === '/early' && exchange.body !== null) {
         readWhole(exchange.body, 1000, (_error, data) => late.resolve(data.toString()));
         return answer(exchange, 'early');
@@ -71,6 +73,13 @@ describe('a valid request', () => {
     await quic.ask(connection, get());
     await quic.write(stream, Buffer.alloc(0), true);
     expect(responseOf(await quic.run('read', stream))['body']).toBe('no body');
+  });
+
+  it('has an empty body if the end of a request with another method comes later', async () => {
+    const stream = await quic.send(await dial(), headers(...pseudo('PURGE', '/empty')), { end: false });
+    await begun.promise;
+    await quic.write(stream, Buffer.alloc(0), true);
+    expect(responseOf(await quic.run('read', stream))).toMatchObject({ ':status': '200', body: ' ' });
   });
 
   it('may come with unknown streams and settings, and idle QPACK instructions', async () => {
