@@ -79,6 +79,8 @@ export class EchoServer implements AsyncDisposable {
   readonly name: string;
   /** The number of `chat` calls that the peer cancelled. */
   cancelled = 0;
+  /** The number of calls of any type that have arrived. */
+  calls = 0;
   private readonly server = new Server(anySize);
   private port_ = 0;
   private watchers: (() => void)[] = [];
@@ -86,18 +88,24 @@ export class EchoServer implements AsyncDisposable {
   private constructor(name: string) {
     this.name = name;
     const echo: EchoService = {
-      unary: unary(name),
+      unary: (call, respond) => {
+        this.calls++;
+        unary(name)(call, respond);
+      },
       collect: (call, respond) => {
+        this.calls++;
         const parts: Buffer[] = [];
         call.on('data', (part: Buffer) => parts.push(part));
         call.on('end', () => respond(null, Buffer.concat(parts)));
       },
       count: (call) => {
+        this.calls++;
         const max = Number(call.request);
         for (let i = 1; i <= max; i++) call.write(Buffer.from(String(i)));
         call.end();
       },
       chat: (call) => {
+        this.calls++;
         call.on('data', (part: Buffer) => call.write(part));
         call.on('end', () => call.end());
         call.on('error', () => {});
