@@ -7,6 +7,7 @@ import { oidcAdaptor } from '#proxy/filters/oidc-adaptor/filter.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { FilterBench, type FilterRun } from '../harness/filter-run.ts';
+import type { Answer } from './answers.ts';
 import type { LoginServer } from '../servers/login-server.ts';
 import { TestDeps } from '../harness/pipeline-deps.ts';
 
@@ -21,6 +22,22 @@ export const specFor = ({ shop, issuer }: LoginServer) => ({
 });
 
 export const locationOf = ({ response }: FilterRun): string => response?.headers.get('location') ?? '';
+
+/** Logs in through a running gateway, to which `ask` sends a request. Returns the `Cookie` line of the session. */
+export async function logInAtGateway(
+  login: LoginServer,
+  ask: (target: string, ...fields: string[]) => Promise<Answer>,
+): Promise<string> {
+  const cookiesOf = ({ headers }: Answer): string => {
+    const kept = (headers.get('set-cookie') ?? []).filter((cookie) => !cookie.includes('Max-Age=0'));
+    return `Cookie: ${kept.map((cookie) => cookie.replace(/;.*/, '')).join('; ')}`;
+  };
+  let start = await ask('/');
+  // The gateway responds with 503 until it has discovered the provider.
+  while (start.status === 503) start = await ask('/');
+  const callback = await login.logIn(start.headers.get('location')?.[0] ?? '');
+  return cookiesOf(await ask(callback.replace(site, ''), cookiesOf(start)));
+}
 
 export class LoginBrowser {
   readonly deps = new TestDeps(oidcAdaptor);
