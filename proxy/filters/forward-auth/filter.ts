@@ -10,7 +10,7 @@ import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
-import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { reject, rejection } from '#proxy/pipeline/answers.ts';
 import { BrokenBody, maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import type { Edge } from '#proxy/pipeline/edge.ts';
@@ -255,9 +255,21 @@ class ForwardAuth implements FilterInstance<Result> {
     return 'denied';
   }
 
-  /** Removes the error's advice to raise a limit, because that advice names a field that only the Proxy filter has. */
-  private failCall(ctx: RequestContext, { message }: ProxyError): Result {
-    return this.fail(ctx, `the request to the authentication server failed: ${message.replace(/; raise .*/, '')}`);
+  private failCall(ctx: RequestContext, error: ProxyError): Result {
+    if (error.code === 'Overloaded') return this.refuseForOverload(ctx, error);
+    // The error's advice to raise a limit names a field that only the Proxy filter has.
+    const message = error.message.replace(/; raise .*/, '');
+    return this.fail(ctx, `the request to the authentication server failed: ${message}`);
+  }
+
+  /**
+   * The gateway has shed the call, so the server has not failed. `failureStatus` may be 403, which no client retries, and a
+   * flow that jumps on `failed` would let anyone in who can cause a rush.
+   */
+  private refuseForOverload(ctx: RequestContext, error: ProxyError): Result {
+    this.scope.count('failed');
+    reject(ctx, error, HeaderList.of(['Retry-After', '1']));
+    return 'denied';
   }
 
   private fail(ctx: RequestContext, reason: string): Result {
