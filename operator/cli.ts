@@ -141,10 +141,12 @@ async function runDataThread(): Promise<void> {
     return (await import('#proxy/toolkit/credentials/passwords/hash-thread.ts')).runHashThread();
   }
   if (role === ('easegress-sqlite-thread' satisfies SqliteThreadRole)) {
-    return void (await import('#proxy/features/mqtt/sqlite/thread.ts'));
+    await import('#proxy/features/mqtt/sqlite/thread.ts');
+    return;
   }
   if (role === ('easegress-firewall-thread' satisfies FirewallThreadRole)) {
-    return void (await import('#proxy/filters/waf/engine/thread.ts'));
+    await import('#proxy/filters/waf/engine/thread.ts');
+    return;
   }
   if (role !== ('easegress-data-thread' satisfies typeof dataThreadRole)) {
     throw new Error(`the command runs in no thread of role ${String(role)}`);

@@ -91,7 +91,7 @@ async function checkProject(cwd: string): Promise<void> {
 /** Checks that a function's project can add a dependency, and still works in a clone that cannot reach our package. */
 async function ownFunction(folder: string): Promise<void> {
   const first = await newProject(folder, 'function', 'orders');
-  await run('npm', ['install', '--no-audit', '--no-fund', 'hono@4'], { cwd: first });
+  await run('npm', ['install', '--no-audit', '--no-fund', 'hono@5'], { cwd: first });
   const cwd = path.join(work, 'clone');
   cpSync(first, cwd, { recursive: true, filter: (file) => path.basename(file) !== 'node_modules' });
   await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd });

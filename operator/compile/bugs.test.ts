@@ -86,7 +86,7 @@ describe('an exception outside a pipeline', () => {
     expect(reasons(key)?.[0]).toBe('Accepted');
   });
 
-  it('leaves the units of a full compile of the accepted versions, after any sequence of batches', () => {
+  it('leaves the units of a full compile of the accepted versions, after any sequence of batches', async () => {
     const edit = fc.record({
       name: fc.constantFrom('web', 'a', 'b'),
       path: fc.constantFrom('/', '/x', null),
@@ -112,7 +112,7 @@ describe('an exception outside a pipeline', () => {
         expect(reasons(key)?.[0] === 'InternalError').toBe(isHeld);
       }
     });
-    fc.assert(property, { numRuns: 25 });
+    await fc.assert(property, { numRuns: 25 });
   });
 
   it.each([

@@ -94,9 +94,9 @@ function bytes(compiler: Compiler): string {
 }
 
 describe('compile', () => {
-  it('gives the same result after any history as a single update with the remaining objects, in any order', () => {
+  it('gives the same result after any history as a single update with the remaining objects, in any order', async () => {
     const world = fc.array(fc.array(change, { maxLength: 4 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(world, fc.integer(), (batches, seed) => {
         const compiler = createCompiler();
         const reported = new Map<string, CompiledUnit>();
@@ -125,8 +125,8 @@ describe('compile', () => {
     );
   });
 
-  it('produces units that match their schemas and have no dangling references', () => {
-    fc.assert(
+  it('produces units that match their schemas and have no dangling references', async () => {
+    await fc.assert(
       fc.property(fc.array(object, { maxLength: 8 }), (objects) => {
         const compiler = createCompiler();
         compiler.update(upserts(objects));
@@ -139,8 +139,8 @@ describe('compile', () => {
     );
   });
 
-  it('keeps the units of objects that neither refer to a broken object nor compete for its host', () => {
-    fc.assert(
+  it('keeps the units of objects that neither refer to a broken object nor compete for its host', async () => {
+    await fc.assert(
       fc.property(soundWorld, fc.nat(), fc.nat(), (objects, which, how) => {
         const victim = objects[which % objects.length] as RawObject;
         const breaks = waysToBreak[victim.kind] ?? [];

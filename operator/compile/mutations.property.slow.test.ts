@@ -83,11 +83,11 @@ describe('a mutated object', () => {
     expect(compiler.units().size).toBeGreaterThan(30);
   });
 
-  it('does not affect other namespaces, and compiles only to units that a proxy accepts', () => {
+  it('does not affect other namespaces, and compiles only to units that a proxy accepts', async () => {
     const compiler = compilerOf([...theirs, ...ours]);
     const before = seenByThem(compiler);
     const numbers = fc.array(fc.nat(0xffff), { minLength: 2, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(ours.length - 1), numbers, (index, chosen) => {
         const object = ours[index] as RawObject;
         const wrong = { ...object, spec: specOf(mutated(object.spec as Json, chosen)) };
@@ -102,14 +102,14 @@ describe('a mutated object', () => {
     expect([...compiler.diagnostics()]).toEqual([]);
   }, 120_000);
 
-  it('leaves no trace once it is fixed or deleted, even with grants and Secrets of other namespaces', () => {
+  it('leaves no trace once it is fixed or deleted, even with grants and Secrets of other namespaces', async () => {
     expect([...compilerOf(entwined).diagnostics()]).toEqual([]);
     const step = fc.record({
       index: fc.nat(entwined.length - 1),
       how: fc.constantFrom('gone', 'gone', 'mutated', 'sound'),
       numbers: fc.array(fc.nat(0xffff), { minLength: 2, maxLength: 4 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
         const compiler = compilerOf(entwined);
         const left = new Map(entwined.map((object) => [keyOf(object), object]));
@@ -142,13 +142,13 @@ describe('an odd but valid edit', () => {
     ).toEqual([]);
   });
 
-  it('passes compile, status and the history of changes, and leaves no trace when it is undone', () => {
+  it('passes compile, status and the history of changes, and leaves no trace when it is undone', async () => {
     // The short run tries each sort of edit on one object, and the full run on five.
-    const chosen = [...Map.groupBy(oddEdits(scenes), ({ sort }) => sort).values()].flatMap((edits) =>
-      fc
-        .sample(fc.shuffledSubarray(edits, { minLength: 1, maxLength: Math.min(edits.length, isFullRun ? 5 : 1) }), 1)
-        .flat(),
-    );
+    const chosen: OddEdit[] = [];
+    for (const edits of Map.groupBy(oddEdits(scenes), ({ sort }) => sort).values()) {
+      const some = fc.shuffledSubarray(edits, { minLength: 1, maxLength: Math.min(edits.length, isFullRun ? 5 : 1) });
+      chosen.push(...(await fc.sample(some, { numRuns: 1 })).flat());
+    }
     const faults: string[] = [];
     const counts = { valid: 0, recorded: 0 };
     for (const [scene, edits] of Map.groupBy(chosen, (edit: OddEdit) => edit.scene)) {

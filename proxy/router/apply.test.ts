@@ -100,7 +100,7 @@ describe('rewriteTarget', () => {
     expect(applied({ path: pattern, rewriteTarget }, request(target), { radix: true }).target).toBe(expected);
   });
 
-  it('puts only a clean path into the request line, and preserves the path that was matched', () => {
+  it('puts only a clean path into the request line, and preserves the path that was matched', async () => {
     const piece = fc.constantFrom(
       '/',
       'a',
@@ -118,7 +118,7 @@ describe('rewriteTarget', () => {
       '%25',
       '..',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 8 }), fc.constantFrom('prefix', 'regexp'), (pieces, kind) => {
         const target = `/p${pieces.join('')}`;
         const fields = kind === 'prefix' ? { pathPrefix: '/p' } : { pathRegexp: '^/p' };

@@ -72,14 +72,14 @@ describe('the longest path', () => {
     expect(router.route(request('/post'), '', new RouteMatch())).toBe('MethodNotAllowed');
   });
 
-  it('is found in any rule, as a naive implementation finds it, even after rules were replaced', () => {
+  it('is found in any rule, as a naive implementation finds it, even after rules were replaced', async () => {
     const element = fc.constantFrom('a', 'b', 'ab');
     const text = fc
       .tuple(fc.array(element, { maxLength: 3 }), fc.boolean())
       .map(([parts, slash]) => `/${parts.join('/')}${slash && parts.length > 0 ? '/' : ''}`);
     const configured = fc.tuple(fc.constantFrom('', '='), text).map(([kind, value]) => kind + value);
     const rules = fc.uniqueArray(configured, { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(rules, rules, text, (before, after, target) => {
         const contents = (paths: readonly string[]) => [0, 1].map((half) => paths.filter((_, i) => i % 2 === half));
         const router = owner(

@@ -100,7 +100,7 @@ function routed(table: HostTable<string>, { host, text, method, headers, queries
 }
 
 describe('merged routes', () => {
-  it('give a request to the match that the specification prefers, after any additions, edits and removals', () => {
+  it('give a request to the match that the specification prefers, after any additions, edits and removals', async () => {
     const changes = fc.array(fc.tuple(routes, fc.constantFrom('set', 'set', 'set', 'remove')), {
       minLength: 4,
       maxLength: 14,
@@ -130,6 +130,6 @@ describe('merged routes', () => {
       }
       expect(asked.map((one) => routed(table, one))).toEqual(asked.map((one) => expected(present.values(), one)));
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 });

@@ -258,7 +258,7 @@ describe.each([
   ['ordered', orderedPath],
   ['radix', radixPath],
 ] as const)('a compiled owner with %s semantics', (semantics, paths) => {
-  it('routes as the naive loops over rules and paths do, even after rules were replaced', () => {
+  it('routes as the naive loops over rules and paths do, even after rules were replaced', async () => {
     const aRule = ruleOf(paths);
     const property = fc.property(
       fc.array(aRule, { maxLength: 6 }),
@@ -295,7 +295,7 @@ describe.each([
         }
       },
     );
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 });
 

@@ -21,8 +21,8 @@ function ordersOf(root: TrieNode<Entry>, text: string): number[] {
 const word = fc.array(fc.constantFrom('a', 'b', '/'), { maxLength: 5 }).map((letters) => letters.join(''));
 
 describe('a prefix trie', () => {
-  it('finds exactly the keys that a text begins with, each in order, and is empty when all are removed', () => {
-    fc.assert(
+  it('finds exactly the keys that a text begins with, each in order, and is empty when all are removed', async () => {
+    await fc.assert(
       fc.property(
         fc.array(word, { maxLength: 20 }),
         fc.array(word, { maxLength: 8 }),

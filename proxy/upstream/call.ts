@@ -278,7 +278,10 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   }
 
   done(error: ProxyError | null, trailers: HeaderList | null = null): void {
-    if (this.discarded > 0) return void this.discarded--;
+    if (this.discarded > 0) {
+      this.discarded--;
+      return;
+    }
     if (this.over) return;
     this.over = true;
     this.owner.stalls?.remove(this);

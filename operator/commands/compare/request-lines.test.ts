@@ -15,10 +15,10 @@ it.each(samples)('reads %s', (line) => {
   expect(readRequestLine(line)).toMatchObject({ method: 'GET', host: 'a.test', target: '/b?c', upstream: '' });
 });
 
-it('reads a damaged line as a well-formed request or not at all', () => {
+it('reads a damaged line as a well-formed request or not at all', async () => {
   const property = fc.property(fc.constantFrom(...samples), fc.nat(100), fc.string(), (line, at, text) => {
     const read = readRequestLine(line.slice(0, at) + text + line.slice(at + 2));
     return read === null || /^[A-Z]+ [^\s/]* \//.test(`${read.method} ${read.host} ${read.target}`);
   });
-  expect(fc.check(property, { numRuns: 2000 }).counterexample).toBeNull();
+  await fc.assert(property, { numRuns: 2000 });
 });

@@ -26,10 +26,10 @@ it('asks for a header row if all lines seem to have columns', () => {
   expect(notes).toEqual([expect.stringContaining('header row')]);
 });
 
-it('finds the URL whatever the other cells contain', () => {
+it('finds the URL whatever the other cells contain', async () => {
   const property = fc.property(fc.constantFrom(',', ';', '\t'), fc.string(), (by, text) => {
     const row = [`"${text.replaceAll('"', '""')}"`, 'a.test/b', text].join(by);
     return read(`note${by}url${by}rest\n${row}`)[0] === 'GET a.test/b';
   });
-  expect(fc.check(property, { numRuns: 1000 }).counterexample).toBeNull();
+  await fc.assert(property, { numRuns: 1000 });
 });

@@ -75,8 +75,10 @@ export class TestGateway implements AsyncDisposable {
   constructor(network: Network) {
     this.network = network;
     this.run.use(this.standIns);
-    const onVerdict = (notice: unknown) =>
-      void (notice instanceof Promise ? this.detections.push(notice) : this.verdicts.push(notice as VerdictNotice));
+    const onVerdict = (notice: unknown) => {
+      if (notice instanceof Promise) this.detections.push(notice);
+      else this.verdicts.push(notice as VerdictNotice);
+    };
     subscribe(verdictChannel, onVerdict);
     this.run.defer(() => void unsubscribe(verdictChannel, onVerdict));
     network.redirect = async (server) => {

@@ -57,9 +57,9 @@ describe('the most specific policy', () => {
   const routed = { ...onListener, spec: { ...(onListener['spec'] as Fields), parentRefs } };
   const configured = fc.record({ timeout: fc.boolean(), attempts: fc.boolean(), wait: fc.boolean() });
 
-  it('wins field by field, whatever the names of the policies and the order of their arrival', () => {
+  it('wins field by field, whatever the names of the policies and the order of their arrival', async () => {
     const levels = fc.array(configured, { minLength: targets.length, maxLength: targets.length });
-    fc.assert(
+    await fc.assert(
       fc.property(levels, fc.shuffledSubarray([0, 1, 2, 3, 4, 5], { minLength: 6 }), (all, order) => {
         const policies = all.map(({ timeout, attempts, wait }, level) =>
           policy(`p${order[level]}`, targets[level] ?? {}, {

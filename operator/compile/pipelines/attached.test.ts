@@ -148,7 +148,7 @@ it.each([globalFilter('all', [ourClass, edge], otherKey), object('Filter', 'chec
   120_000,
 );
 
-it('gives the same result after any sequence of edits as at once', () => {
+it('gives the same result after any sequence of edits as at once', async () => {
   const versions = upserts([
     web(),
     web(attaching('Filter/check')),
@@ -160,7 +160,7 @@ it('gives the same result after any sequence of edits as at once', () => {
     globalFilter('b', [{ ...edge, sectionName: 'one' }, ourClass]),
   ]);
   const deletions = versions.map((one) => ({ type: 'delete' as const, key: keyOf(one.object) }));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(...versions, ...versions, ...deletions), { minLength: 6, maxLength: 12 }),
       (changes) => {

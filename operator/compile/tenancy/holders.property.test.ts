@@ -66,12 +66,12 @@ const configuredHosts = fc.record({
 });
 const pair = fc.tuple(fc.constantFrom(...namespaces), fc.constantFrom(...namespaces));
 
-it('each host belongs to the namespace that claimed it first, after any sequence of changes', () => {
+it('each host belongs to the namespace that claimed it first, after any sequence of changes', async () => {
   const lists = fc.tuple(
     fc.array(configuredHosts, { minLength: 2, maxLength: 7 }),
     fc.uniqueArray(pair, { maxLength: 3, selector: String }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(lists, fc.nat(6), ([list, grants], gone) => {
       const all = list.map((one, index) => ({ ...one, day: index + 1 }));
       const compiler = create();

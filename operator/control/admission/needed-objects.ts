@@ -44,7 +44,9 @@ export function neededObjects(compiling: CompilerOptions): FindNeeded {
 
 function failedLookups(all: readonly RawObject[], compiling: CompilerOptions): ReadonlySet<string> {
   const missed = new Set<string>();
-  const onMiss = (input: string, key: string): void => void (input === objects.name && missed.add(key));
+  const onMiss = (input: string, key: string): void => {
+    if (input === objects.name) missed.add(key);
+  };
   compile(all, { ...compiling, onMiss });
   return missed;
 }

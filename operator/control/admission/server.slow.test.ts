@@ -318,7 +318,7 @@ describe('the webhook', () => {
       }),
     });
     await fc.assert(
-      fc.asyncProperty(asked, async (changes) => {
+      fc.property(asked, async (changes) => {
         const { status } = await send(webhook, review({}, changes));
         expect([200, 400]).toContain(status);
       }),

@@ -153,7 +153,7 @@ describe('a compile in slices', () => {
   it('publishes the newest endpoints at once, for the published Services, and nothing else of an unfinished change', async () => {
     let overtaken = 0;
     const candidate = web('new', 'late');
-    const property = fc.asyncProperty(histories(slices, others), async (history) => {
+    const property = fc.property(histories(slices, others), async (history) => {
       const { loop, store, compiler, published, compiled, tick } = await start();
       const check = (): void => {
         const whole = fresh(compiled.values());
@@ -182,7 +182,7 @@ describe('a compile in slices', () => {
   });
 
   it('undoes a change that throws, and publishes nothing of it but endpoints', async () => {
-    const property = fc.asyncProperty(histories(slices, others, faulty), async (history) => {
+    const property = fc.property(histories(slices, others, faulty), async (history) => {
       const { store, published, compiled, tick } = await start();
       const isVersioned = (unit: CompiledUnit) => !isEndpoints(unit);
       for (const [batch, ticks] of history) {

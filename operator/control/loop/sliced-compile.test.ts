@@ -33,7 +33,9 @@ function world(steps: number) {
       },
     },
     synced: () => state.synced,
-    done: () => void state.done++,
+    done: () => {
+      state.done++;
+    },
   });
   return { turn, state, armed };
 }

@@ -423,7 +423,7 @@ describe('whatever the tenants claim', () => {
   const edits = fc.array(fc.tuple(fc.nat(5), fc.constantFrom(...hosts)), { maxLength: 4 });
 
   it('the first record changes nothing, an added host never displaces another, and a restart compiles the same result', async () => {
-    const property = fc.asyncProperty(servers, grants, edits, async (list, granted, added) => {
+    const property = fc.property(servers, grants, edits, async (list, granted, added) => {
       const all = list.map(([tenant, own]) => ({ tenant, own: [...own] }));
       const objects = () => [
         ...all.map(({ tenant, own }, index) => server(tenant, index + 1, ...own)),

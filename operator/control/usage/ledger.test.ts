@@ -105,7 +105,7 @@ it("ends each period by the leader's clock", () => {
 
 it.each(['tokens', 'usage'] as const)(
   'counts all %s once, whichever messages are lost or repeated and whenever the leader changes',
-  (topic) => {
+  async (topic) => {
     const step = fc.constantFrom('spend', 'report', 'lose', 'repeat', 'answer', 'round', 'save', 'crash');
     const property = fc.property(fc.array(fc.tuple(step, fc.nat(99)), { minLength: 40, maxLength: 60 }), (steps) => {
       const fleet = new Fleet(topic).rounds(1);
@@ -126,7 +126,7 @@ it.each(['tokens', 'usage'] as const)(
       for (const { spend } of [fleet.a, fleet.b])
         expect([total, total + 1].map((day) => spend(0, { day }))).toEqual(['day 90000', 'ok']);
     });
-    fc.assert(property, { numRuns: 40 });
+    await fc.assert(property, { numRuns: 40 });
   },
 );
 
@@ -268,7 +268,7 @@ it('gets the counts that a proxy has stored while no leader answered, and those 
   expect(fleet.rounds(5).ledger.budgets.get(shop)?.use[1]).toBe(11_111);
 });
 
-it('counts nothing twice, whenever a proxy restarts from what it has stored', () => {
+it('counts nothing twice, whenever a proxy restarts from what it has stored', async () => {
   const step = fc.constantFrom('spend', 'spend', 'round', 'round', 'lose', 'save', 'crash', 'store', 'restart');
   const property = fc.property(fc.array(step, { minLength: 30, maxLength: 45 }), (steps) => {
     const fleet = new Fleet().rounds(2);
@@ -287,7 +287,7 @@ it('counts nothing twice, whenever a proxy restarts from what it has stored', ()
     const total = fleet.rounds(5).ledger.budgets.get(shop)?.use[1] ?? 0;
     expect([total.toString(3).includes('2'), total < 3 ** requests]).toEqual([false, true]);
   });
-  fc.assert(property, { numRuns: 150 });
+  await fc.assert(property, { numRuns: 150 });
 });
 
 it('resets the totals that a proxy has stored if the ledger was deleted', () => {

@@ -74,7 +74,12 @@ describe('a request to the API server', () => {
         await expect(client.request({ path: '/' })).rejects.toMatchObject({ status: 401 });
         expect(await client.request({ path: '/' })).toEqual({ ok: true });
       },
-      (cluster) => ({ ...cluster, forget: () => void forgotten++ }),
+      (cluster) => ({
+        ...cluster,
+        forget: () => {
+          forgotten++;
+        },
+      }),
     );
     expect(forgotten).toBe(1);
   });

@@ -35,8 +35,12 @@ class ListWatchRun implements AsyncDisposable {
       metadataOnly,
       keep: ({ metadata }) => `${metadata.name}@${metadata.resourceVersion}`,
       onChange: (changes) => void this.reported.push(changes.map(textOf)),
-      listed: () => void this.lists++,
-      restored: () => void this.restored++,
+      listed: () => {
+        this.lists++;
+      },
+      restored: () => {
+        this.restored++;
+      },
       troubled: (trouble) => void this.troubles.push(trouble?.kind ?? 'none'),
       clock: { now: () => this.time, timer: (ms, run) => this.timer(ms, run) },
       random: () => 0,

@@ -18,9 +18,9 @@ function namedFields(schema: (typeof kinds.all)[number]['schema']): fc.Arbitrary
 }
 
 describe('parseObject', () => {
-  it('never throws, and reports a finding whenever it returns no value', () => {
+  it('never throws, and reports a finding whenever it returns no value', async () => {
     const spec = fc.oneof(fc.dictionary(fc.string(), anything), ...kinds.all.map((kind) => namedFields(kind.schema)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...names), spec, (kind, fields) => {
         const { value, diagnostics } = parseObject(rawObject(kind, fields));
         if (value === null) expect(diagnostics.some(({ severity }) => severity === 'error')).toBe(true);
@@ -34,8 +34,8 @@ describe('parseObject', () => {
     );
   });
 
-  it('never throws for any kind of filter with any fields', () => {
-    fc.assert(
+  it('never throws for any kind of filter with any fields', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...filterSchemas.keys()), fc.dictionary(fc.string(), anything), (kind, fields) => {
         parseObject(rawObject('Pipeline', { filters: [{ ...fields, name: 'f', kind }] }));
       }),
@@ -43,9 +43,9 @@ describe('parseObject', () => {
     );
   });
 
-  it('leaves the paths of other rules unchanged if a rule has an error outside its host', () => {
+  it('leaves the paths of other rules unchanged if a rule has an error outside its host', async () => {
     const good = { host: 'good.io', paths: [{ path: '/a', backend: 'a' }] };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(fc.constantFrom('paths', 'ipFilter', 'colour'), anything), (bad) => {
         const rules = [{ ...bad, host: 'bad.io' }, good];
         const { value } = parseObject(rawObject('HTTPServer', { port: 1, rules }));
@@ -56,8 +56,8 @@ describe('parseObject', () => {
     );
   });
 
-  it('returns the same result for the same input, whatever it parsed in between', () => {
-    fc.assert(
+  it('returns the same result for the same input, whatever it parsed in between', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...names), namedFields(kinds.all[0]?.schema as never), (kind, fields) => {
         const first = parseObject(rawObject(kind, fields));
         parseObject(rawObject('HTTPServer', { port: 5, ipFliter: 1 }));

@@ -104,8 +104,8 @@ describe('readYaml', () => {
     expect([...second.parts.keys()]).toHaveLength(2);
   });
 
-  it('reads back any value that was written', () => {
-    fc.assert(
+  it('reads back any value that was written', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 3 })), { minLength: 1, maxLength: 4 }),
         (values) => {
@@ -120,8 +120,8 @@ describe('readYaml', () => {
     );
   });
 
-  it('never throws, and neither does converting the result to an object', () => {
-    fc.assert(
+  it('never throws, and neither does converting the result to an object', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (text) => {
         for (const { value } of readYaml(text).documents) readDocument(value, 'x');
       }),

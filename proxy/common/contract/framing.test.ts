@@ -6,8 +6,8 @@ import { maxMessageBytes, toOperator, toProxy, type ToOperator } from './message
 const ack: ToOperator = { type: 'ack', version: '3-ff', rejected: [] };
 
 describe('framing of messages', () => {
-  it('decodes what was encoded, however the bytes are split', () => {
-    fc.assert(
+  it('decodes what was encoded, however the bytes are split', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ topic: fc.string({ maxLength: 20 }), payload: fc.jsonValue() }), { maxLength: 6 }),
         fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),

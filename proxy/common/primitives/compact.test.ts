@@ -16,7 +16,7 @@ it('does not take instances of classes for equal', () => {
   expect(compactor.compact('a', [new Set([2])])).toEqual([new Set([2])]);
 });
 
-it('changes neither the content nor the order of members, in any value of a sequence', () => {
+it('changes neither the content nor the order of members, in any value of a sequence', async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 3 },
@@ -25,7 +25,7 @@ it('changes neither the content nor the order of members, in any value of a sequ
       fc.dictionary(fc.constantFrom('a', 'b', '0', '__proto__'), tie('value'), { maxKeys: 2 }),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value), fc.boolean(), (values, freezes) => {
       const compactor = new Compactor();
       const text = JSON.stringify(values);

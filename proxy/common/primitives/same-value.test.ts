@@ -63,8 +63,8 @@ describe('shared value', () => {
     expect(sharedValue({ a: 1, b: 2 }, after)).toBe(after);
   });
 
-  it('equals the new value, including member order, whatever the previous value was, and mutates neither', () => {
-    fc.assert(
+  it('equals the new value, including member order, whatever the previous value was, and mutates neither', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (before, after) => {
         const texts = [JSON.stringify(before), JSON.stringify(after)];
         for (const [a, b] of [

@@ -88,8 +88,8 @@ class LineOutlet {
       complete++;
     }
     this.waiting.splice(0, complete);
-    if (this.waiting.length === 0) return;
-    this.timer ??= setTimeout(() => {
+    if (this.waiting.length === 0 || this.timer !== null) return;
+    this.timer = setTimeout(() => {
       this.timer = null;
       this.flush();
     }, retryMs).unref();

@@ -112,7 +112,8 @@ export class SocketBroker implements Disposable {
         });
       case 'read':
         connection.unread -= command.bytes;
-        return void (connection.unread < socketWindow && socket.resume());
+        if (connection.unread < socketWindow) socket.resume();
+        return;
       case 'end':
         return void socket.end();
       case 'connect':

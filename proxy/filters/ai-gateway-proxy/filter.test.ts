@@ -112,7 +112,7 @@ it.each<[Format, object[], Partial<Tokens>]>([
   expect(read([Buffer.from(all.map(event).join(''))], { format }).tokens).toMatchObject(expected);
 });
 
-it('finds the members that JSON.parse finds, also in damaged text', () => {
+it('finds the members that JSON.parse finds, also in damaged text', async () => {
   const damage = fc.string({ unit: fc.constantFrom(...'"\\{}[],: a1'.split('')), maxLength: 3 });
   const property = fc.property(
     fc.dictionary(fc.string(), fc.jsonValue()),
@@ -131,7 +131,7 @@ it('finds the members that JSON.parse finds, also in damaged text', () => {
       );
     },
   );
-  expect(fc.check(property, { numRuns: 5000 }).counterexample).toBeNull();
+  await fc.assert(property, { numRuns: 5000 });
 });
 
 it.each([

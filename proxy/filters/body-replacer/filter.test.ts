@@ -11,14 +11,14 @@ function replaced(replacer: Replacer, chunks: readonly string[]): string {
 }
 
 describe('BodyReplacer', () => {
-  it('gives the result of a regular expression, wherever chunks end', () => {
+  it('gives the result of a regular expression, wherever chunks end', async () => {
     const piece = fc.string({ unit: fc.constantFrom('a', 'A', 'b', 'é'), minLength: 1, maxLength: 4 });
     const property = fc.property(fc.array(piece, { minLength: 1, maxLength: 3 }), fc.array(piece), (texts, chunks) => {
       const rules = texts.map((text) => ({ text: Buffer.from(text).toString('latin1'), with: `<${text.length}a` }));
       const expected = chunks.join('').replaceAll(new RegExp(texts.join('|'), 'gi'), (text) => `<${text.length}a`);
       expect(replaced(new Replacer(rules, false), chunks)).toBe(expected);
     });
-    fc.assert(property, { numRuns: 2000 });
+    await fc.assert(property, { numRuns: 2000 });
   });
 
   it.each([

@@ -20,9 +20,9 @@ it('limits what a long path adds to a page with many placeholders', () => {
   expect(rendered('${uri}'.repeat(2000), 'application/json', '"'.repeat(8000)).length).toBeLessThan(maxPageBytes);
 });
 
-it('keeps any path as text in HTML and in JSON', () => {
+it('keeps any path as text in HTML and in JSON', async () => {
   const paths = fc.oneof(fc.string(), fc.string({ unit: 'binary-ascii' }), fc.string({ unit: 'grapheme' }));
-  fc.assert(
+  await fc.assert(
     fc.property(paths, (path) => {
       const html = rendered('${uri}', 'text/html', path);
       expect(html).toMatch(/^(?:[\w./-]|&#\d+;)*$/);

@@ -81,8 +81,8 @@ async function compare(call: string, calls: readonly Call[]): Promise<Call[]> {
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 const texts = (...all: string[]): Call[] => all.map((text) => [Buffer.from(text)]);
-const sample = <T>(arbitrary: fc.Arbitrary<T>, numRuns: number): T[] =>
-  fc.sample(arbitrary, { numRuns, unbiased: true });
+const sample = <T>(arbitrary: fc.Arbitrary<T>, numRuns: number): Promise<T[]> =>
+  fc.sample(fc.noBias(arbitrary), { numRuns });
 const joined = (...parts: string[]): fc.Arbitrary<string> =>
   fc.array(fc.constantFrom(...parts), { maxLength: 8 }).map((some) => some.join(''));
 
@@ -125,7 +125,7 @@ const tokens = texts(
   claims(`"${claims('{"a":1}')}"`, '{"cty":"JWT"}'),
   signed('any text.+/'),
   ...['', '=', '==', '\n', '=\n\n\n\n', 'A', '.', ' '].map((end) => claims('{}') + end),
-  ...sample(joined('e30', 'e31', 'e30=', '.', '.e30.', 'A', '=', '\r\n', '+'), 300),
+  ...(await sample(joined('e30', 'e31', 'e30=', '.', '.e30.', 'A', '=', '\r\n', '+'), 300)),
 );
 
 const documents = [
@@ -146,7 +146,7 @@ describe.skipIf(reason !== '')(`like OPA${reason}`, () => {
   });
 
   it('urlquery.decode returns bytes', async () => {
-    const queries = sample(
+    const queries = await sample(
       joined('%', '%E9', '%c3', '%A9', '%00', '%25', '%2B', '+', 'a', 'z', 'é', ';', '"', '\\'),
       300,
     );
@@ -222,7 +222,7 @@ describe.skipIf(reason !== '')(`like OPA${reason}`, () => {
       '...',
     );
     const edits = fc.tuple(fc.constantFrom(...documents), fc.nat(70), noise, fc.nat(2));
-    const edited = sample(edits, 800).map(
+    const edited = (await sample(edits, 800)).map(
       ([text, at, added, removed]) => text.slice(0, at) + added + text.slice(at + removed),
     );
     const bomb = Array.from({ length: 30 }, (_, i) => `- &a${i + 1} [*a${i}, *a${i}]\n`).join('');
@@ -262,7 +262,7 @@ describe.skipIf(reason !== '')(`like OPA${reason}`, () => {
     );
     // For keys such as `1a`, `2` and `12`, Go has no fixed order.
     const keys = joined('a', 'B', '0', '1', '2', '-', ' ').filter((key) => !/\d[aB]/.test(key));
-    const values = sample(
+    const values = await sample(
       fc.dictionary(keys, fc.oneof(text, fc.array(text, { maxLength: 2 })), {
         maxKeys: 3,
       }),

@@ -223,7 +223,7 @@ it.each([
   expect(run.response?.status ?? run.ctx.operationId).toBe(expected);
 });
 
-it('passes no spelling of a closed path as an open or an unlisted one', () => {
+it('passes no spelling of a closed path as an open or an unlisted one', async () => {
   const slash = fc.constantFrom('/', '//', '%2F', '\\', '/./', '/x/../', ';a=b/', '/%2e/');
   const spelling = (word: string) =>
     fc.constantFrom(word, word.toUpperCase(), `%${word.charCodeAt(0).toString(16)}${word.slice(1)}`);
@@ -232,7 +232,7 @@ it('passes no spelling of a closed path as an open or an unlisted one', () => {
     .chain((plain) =>
       fc.tuple(...plain.split('/').flatMap((word) => [slash, spelling(word)]), fc.oneof(fc.constant(''), slash)),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(path, (parts) => {
       expect(statusOf(wide.send(`/${parts.slice(1).join('')}`))).not.toBe(200);
     }),
@@ -287,7 +287,7 @@ it.each([
   },
 );
 
-it('answers 200 or 400 for random requests and random schemas', () => {
+it('answers 200 or 400 for random requests and random schemas', async () => {
   const name = fc.constantFrom(...Object.values(keywords).flat(), 'type', 'enum', 'const', 'required', 'format');
   const schema = fc.object({
     key: name,
@@ -304,5 +304,5 @@ it('answers 200 or 400 for random requests and random schemas', () => {
     const bench = benchOf(document);
     for (const run of [post(bench, body), bench.send(`/q?p=${query}`)]) expect([200, 400]).toContain(statusOf(run));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

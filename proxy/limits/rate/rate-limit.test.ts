@@ -24,10 +24,10 @@ describe.each<[string, Partial<LimitSettings>, burst: number]>([
   ['a leaky bucket', { burst: 3 }, 4],
   ['a leaky bucket for each client', { burst: 3, per: 'client' }, 4],
 ])('7 requests a second by %s', (_, settings, burst) => {
-  it('admit at most the burst and the rate in any window', () => {
+  it('admit at most the burst and the rate in any window', async () => {
     const limit = limitOf(settings);
     let now = 1000;
-    fc.assert(
+    await fc.assert(
       fc.property(gaps, (pauses) => {
         const times = pauses.map((pause) => (now += pause)).filter((time) => limit.take('a', time) === 0);
         const excess = times.flatMap((from, i) => times.slice(i).map((to, n) => n + 1 - (7 * (to - from)) / 1000));
@@ -42,10 +42,10 @@ describe.each<[string, Partial<LimitSettings>, burst: number]>([
     expect(Math.abs(times.filter((time) => time >= 1e11 + 1000).length - 420)).toBeLessThanOrEqual(1);
   });
 
-  it('report exactly how many requests remain and when the next one passes', () => {
+  it('report exactly how many requests remain and when the next one passes', async () => {
     const limit = limitOf(settings);
     let now = 1000;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(2000), (pause) => {
         now += pause;
         expect(limit.take('a', now)).toBe(0);
@@ -67,9 +67,9 @@ describe.each<[string, Partial<LimitSettings>, burst: number]>([
   });
 });
 
-it.each([{}, { burst: 3 }, { fleet: true }])('treats equal clients equally with %j (Jain index)', (settings) => {
+it.each([{}, { burst: 3 }, { fleet: true }])('treats equal clients equally with %j (Jain index)', async (settings) => {
   const limit = limitOf({ ...settings, per: 'client' });
-  const order = fc.sample(fc.noBias(fc.nat(19)), 10_000);
+  const order = await fc.sample(fc.noBias(fc.nat(19)), { numRuns: 10_000 });
   const admitted = Map.groupBy(
     order.filter((client, n) => limit.take(`${client}`, 1000 + n) === 0),
     String,
@@ -91,10 +91,10 @@ describe('a leaky bucket', () => {
     expect([1, 2, 3, 4, 5].map(() => Math.round(limit.take('', 1000)))).toEqual([0, 0, 100, 200, refused]);
   });
 
-  it('is empty after any long pause', () => {
+  it('is empty after any long pause', async () => {
     const limit = limitOf({ burst: 0 });
     let now = 1000;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 143, max: 1e9 }), (pause) => {
         expect(limit.take('', (now += pause))).toBe(0);
       }),

@@ -111,9 +111,9 @@ const shop = (load: number, more: Partial<Source> = {}): Source => ({ host: 'sho
 const warm = (thread = new Thread()): Thread => thread.run(5500, shop(0.4)).forget();
 
 describe('a thread below its capacity', () => {
-  it('refuses nothing, whatever its pauses and its quota', () => {
+  it('refuses nothing, whatever its pauses and its quota', async () => {
     const pause = fc.record({ ms: fc.integer({ min: 1, max: 3000 }), runMs: fc.integer({ min: 1, max: 1500 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pause, { maxLength: 4 }), fc.constantFrom(10, 20, 100), (pauses, quotaMs) => {
         const [thread, half] = [Object.assign(warm(), { quotaMs }), shop(0.5, { costMs: quotaMs / 100 })];
         for (const { ms, runMs } of pauses) {
@@ -325,7 +325,15 @@ it('keeps the turns of an overloaded thread short although most of the cost of a
     lengths.push(turnMs);
     [now, begun] = [now + turnMs, 0];
     for (let arrived = 0; arrived < turnMs; arrived++) {
-      const work = { since: now, isGone: false, begin: () => void begun++, refuse() {}, abort() {} };
+      const work = {
+        since: now,
+        isGone: false,
+        begin: () => {
+          begun++;
+        },
+        refuse() {},
+        abort() {},
+      };
       if (backlog.admits(now, requestMs)) work.begin();
       else backlog.add('shop', work);
     }

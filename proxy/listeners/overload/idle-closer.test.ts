@@ -11,7 +11,9 @@ import { statIndex } from '../stats.ts';
 import { IdleCloser } from './idle-closer.ts';
 
 const get = (path = '/'): string => `GET ${path} HTTP/1.1\r\nHost: a.test\r\n\r\n`;
-const handler: Http1Options['handler'] = (exchange) => void (exchange.head.target === '/' && answer(exchange, 'page'));
+const handler: Http1Options['handler'] = (exchange) => {
+  if (exchange.head.target === '/') answer(exchange, 'page');
+};
 
 afterEach(() => void Object.assign(pressure, { memory: null, excessDescriptors: 0 }));
 

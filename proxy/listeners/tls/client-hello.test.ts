@@ -19,7 +19,7 @@ const hello = await helloFor('Shop.Test.');
 const runs = { numRuns: 2000 };
 
 describe('the server name of a ClientHello', () => {
-  it('is found however the message is split into records, once all have arrived', () => {
+  it('is found however the message is split into records, once all have arrived', async () => {
     const message = hello.subarray(5);
     const property = fc.property(fc.array(fc.nat(message.length - 1)), fc.nat(), (cuts, part) => {
       const starts = [0, ...cuts.toSorted((a, b) => a - b)];
@@ -28,7 +28,7 @@ describe('the server name of a ClientHello', () => {
       expect(protocolsIn(data)).toEqual(['h2', 'postgresql']);
       expect(serverNameIn(data.subarray(0, part % data.length))).toBeNull();
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
   it('is empty without SNI, for other protocols, and for endless records', async () => {
@@ -36,13 +36,13 @@ describe('the server name of a ClientHello', () => {
     expect([await helloFor(''), Buffer.from('G'), endless].map(serverNameIn)).toEqual(['', '', '']);
   });
 
-  it('is decided within the size limit, however the message is corrupted', () => {
+  it('is decided within the size limit, however the message is corrupted', async () => {
     const property = fc.property(fc.array(fc.tuple(fc.nat(250), fc.nat(255))), (changes) => {
       const data = Buffer.concat([hello, Buffer.alloc(maxClientHelloBytes, 22)]);
       for (const [at, value] of changes) data[at] = value;
       expect(serverNameIn(data)).toMatch(/^[\w.-]*$/);
       expect(protocolsIn(data).join('').length).toBeLessThan(maxClientHelloBytes);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 });

@@ -51,9 +51,9 @@ const roles = {
 
 it.each(['request', 'response'] as const)(
   'sends no removed field of a %s, and no byte of another connection',
-  (role) => {
+  async (role) => {
     const { received, render, sent } = roles[role];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(connection, { minLength: 2, maxLength: 4 }), (connections) => {
         const heads = connections.map(({ lines, readSizes }) => {
           const fields = lines.map((each) => `${each.name}:${each.before}${each.value}${each.after}\r\n`);

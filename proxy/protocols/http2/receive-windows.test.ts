@@ -141,7 +141,7 @@ describe('the receive window of a connection', () => {
   });
 });
 
-it('any order of reads, stalls and resets stays within the budget, and loses no credit', () => {
+it('any order of reads, stalls and resets stays within the budget, and loses no credit', async () => {
   const step = fc.record({
     connection: fc.nat(2),
     id: fc.integer({ min: 1, max: 6 }),
@@ -149,7 +149,7 @@ it('any order of reads, stalls and resets stays within the budget, and loses no 
     ms: fc.constantFrom(0, 0, 30, 200, 3000),
   });
   const steps = fc.array(step, { minLength: 30, maxLength: 80 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: mib, max: 64 * mib }), steps, (share, all) => {
       Object.assign(memoryBudget, { limit: 4 * share, share });
       using open = new DisposableStack();

@@ -137,7 +137,11 @@ describe('streams of one connection', () => {
     const bodies: PushBody[] = [];
     let returned = 0;
     const handler = (exchange: Exchange): void => {
-      const body = Object.assign(new PushBody(), { recycle: () => void returned++ });
+      const body = Object.assign(new PushBody(), {
+        recycle: () => {
+          returned++;
+        },
+      });
       bodies.push(body);
       exchange.respond({ status: 200, reason: '', headers: new HeaderList() }, body);
     };

@@ -2,9 +2,9 @@ import { expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
 import { StreamTable } from './stream-table.ts';
 
-it('behaves like a Map, also while it is iterated', () => {
+it('behaves like a Map, also while it is iterated', async () => {
   const step = fc.tuple(fc.constantFrom('add', 'delete', 'next'), fc.nat(12));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const [table, map] = [new StreamTable(), new Map()];
       let [actual, expected] = [table.values(), map.values()];

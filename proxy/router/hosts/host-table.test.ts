@@ -165,11 +165,11 @@ describe('changes', () => {
     expect(table.choose('b.io')?.name).toBe('a');
   });
 
-  it('after random replacements of rules the table equals a freshly built one', () => {
+  it('after random replacements of rules the table equals a freshly built one', async () => {
     const configured = fc.array(fc.constantFrom('a.io', 'b.io', '*.io', 'a.*', '*a.io', '~a', '~b'), { maxLength: 3 });
     const authorities = ['a.io', 'b.io', 'x.a.io', 'a.com', 'xa.io', 'b.com', 'nobody'];
     const change = fc.tuple(fc.nat(2), fc.nat(), configured);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.array(configured, { minLength: 1, maxLength: 4 }), { minLength: 3, maxLength: 3 }),
         fc.array(change, { maxLength: 8 }),

@@ -17,13 +17,13 @@ function sorted(units: Iterable<WireUnit>): WireUnit[] {
 }
 
 describe('packed units', () => {
-  it('return what was stored, whatever was replaced and removed in between', () => {
+  it('return what was stored, whatever was replaced and removed in between', async () => {
     const step = fc.record({
       name: fc.nat(900),
       times: fc.integer({ min: 1, max: 400 }),
       how: fc.constantFrom('remove', 'set', 'all'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const packed = new PackedUnits();
         const plain = new Map<string, WireUnit>();

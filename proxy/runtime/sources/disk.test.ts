@@ -227,8 +227,8 @@ describe('any prefix of a journal', () => {
     { maxLength: 6 },
   );
 
-  it('is a state that once existed', () => {
-    fc.assert(
+  it('is a state that once existed', async () => {
+    await fc.assert(
       fc.property(changes, fc.nat(), fc.nat(255), (list, cutSeed, noise) => {
         const states = [{ version: '', units: new Map<string, WireUnit>() }];
         const parts: Buffer[] = [journalHeader];

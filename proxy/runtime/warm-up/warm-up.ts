@@ -94,7 +94,9 @@ async function openHop(
   let port = 0;
   const readPort: ThreadFeature = () => ({ transport: (_content, { address }) => void (port = address.port) });
   const plane = deps.startPlane(deps.start, readPort, backlog);
-  cleanup.defer(async () => void (await plane.drain(0, 0)));
+  cleanup.defer(async () => {
+    await plane.drain(0, 0);
+  });
   const upserts = warmUpUnits(hop);
   const listener = unitName('listener', hop);
   const rejected = await plane.prepare({

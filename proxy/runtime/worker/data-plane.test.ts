@@ -344,7 +344,12 @@ describe('a filter that takes a while to prepare', () => {
     const prepared = world.prepare([...routes('late'), slowly('late')]);
     world.plane.abort();
     let disposals = 0;
-    resolve({ handle: () => '', dispose: () => void disposals++ });
+    resolve({
+      handle: () => '',
+      dispose: () => {
+        disposals++;
+      },
+    });
     expect(await prepared).toEqual([]);
     expect(disposals).toBe(1);
   });

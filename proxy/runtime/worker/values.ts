@@ -10,7 +10,12 @@ export class Values {
   prepare(unit: Unit<'value'>): Staged {
     const isNew = !this.values.has(unit.name);
     if (isNew) this.values.set(unit.name, Buffer.from(unit.content.base64, 'base64'));
-    return { commit() {}, discard: () => void (isNew && this.values.delete(unit.name)) };
+    return {
+      commit() {},
+      discard: () => {
+        if (isNew) this.values.delete(unit.name);
+      },
+    };
   }
 
   find(name: string): Buffer | undefined {

@@ -86,7 +86,7 @@ describe('a filter expression', () => {
     expect(Object.values(filterFields).filter(({ example }) => errorOf(example) !== null)).toEqual([]);
   });
 
-  it('is either refused or usable, whatever its text', () => {
+  it('is either refused or usable, whatever its text', async () => {
     const words = Object.values(filterFields).flatMap(({ example }) => [example, ...example.split(' ')]);
     const piece = fc.oneof(
       { weight: 8, arbitrary: fc.constantFrom(...words) },
@@ -100,15 +100,15 @@ describe('a filter expression', () => {
       return text.trim() === '' || matches(`not (${text})`) !== matches(text);
     };
     const property = fc.property(fc.array(piece, { maxLength: 8 }), fc.constantFrom('', ' ', ' and '), isSound);
-    expect(fc.check(property, { numRuns: 3000 }).counterexample).toBeNull();
+    await fc.assert(property, { numRuns: 3000 });
   });
 
-  it('matches wildcards as a regular expression would', () => {
+  it('matches wildcards as a regular expression would', async () => {
     const text = (...letters: string[]) => fc.string({ unit: fc.constantFrom(...letters), maxLength: 7 });
     const property = fc.property(text('a', 'b', '*'), text('a', 'b'), (pattern, requestId) => {
       const expected = new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(requestId);
       return matches(`requestId == "${pattern}"`, { ...record, requestId }) === expected;
     });
-    expect(fc.check(property, { numRuns: 1000 }).counterexample).toBeNull();
+    await fc.assert(property, { numRuns: 1000 });
   });
 });

@@ -14,7 +14,7 @@ it.each(['3600', 'Sun, 06-Nov-1994 08:49:37 GMT'])('does not read %s as a date',
   expect(timeOf(text)).toBeNull(),
 );
 
-it('derives finite times from any headers, and never overlooks `private`', () => {
+it('derives finite times from any headers, and never overlooks `private`', async () => {
   const unit = fc.constantFrom(
     'max-age=',
     's-maxage=',
@@ -40,7 +40,7 @@ it('derives finite times from any headers, and never overlooks `private`', () =>
   );
   const timing = { sentAt: 0, receivedAt: 1, wallClock: 1e12 };
   const circumstances = { personal: '', policy: policyOf({ expiration: '1m' }, 1000), timing } as const;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(field, { maxLength: 4 }), (fields) => {
       const head = { status: 200, reason: '', headers: HeaderList.of(...fields) };
       const verdict = admit(head, 0, circumstances);

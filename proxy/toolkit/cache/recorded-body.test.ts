@@ -4,10 +4,11 @@ import { fc } from '#test/support/property.ts';
 import { RecordedBody } from './recorded-body.ts';
 import { storedBody } from './stored-body.ts';
 
-it('records at the pace of the server, and gives the client every byte at its own pace', () => {
+it('records at the pace of the server, and gives the client every byte at its own pace', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 3000 }), { maxLength: 12 });
-  fc.assert(
-    fc.property(sizes, fc.nat(15_000), fc.infiniteStream(fc.boolean()), (lengths, limit, pauses) => {
+  const endless = fc.iterator(fc.boolean(), { minLength: Infinity });
+  await fc.assert(
+    fc.property(sizes, fc.nat(15_000), endless, (lengths, limit, pauses) => {
       const parts = lengths.map((length, index) => Buffer.alloc(length, 65 + index));
       const whole = Buffer.concat(parts);
       const source = storedBody(whole, parts);

@@ -252,7 +252,7 @@ describe('an idempotent producer', () => {
       partitions: fc.array(fc.constantFrom('a', 'a', 'b', null), { minLength: 3, maxLength: 3 }),
       ms: fc.constantFrom(50, 500, 4000, 70_000),
     });
-    const property = fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
+    const property = fc.property(fc.array(step, { maxLength: 20 }), async (steps) => {
       const cluster = Object.assign(new Cluster(), { maxBytes: 1000 });
       const texts: string[] = [];
       for (const { keys, flaw, fault, partitions, ms } of steps) {

@@ -65,7 +65,7 @@ class Proxy {
 }
 
 describe('shared data', () => {
-  it('loses no add, whichever reports and results are lost', () => {
+  it('loses no add, whichever reports and results are lost', async () => {
     const step = fc.record({
       amounts: fc.array(fc.integer({ min: -5, max: 50 }), { minLength: 3, maxLength: 3 }),
       senders: fc.subarray([0, 1, 2]),
@@ -83,10 +83,10 @@ describe('shared data', () => {
       const total = String(steps.flatMap(({ amounts }) => amounts).reduce((a, b) => a + b));
       expect(fleet.values('n')).toEqual([total, total, total]);
     });
-    fc.assert(converges, { numRuns: 25 });
+    await fc.assert(converges, { numRuns: 25 });
   });
 
-  it('agrees on puts and deletions, whichever reports and results are lost', () => {
+  it('agrees on puts and deletions, whichever reports and results are lost', async () => {
     const step = fc.tuple(
       fc.nat(2),
       fc.constantFrom('a', 'b'),
@@ -109,7 +109,7 @@ describe('shared data', () => {
       const expected = [model.a, model.b, Object.values(model).filter(Boolean).length];
       for (const { table } of proxies) expect([table.get('a'), table.get('b'), table.keys]).toEqual(expected);
     });
-    fc.assert(converges, { numRuns: 25 });
+    await fc.assert(converges, { numRuns: 25 });
   });
 
   it.each([100, Infinity])('does not fill up with deleted keys if changes are collected every %d keys', (period) => {

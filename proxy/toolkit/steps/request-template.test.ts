@@ -39,8 +39,8 @@ const texts = fc.oneof(
 const runs = { numRuns: 1000 };
 
 describe('no value leaves its place', () => {
-  it('in the path', () => {
-    fc.assert(
+  it('in the path', async () => {
+    await fc.assert(
       fc.property(texts, texts, texts, (a, b, c) => {
         const send = () => print({ path: '/users/{{ .a }}/x/{{ .b }}{{ .c }}/public' }, JSON.stringify({ a, b, c }));
         const isUnfit = [a, b, c].some((text) => /[/\\]|^\.{0,2}(;|$)/.test(text));
@@ -56,8 +56,8 @@ describe('no value leaves its place', () => {
     );
   });
 
-  it('in the query', () => {
-    fc.assert(
+  it('in the query', async () => {
+    await fc.assert(
       fc.property(texts, texts, (name, a) => {
         const { target } = print({ query: { [`n${name}`]: 'x&{{ .a }}', last: '1' } }, JSON.stringify({ a }));
         expect([...new URL(target, 'http://server').searchParams]).toEqual([
@@ -69,8 +69,8 @@ describe('no value leaves its place', () => {
     );
   });
 
-  it('in a header', () => {
-    fc.assert(
+  it('in a header', async () => {
+    await fc.assert(
       fc.property(texts, (a) => {
         const send = () => print({ headers: { 'X-Note': '<{{ .a }}>' } }, JSON.stringify({ a }));
         const hasControl = a.split('').some((char) => char !== '\t' && (char < ' ' || char === '\x7f'));
@@ -88,8 +88,8 @@ describe('no value leaves its place', () => {
       expect(send(a).headers).toEqual([['X-User', Buffer.from(a).toString('latin1')]]);
   });
 
-  it('in a cookie or the host', () => {
-    fc.assert(
+  it('in a cookie or the host', async () => {
+    await fc.assert(
       fc.property(texts, (a) => {
         const valueOf = (name: string, template: string): string => {
           const send = () => print({ headers: { [name]: template } }, JSON.stringify({ a }));
@@ -102,8 +102,8 @@ describe('no value leaves its place', () => {
     );
   });
 
-  it('in the body', () => {
-    fc.assert(
+  it('in the body', async () => {
+    await fc.assert(
       fc.property(fc.oneof(texts, fc.jsonValue()), texts, (value, text) => {
         const json = JSON.stringify({ value, text });
         const { value: sent } = JSON.parse(json) as { value: unknown };

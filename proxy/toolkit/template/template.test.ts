@@ -87,13 +87,13 @@ describe('a template', () => {
     expect(mistake(() => compileTemplate(`{{ ${'('.repeat(5000)}1${')'.repeat(5000)} }}`))).toMatch(/nested/);
   });
 
-  it('either compiles or reports the location of the error, for any input', () => {
+  it('either compiles or reports the location of the error, for any input', async () => {
     const words =
       '{{ }} {{- -}} ( ) | := = , . $ $x .a .a.b if else end range with define template block break nil true print and ' +
       '"a" " ` \' 1 -1.5 0x /* */ \\ é 😀 \ud800 len upper';
     const word = fc.constantFrom(' ', '\n', ...words.split(' '));
     const template = fc.array(word, { maxLength: 40 }).map((words) => words.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(template, (text) => {
         try {
           compileTemplate(text).render({ a: { b: [1n, 'x'] } }, templateHost);

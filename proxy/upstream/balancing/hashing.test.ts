@@ -10,9 +10,9 @@ import type { UpstreamRequest } from '../upstream.ts';
 const targetsOf = (weights: number[]) => weights.map((weight, index) => ({ id: `10.0.0.${index}:80`, weight }));
 
 describe('rendezvous hashing', () => {
-  it('ignores the order of targets, and moves only the keys of a target that leaves', () => {
+  it('ignores the order of targets, and moves only the keys of a target that leaves', async () => {
     const weights = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 2, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(weights, fc.string(), (configured, key) => {
         const targets = targetsOf(configured);
         const chosen = new Rendezvous(targets).find(key);

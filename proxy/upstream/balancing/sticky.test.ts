@@ -64,9 +64,9 @@ describe.each(['server', 'key'] as const)('a cookie that holds a %s', (holds) =>
     expect(['ba', 'yx'].map((ids) => pool(ids, { holds })(second.cookie).id)).toEqual([first.id, second.id]);
   });
 
-  it('never echoes unsafe text from the client', () => {
+  it('never echoes unsafe text from the client', async () => {
     const ask = pool('ab', { holds, refresh: true });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom('s=', `${ask().cookie}.`), fc.string({ size: 'large' }), (start, text) => {
         expect(ask(start + text).set).toMatch(/^s=[\w.|-]{1,140}$/);
       }),

@@ -52,7 +52,7 @@ it("never gives one user's private response to another", { timeout: 120_000 }, a
     steps: fc.array(step, { minLength: 4, maxLength: 8 }),
   });
   await fc.assert(
-    fc.asyncProperty(scene, async ({ name, carrier, concurrent, steps }) => {
+    fc.property(scene, async ({ name, carrier, concurrent, steps }) => {
       const page = site.page((response, _, { headers }) => {
         const source = String(headers['x-step']);
         const { control = '', vary = '', setsCookie = false } = steps[Number(source)] ?? {};

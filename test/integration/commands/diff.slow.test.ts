@@ -141,7 +141,7 @@ it('reports every difference between two real gateways', { timeout: numRuns * 10
     edits,
     fc.array(requests, { minLength: 80, maxLength: 80 }),
   ] as const;
-  const property = fc.asyncProperty(...inputs, async (before, edit, sent) => {
+  const property = fc.property(...inputs, async (before, edit, sent) => {
     const diff = comparePorts(...(await Promise.all([serve(old, before), serve(now, edited(before, edit))]))).find(
       ({ listener }) => listener.port === port,
     );

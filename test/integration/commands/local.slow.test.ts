@@ -32,7 +32,9 @@ async function gateway(name: string, { inTerminal = false, pipeline = mock('hell
   const child = spawn(program, rest, { cwd: folder, env });
   const closed = once(child, 'close');
   const stop = (signal: NodeJS.Signals = 'SIGTERM') => (child.kill(signal), closed);
-  onTestFinished(async () => void (await stop()));
+  onTestFinished(async () => {
+    await stop();
+  });
   let said = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (said += data.toString()));
   await expect.poll(() => said).toContain('listening');

@@ -21,7 +21,10 @@ function start(cwd: string, argv: readonly string[], env = {}): () => string {
     env: { XDG_RUNTIME_DIR: cwd, XDG_STATE_HOME: cwd, EASEGRESS_WARM_UP: 'false', ...env },
   });
   const closed = once(child, 'close');
-  onTestFinished(async () => void (child.kill(), await closed));
+  onTestFinished(async () => {
+    child.kill();
+    await closed;
+  });
   let said = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (said += data.toString()));
   return () => said;

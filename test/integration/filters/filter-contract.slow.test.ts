@@ -226,7 +226,10 @@ const scenarios: readonly Scenario[] = [
       const key = { 'sec-websocket-version': '13', 'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==' };
       const reply = await trial.start('GET', { connection: 'Upgrade', upgrade: 'websocket', ...key }).reply;
       expect(reply.status).toBe(trial.subject.upgrade ?? trial.expected(101, '')[0]);
-      if (reply.tunnel === undefined) return void (await whole(reply));
+      if (reply.tunnel === undefined) {
+        await whole(reply);
+        return;
+      }
       expect(reply.headers).not.toHaveProperty('content-encoding');
       reply.tunnel.write('\x81\x82\0\0\0\0hi', 'latin1');
       expect(await take(reply.body, 4)).toBe('\x81\x02ho');

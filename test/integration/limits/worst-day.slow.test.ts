@@ -103,7 +103,11 @@ describe('a backend that hangs', () => {
   it('gets no more requests when its port is nearly full, and other hosts lose nothing', async () => {
     const port = await reservePort();
     let held = 0;
-    await using origin = await startRawOrigin((connection) => connection.onRequest(() => void held++));
+    await using origin = await startRawOrigin((connection) =>
+      connection.onRequest(() => {
+        held++;
+      }),
+    );
     const web = manifest(site(port, { maxConnections: 100 }), mock('quiet', 'quiet'), proxying('busy', origin.port));
     await using world = await startWorld({ manifests: { 'web.yaml': web }, threads: 1 });
     await using clients = new AsyncDisposableStack();

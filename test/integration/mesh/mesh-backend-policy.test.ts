@@ -22,7 +22,9 @@ it("retries by the policy of a Service, and gives up at the timeout of a route's
   );
   let calls = 0;
   await mesh.instance('stock', {
-    handler: ({ url }, response) => void (url === '/silent' || response.writeHead(++calls < 3 ? 500 : 200).end()),
+    handler: ({ url }, response) => {
+      if (url !== '/silent') response.writeHead(++calls < 3 ? 500 : 200).end();
+    },
   });
   const orders = await mesh.instance('orders');
   expect([(await orders.call('stock')).status, calls]).toEqual([200, 3]);

@@ -73,8 +73,8 @@ function compare(rules: Fields[], routerKind: string): { reported: string[]; unr
 it.each([
   ['Ordered', texts],
   ['RadixTree', patterns],
-])('no request reaches a path that is reported as hidden, with %s', (routerKind, text) => {
-  fc.assert(
+])('no request reaches a path that is reported as hidden, with %s', async (routerKind, text) => {
+  await fc.assert(
     fc.property(rulesOf(merged(hosts, lists), merged(text, methods, lists, headers)), (rules) => {
       const { reported, unreached } = compare(rules, routerKind);
       expect(unreached).toEqual(expect.arrayContaining(reported));
@@ -83,8 +83,8 @@ it.each([
   );
 });
 
-it('every unreachable path is reported, if only hosts, literal paths and methods decide', () => {
-  fc.assert(
+it('every unreachable path is reported, if only hosts, literal paths and methods decide', async () => {
+  await fc.assert(
     fc.property(rulesOf(plainHosts, merged(plainTexts, methods)), (rules) => {
       const { reported, unreached } = compare(rules, 'Ordered');
       expect(reported).toEqual(unreached);

@@ -99,7 +99,7 @@ async function checkForwarded(
   check: (server: string, readings: string[]) => void,
 ): Promise<number> {
   const seen = new Set<string>();
-  const property = fc.asyncProperty(spelling, async (text) => {
+  const property = fc.property(spelling, async (text) => {
     for (const outcome of await Promise.all(hosts.map((host) => gateway.outcome(host, start + text)))) {
       const [server = '', target] = outcome.split(' ');
       if (target === undefined) expect(server).toMatch(/^40[04]$/);
@@ -135,7 +135,7 @@ describe.skipIf(reason !== '')(`generated spellings${reason}`, () => {
   });
 
   it('reach the server byte for byte where no decision depends on them', async () => {
-    const property = fc.asyncProperty(spelling, async (text) => {
+    const property = fc.property(spelling, async (text) => {
       expect(await gateway.outcome('open', `/${text}`)).toBe(`app /${text}`);
       const other = `/${text.replaceAll('dmin', '')}`;
       expect(await gateway.outcome('ordered', other)).toBe(`app ${other}`);

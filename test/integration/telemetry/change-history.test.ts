@@ -33,7 +33,7 @@ describe('the decision', () => {
   it('calls at most two of 200 harmless changes bad, with a steady 0.2 % of errors', async () => {
     const { apply, run, history } = gateway(site());
     // Errors fall on random requests, which makes the gaps between them geometric.
-    const draws = fc.sample(fc.noBias(fc.integer({ min: 1, max: 1e9 })), { seed: 1, numRuns: 4_000 });
+    const draws = await fc.sample(fc.noBias(fc.integer({ min: 1, max: 1e9 })), { seed: 1, numRuns: 4_000 });
     const gaps = draws.map((draw) => Math.ceil(Math.log(draw / 1e9) / Math.log(1 - 0.002)));
     let [left, errors] = [gaps[0] ?? 0, 0];
     const fails = (): boolean => {

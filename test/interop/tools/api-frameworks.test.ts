@@ -118,7 +118,11 @@ async function startServer([program = '', ...argv]: readonly string[]): Promise<
   const child = spawn(program, argv, { stdio: ['ignore', 'ignore', 'inherit'] });
   await once(child, 'spawn');
   const exited = once(child, 'exit');
-  return { [Symbol.asyncDispose]: async () => void (child.kill('SIGKILL') && (await exited)) };
+  return {
+    [Symbol.asyncDispose]: async () => {
+      if (child.kill('SIGKILL')) await exited;
+    },
+  };
 }
 
 async function statusOf(port: number, [line, body]: OtherRequest, login: Framework['login']): Promise<number> {

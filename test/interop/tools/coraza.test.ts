@@ -23,7 +23,7 @@ const marker = 'SecRule ARGS|REQUEST_HEADERS|REQUEST_COOKIES|XML:/* "@rx marker"
 await loadBoth('core', statementsOf({ paranoiaLevel: 4 }, marker));
 const patterns = module.patterns.map(({ source }) => source);
 
-const choices = fc.sample(fc.noBias(fc.nat()), 100_003);
+const choices = await fc.sample(fc.noBias(fc.nat()), { numRuns: 100_003 });
 let turn = 0;
 const below = (bound: number): number => (choices[turn++ % choices.length] ?? 0) % bound;
 const pick = (list: readonly string[]): string => list[below(list.length)] ?? '';

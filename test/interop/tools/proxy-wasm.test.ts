@@ -44,7 +44,9 @@ const origin = createServer((request, response) => {
     .then((body) => response.end(url === '/echo' ? body : JSON.stringify({ url, headers, body })));
 });
 new WebSocketServer({ server: origin }).on('connection', (socket) => socket.on('message', (data) => socket.send(data)));
-beforeAll(async () => void (await once(origin.listen(0, '127.0.0.1'), 'listening')));
+beforeAll(async () => {
+  await once(origin.listen(0, '127.0.0.1'), 'listening');
+});
 afterAll(() => origin.close().closeAllConnections());
 
 it('names an import that the gateway lacks', () => {

@@ -327,7 +327,9 @@ describe('a webhook behind a Service', () => {
       body: { metadata: { name: service }, spec: { type: 'ExternalName', externalName: 'localhost' } },
     });
     const name = `${release}-behind`;
-    run.defer(async () => void (await client.request({ method: 'DELETE', path: `${webhookConfigurations}/${name}` })));
+    run.defer(async () => {
+      await client.request({ method: 'DELETE', path: `${webhookConfigurations}/${name}` });
+    });
     const apiVersion = 'admissionregistration.k8s.io/v1';
     await client.request({
       method: 'POST',

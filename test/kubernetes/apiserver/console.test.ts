@@ -169,7 +169,9 @@ async function flagsToForward(): Promise<string[]> {
   const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } };
   const path = `/apis/apps/v1/namespaces/${other.name}/deployments`;
   await other.client.request({ method: 'POST', path, body: { metadata: { name: 'edge-operator', labels }, spec } });
-  run.defer(async () => void (await other.client.request({ method: 'DELETE', path })));
+  run.defer(async () => {
+    await other.client.request({ method: 'DELETE', path });
+  });
   const script = `case "$*" in *'deployment/edge-operator :9092') echo 'Forwarding from ${new URL(origin).host}';; esac`;
   await writeFile(join(dir, 'kubectl'), `#!/bin/sh\n${script}\nexec /bin/sleep 60\n`, { mode: 0o700 });
   return ['--release', `${other.name}/edge`];

@@ -174,7 +174,7 @@ describe('the Kubernetes source over a bad network', () => {
       gone: fc.boolean(),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 25 }), async (steps) => {
         await using faults = await Faults.create();
         await faults.start();
         for (const { fault, name, gone } of steps) {

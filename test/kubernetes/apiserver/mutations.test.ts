@@ -67,7 +67,7 @@ describe('mutated objects', () => {
 
     const numbers = fc.tuple(fc.nat(), fc.array(fc.nat(0xffff), { minLength: 2, maxLength: 6 }));
     let taken = 0;
-    for (const [index, chosen] of fc.sample(numbers, count)) {
+    for (const [index, chosen] of await fc.sample(numbers, { numRuns: count })) {
       const object = sound[index % sound.length] as RawObject;
       const spec = mutated(object.spec as Json, chosen);
       if (typeof spec !== 'object' || spec === null || Array.isArray(spec)) continue;

@@ -221,7 +221,9 @@ describe.each(Object.entries(combinations))('%s', (_name, values) => {
 /** The violations of the Pod Security level `restricted`. */
 function unrestricted(pod: Readonly<Record<string, unknown>>): string[] {
   const faults: string[] = [];
-  const demand = (holds: boolean, what: string): void => void (holds || faults.push(what));
+  const demand = (holds: boolean, what: string): void => {
+    if (!holds) faults.push(what);
+  };
   demand(pod['hostNetwork'] !== true, 'hostNetwork');
   demand(at(pod, 'securityContext.runAsNonRoot') === true, 'runAsNonRoot');
   demand(at(pod, 'securityContext.seccompProfile.type') === 'RuntimeDefault', 'seccompProfile');

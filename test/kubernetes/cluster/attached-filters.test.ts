@@ -17,7 +17,9 @@ const patiently = { timeout: 60_000, interval: 250 };
 it('protects one Ingress with an annotation, and covers all with a GlobalFilter', async () => {
   const [address, space, other] = await Promise.all([proxyAddress(), TestSpace.create(), TestSpace.create()]);
   for (const each of [space, other]) {
-    onTestFinished(async () => void (await each.leave()));
+    onTestFinished(async () => {
+      await each.leave();
+    });
     await each.echo('shop', { replicas: 1 });
     await each.ingress('shop', each.name, 'shop');
     await expect.poll(async () => (await askAt(address, each.name)).status, patiently).toBe(200);
@@ -57,7 +59,9 @@ it('protects one Ingress with an annotation, and covers all with a GlobalFilter'
     "only the operator's namespace",
   );
   await command('kubectl', ['apply', '-f', '-'], baseline.replace('easegress-system', inject('cluster').namespace));
-  const remove = async () => void (await kubectl('delete', 'globalfilter/baseline', '--ignore-not-found'));
+  const remove = async () => {
+    await kubectl('delete', 'globalfilter/baseline', '--ignore-not-found');
+  };
   onTestFinished(remove);
   const isCovered = async ({ name }: TestSpace) => (await askAt(address, name)).headers.has('x-content-type-options');
   for (const each of [space, other]) await expect.poll(() => isCovered(each), patiently).toBe(true);

@@ -23,7 +23,9 @@ it('gives all Ingresses retries, outlier detection and compression, and lets a S
     'jsonpath={.items[0].status.podIP}',
   );
   for (const space of [team, other]) {
-    onTestFinished(async () => void (await space.leave()));
+    onTestFinished(async () => {
+      await space.leave();
+    });
     await space.echo('shop');
     await space.ingress('shop', space.name, 'shop');
     await expect.poll(async () => (await askAt(proxy, space.name)).status, patiently).toBe(200);
@@ -33,7 +35,9 @@ it('gives all Ingresses retries, outlier detection and compression, and lets a S
     "only the operator's namespace",
   );
   await command('kubectl', ['apply', '-f', '-'], ofClass.replace('easegress-system', inject('cluster').namespace));
-  onTestFinished(async () => void (await kubectl('delete', 'backendpolicy/defaults', '--ignore-not-found')));
+  onTestFinished(async () => {
+    await kubectl('delete', 'backendpolicy/defaults', '--ignore-not-found');
+  });
   await team.apply(ofService);
   for (const condition of ['condition=Programmed', 'jsonpath={.status.ancestors[0].conditions[0].reason}=Accepted']) {
     await kubectl('wait', 'backendpolicy/defaults', `--for=${condition}`, '--timeout=60s');
@@ -67,7 +71,9 @@ it('gives all Ingresses retries, outlier detection and compression, and lets a S
 it('gives an error page to a host without a route', async () => {
   const [pages] = fencedBlocks(readFileSync('docs/reference/filters/error-pages.md', 'utf8'));
   await command('kubectl', ['apply', '-f', '-'], pages?.text.replace('easegress-system', inject('cluster').namespace));
-  onTestFinished(async () => void (await kubectl('delete', 'globalfilter/error-pages', '--ignore-not-found')));
+  onTestFinished(async () => {
+    await kubectl('delete', 'globalfilter/error-pages', '--ignore-not-found');
+  });
   const address = await proxyAddress();
   await expect
     .poll(() => askAt(address, 'nowhere.test', '/cart'), patiently)

@@ -89,15 +89,16 @@ it('operators restart while reads of Secrets fail, and no request is lost', asyn
   const { rules } = JSON.parse(await kubectl('get', role, '-o', 'json'));
   const path = `/rules/${rules.findIndex(({ resources }: { resources?: string[] }) => resources?.includes('secrets'))}/verbs`;
   // As Helm's field manager, so that the next upgrade finds no conflict.
-  const allow = async (...value: string[]) =>
-    void (await kubectl(
+  const allow = async (...value: string[]) => {
+    await kubectl(
       'patch',
       role,
       '--field-manager=helm',
       '--type=json',
       '-p',
       JSON.stringify([{ op: 'replace', path, value }]),
-    ));
+    );
+  };
   onTestFinished(() => allow('get', 'list', 'watch'));
   const result = await under(sites, async () => {
     await allow('list', 'watch');

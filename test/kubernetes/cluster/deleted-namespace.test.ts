@@ -15,7 +15,9 @@ it('a new operator serves the other namespaces', async () => {
     proxy: { replicaCount: 1 },
   };
   await command('helm', ['install', ...release, chartFolder, '--values', '-'], JSON.stringify(values));
-  onTestFinished(async () => void (await command('helm', ['uninstall', ...release])), 120_000);
+  onTestFinished(async () => {
+    await command('helm', ['uninstall', ...release]);
+  }, 120_000);
   await kept.echo('web', { replicas: 1 });
   await kept.kubectl('create', 'ingress', 'web', '--class=narrow', '--rule=narrow.test/*=web:80');
   const [operator, proxy] = ['app.kubernetes.io/component=operator', 'app.kubernetes.io/component=proxy'];

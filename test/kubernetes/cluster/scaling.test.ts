@@ -63,7 +63,9 @@ describe('the gateway', () => {
     const pods = await space.kubectl('get', 'pods', '-l', 'app=web', '-o', 'jsonpath={.items[*].metadata.name}');
     const [silent = ''] = pods.split(' ');
     // It never becomes ready again, and a retry of this test would wait for it.
-    onTestFinished(async () => void (await space.kubectl('delete', 'pod', silent, '--wait=false')));
+    onTestFinished(async () => {
+      await space.kubectl('delete', 'pod', silent, '--wait=false');
+    });
     const { sent, ok, failed } = await under(target, async () => {
       await silence(silent);
       await sleep(60_000);

@@ -181,7 +181,9 @@ function webSocket({ address, ca, host }: Target, open: DisposableStack): Send {
     await opened;
     socket.send(`${n}`);
     const echo = Promise.withResolvers<null>();
-    const onMessage = (data: Buffer): void => void (String(data) === `${n}` && echo.resolve(null));
+    const onMessage = (data: Buffer): void => {
+      if (String(data) === `${n}`) echo.resolve(null);
+    };
     const onClose = (code: number): void =>
       code === 1001 ? echo.resolve(send(n)) : echo.reject(new Error(`closed with ${code}`));
     socket.on('message', onMessage).on('close', onClose);

@@ -62,7 +62,10 @@ export async function startFirefox(ca: string): Promise<Firefox> {
     env: { ...process.env, HOME: profile },
   });
   const exited = once(child, 'exit');
-  parts.defer(async () => void (child.kill(), await exited));
+  parts.defer(async () => {
+    child.kill();
+    await exited;
+  });
   await once(results, 'result', { signal: AbortSignal.timeout(180_000) });
 
   const kept = parts.move();

@@ -22,5 +22,9 @@ export async function deployOperator(
   });
   // Commands without --release look for the only operator of the cluster.
   const path = `/apis/apps/v1/namespaces/${namespace.name}/deployments/${release}-operator`;
-  return { [Symbol.asyncDispose]: async () => void (await namespace.client.request({ method: 'DELETE', path })) };
+  return {
+    [Symbol.asyncDispose]: async () => {
+      await namespace.client.request({ method: 'DELETE', path });
+    },
+  };
 }

@@ -68,7 +68,9 @@ export async function startValkey(flags: readonly string[] = []): Promise<Valkey
         child.once('exit', () => reject(new Error(`the server ended: ${log}`)));
       });
     },
-    kill: async () => void (await stop()),
+    kill: async () => {
+      await stop();
+    },
     async [Symbol.asyncDispose]() {
       await stop();
       rmSync(folder, { recursive: true, force: true });

@@ -152,7 +152,10 @@ export class StatusAttempts {
       termWait: (missing) => this.termGraceMs(missing),
       wait: (ms, reason) => this.wait(track, ms, reason),
       waitAfterWrite: (ms) => Math.max(0, track.lastWriteEnded + ms - this.options.clock.now()),
-      awaitProxies: (awaiting) => void (awaiting ? this.awaiting.add(key) : this.awaiting.delete(key)),
+      awaitProxies: (awaiting) => {
+        if (awaiting) this.awaiting.add(key);
+        else this.awaiting.delete(key);
+      },
     };
   }
 

@@ -121,9 +121,9 @@ describe('an object with arbitrary errors', () => {
   it.each<[string, Json]>([
     ['HTTPServer', server],
     ['Ingress', ingress],
-  ])('keeps every host that can still be read from it: %s', (kind, spec) => {
+  ])('keeps every host that can still be read from it: %s', async (kind, spec) => {
     const compiler = fleetCompiler([...around, ...names.map((host) => waiting(kind, host, host))]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(0xffff), { minLength: 2, maxLength: 8 }), (chosen) => {
         const wrong = mutated(spec, chosen);
         fc.pre(isMapping(wrong) && (kind === 'Ingress' || wrong['port'] === 80));

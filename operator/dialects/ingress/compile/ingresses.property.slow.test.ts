@@ -117,8 +117,8 @@ describe('Ingresses', () => {
       first: around,
       options: { nginx },
     },
-  ])('compile to the same result incrementally and at once, in any order: $kind', ({ step, first, options }) => {
-    fc.assert(
+  ])('compile to the same result incrementally and at once, in any order: $kind', async ({ step, first, options }) => {
+    await fc.assert(
       fc.property(fc.array(fc.array(step, { maxLength: 3 }), { maxLength: 8 }), (batches) => {
         const compiler = compiled(first, options);
         const left = new Map<string, RawObject>(first.map((one) => [keyOf(one), one]));
@@ -145,7 +145,7 @@ describe('Ingresses', () => {
     );
   });
 
-  it('change no unit of Ingresses with other hosts when they break', () => {
+  it('change no unit of Ingresses with other hosts when they break', async () => {
     const ways: ((one: RawObject) => RawObject)[] = [
       (one) => ({ ...one, spec: { ...one.spec, rules: 7 } }),
       (one) => ({ ...one, spec: { ...one.spec, rules: [{ host: '*', http: { paths: [{}] } }] } }),
@@ -155,7 +155,7 @@ describe('Ingresses', () => {
       (one) => ({ ...one, annotations: { [`${ingressPrefix}proxy-timeout`]: 'long' } }),
     ];
     const own = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(own, fc.array(path, { minLength: 1, maxLength: 2 }), fc.nat(), (names, configured, how) => {
         const worlds = names.map((name, i) =>
           rawObject(
@@ -190,13 +190,13 @@ describe('Ingresses', () => {
     );
   });
 
-  it('are served as the specification says, whichever Ingress declares which rule', () => {
+  it('are served as the specification says, whichever Ingress declares which rule', async () => {
     const asked = fc.tuple(
       fc.constantFrom('a.io', 'b.a.io', 'c.a.io', 'c.b.a.io', 'z.io'),
       fc.constantFrom('/', '/x', '/x/', '/x/y', '/x/z', '/xy', '/xyz'),
     );
     const world = fc.uniqueArray(ingress, { selector: keyOf, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(world, asked, (ingresses, [host, target]) => {
         const ours = ingresses.filter((one) => one.spec['ingressClassName'] !== 'other');
         expect(routed(compiled([...ingresses, ...around]).units(), 'listener/default/*:8080', { host, target })).toBe(

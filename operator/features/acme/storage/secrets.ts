@@ -72,8 +72,10 @@ export class SecretStorage implements Storage, Disposable {
     const { client, release } = this.deps;
     const resourceVersion = this.versions.get(name);
     const path = `${this.path}/${this.prefix}${name}`;
-    if (text === null)
-      return void (await client.request({ method: 'DELETE', path, body: { preconditions: { resourceVersion } } }));
+    if (text === null) {
+      await client.request({ method: 'DELETE', path, body: { preconditions: { resourceVersion } } });
+      return;
+    }
     const labels = { [label]: release, 'app.kubernetes.io/managed-by': 'easegress-operator', ...backupLabels };
     const body = {
       apiVersion: 'v1',

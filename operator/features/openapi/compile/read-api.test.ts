@@ -49,7 +49,7 @@ it.each([
   });
 });
 
-it('matches patterns as JavaScript does', () => {
+it('matches patterns as JavaScript does', async () => {
   const atom = fc.constantFrom(
     ...String.raw`a . \s \S \d \w [^\s] [\Sa] [a[] [^] [] \u0061 \ud83d\ude00 \cJ \p{Letter} [\u00e0-\u00ff] \. (?:a|\/)`.split(
       ' ',
@@ -62,7 +62,7 @@ it('matches patterns as JavaScript does', () => {
     unit: fc.constantFrom('a', '1', '[', '.', ' ', '\u00a0', '\n', '\r', 'é', '😀'),
     maxLength: 2,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, text, (configured, one) => {
       beginEffort();
       expect(compile(toRe2(configured)).test(one)).toBe(new RegExp(configured, 'u').test(one));

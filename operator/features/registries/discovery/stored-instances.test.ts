@@ -39,10 +39,10 @@ describe('the reader of entries in etcd and ZooKeeper', () => {
     expect(read('<html>', plain)).toMatchObject([{ port: 0 }, plain]);
   });
 
-  test('never throws', () => {
+  test('never throws', async () => {
     const keys = ['address', 'port', 'sslPort', 'scheme', 'tags', 'weight', 'payload', 'metadata', 'Addr', 'endpoints'];
     const value = fc.oneof(fc.string(), fc.dictionary(fc.constantFrom(...keys), fc.jsonValue({ maxDepth: 2 })));
-    fc.assert(
+    await fc.assert(
       fc.property(value, (each) => {
         expect(() => read(each)).not.toThrow();
       }),

@@ -156,8 +156,8 @@ describe('the set of views', () => {
     expect(views.of(['used'])).toBe(used);
   });
 
-  it('gives every audience the same closure as a fresh computation, after any sequence of changes', () => {
-    fc.assert(
+  it('gives every audience the same closure as a fresh computation, after any sequence of changes', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(anyStep, { minLength: 1, maxLength: 6 }), { maxLength: 25 }), (batches) => {
         const views = new Views();
         const audiences = [['a'], ['b'], ['a', 'b']];

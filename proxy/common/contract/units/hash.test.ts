@@ -10,9 +10,9 @@ function versionOf(entries: readonly (readonly [string, string])[]): string {
 }
 
 describe('the version of a view', () => {
-  it('is the same for the same units in any order, after any intermediate changes', () => {
+  it('is the same for the same units in any order, after any intermediate changes', async () => {
     const entries = fc.uniqueArray(fc.tuple(fc.string(), fc.string()), { selector: ([name]) => name, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(entries, entries, (kept, detour) => {
         const version = new ViewVersion();
         // These are removed before others are added, so the sum is temporarily negative.

@@ -33,10 +33,10 @@ it.each([
   'a b:1',
 ])('%s is no destination', (text) => expect(parseDestination(text)).toBeNull());
 
-it('a CIDR lists exactly the addresses with its prefix', () => {
+it('a CIDR lists exactly the addresses with its prefix', async () => {
   const dotted = (value: number): string => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.');
   const address = fc.nat(2 ** 32 - 1);
-  fc.assert(
+  await fc.assert(
     fc.property(address, fc.nat(32), fc.nat(31), (base, bits, flipped) => {
       const other = dotted(base ^ (1 << (31 - flipped)));
       expect(isListed([`${dotted(base)}/${bits}:1`], other, 1)).toBe(flipped >= bits);

@@ -41,9 +41,9 @@ describe('ipVersion', () => {
     expect(ipVersion(text)).toBe(version);
   });
 
-  it('agrees with Node on what is a valid address', () => {
+  it('agrees with Node on what is a valid address', async () => {
     const piece = fc.constantFrom('0', '1', '12', 'abcd', 'ffff', ':', '::', '.', '255', '256', '1.2.3.4', 'g', '00');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
         const text = pieces.join('');
         const mine = ipVersion(text);
@@ -104,7 +104,7 @@ describe('CidrSet', () => {
   });
 
   // Except for ::/0, which contains IPv4 addresses in Node but not in Go, and therefore not in Easegress.
-  it("agrees with Node's BlockList for many entries", () => {
+  it("agrees with Node's BlockList for many entries", async () => {
     const address = fc.oneof(
       fc
         .tuple(fc.constantFrom(1, 2), fc.nat(3), fc.constantFrom(0, 128), fc.nat(255))
@@ -116,7 +116,7 @@ describe('CidrSet', () => {
     const entry = fc
       .tuple(address, fc.integer({ min: 1, max: 128 }))
       .map(([text, n]) => ({ text, prefix: text.includes(':') ? n : n % 33 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 40 }), fc.array(address, { maxLength: 20 }), (entries, addresses) => {
         const mine = new CidrSet(entries.map(({ text, prefix }) => `${text}/${prefix}`));
         const theirs = new BlockList();

@@ -185,7 +185,7 @@ describe('anchoredLiteral', () => {
     expect(anchoredLiteral(pattern)).toBe(expected);
   });
 
-  it('never excludes a text that the pattern matches, and shortcuts agree with the engine', () => {
+  it('never excludes a text that the pattern matches, and shortcuts agree with the engine', async () => {
     const piece = fc.constantFrom(
       '^',
       '$',
@@ -208,7 +208,7 @@ describe('anchoredLiteral', () => {
       '\\Q\\E',
     );
     const text = fc.array(fc.constantFrom('a', 'b', '/', '.', '1', 'A', '\n'), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 7 }), text, (pieces, characters) => {
         const pattern = pieces.join('');
         const subject = characters.join('');

@@ -36,7 +36,7 @@ describe('simple regular expressions', () => {
     expect(simpleRegexp(pattern)).toBeNull();
   });
 
-  it('finds the same groups as RE2', () => {
+  it('finds the same groups as RE2', async () => {
     const pieces =
       String.raw`a k / . \. \w [^/] [a-z] [a-f1-9] {2} {1,2} * + ? ( ) | $ (.*) (/|$) (/.*)? (?:a|k)`.split(' ');
     const patterns = fc
@@ -60,6 +60,6 @@ describe('simple regular expressions', () => {
         ).toEqual(expected);
       }
     });
-    fc.assert(property, { numRuns: 3000 });
+    await fc.assert(property, { numRuns: 3000 });
   });
 });

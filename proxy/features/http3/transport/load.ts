@@ -59,7 +59,9 @@ export async function loadHttp3(context: LoadContext): Promise<Http3> {
   return {
     open: (owner) => new Http3Port(owner, deps),
     stop: () => void (isStopping = true),
-    close: async () => void (await Promise.all(releases)),
+    close: async () => {
+      await Promise.all(releases);
+    },
   };
 }
 

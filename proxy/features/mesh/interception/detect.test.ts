@@ -21,7 +21,7 @@ it.each([
   'PROXY TCP4 ',
 ])('leaves %j alone', (start) => expect(classify(Buffer.from(start))).toBe('opaque'));
 
-it('takes no random bytes for HTTP or for the mesh', () => {
+it('takes no random bytes for HTTP or for the mesh', async () => {
   const property = fc.property(
     fc.constantFrom('', '\u0016\u0003\u0001', 'GET /'),
     fc.uint8Array({ minLength: 1, size: 'medium' }),
@@ -29,5 +29,5 @@ it('takes no random bytes for HTTP or for the mesh', () => {
       expect([null, 'opaque']).toContain(classify(Buffer.concat([Buffer.from(start), rest])));
     },
   );
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });

@@ -167,7 +167,7 @@ suite(`retained messages${missing}`, () => {
     const names = ['a', 'b', '', '$a', `x${'ü'.repeat(70)}`, 'd/'.repeat(14) + 'd'];
     const joined = (levels: string[]) =>
       fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 4 }).map((some) => some.join('/'));
-    const topics = [...new Set(fc.sample(joined(names).filter(isTopicName), 1500))];
+    const topics = [...new Set(await fc.sample(joined(names).filter(isTopicName), { numRuns: 1500 }))];
     const [gone, kept] = [topics.slice(0, 100), topics.slice(100)];
     await publishAll(store, [
       ...[...topics, '$end'].map((topic) => retained(topic)),
@@ -175,7 +175,8 @@ suite(`retained messages${missing}`, () => {
     ]);
     await indexIsComplete();
     const open = ['#', '+/#', '+/+/#', '/#', `${'+/'.repeat(17)}#`];
-    for (const filter of [...open, ...fc.sample(joined([...names, '+', '+', '+', '#']).filter(isTopicFilter), 120)]) {
+    const drawn = await fc.sample(joined([...names, '+', '+', '+', '#']).filter(isTopicFilter), { numRuns: 120 });
+    for (const filter of [...open, ...drawn]) {
       const body = filter.replaceAll('$', '\\$').replaceAll('+', '[^/]*').replace('/#', '(/.*)?').replace('#', '.*');
       const pattern = new RegExp(`^${/^[#+]/.test(filter) ? '(?!\\$)' : ''}${body}$`);
       expect(await retainedFor(store, filter), filter).toEqual(kept.filter((topic) => pattern.test(topic)).toSorted());

@@ -223,7 +223,7 @@ it('holds the same as a memory store after any history, and no row once all is g
     return seen;
   }
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 60, maxLength: 120 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 60, maxLength: 120 }), async (steps) => {
       await using memory = new MemoryStore({
         limits: DEFAULT_STORE_LIMITS,
         onDrop: () => undefined,

@@ -41,7 +41,7 @@ describe('matching, compared with a regular expression', () => {
     return new RegExp(`^${/^[#+]/.test(filter) ? '(?!\\$)' : ''}${body}$`).test(topic);
   }
 
-  it('finds the filters of a topic, and frees every node', () => {
+  it('finds the filters of a topic, and frees every node', async () => {
     const property = fc.property(history(filters), topics, (steps, topic) => {
       const tree = new FilterTree<{ filter: string }>();
       const present = new Set<string>();
@@ -55,10 +55,10 @@ describe('matching, compared with a regular expression', () => {
       for (const filter of present) tree.delete(filter);
       expect(tree.nodes).toBe(0);
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 
-  it('finds the retained messages of a filter, and frees every byte', () => {
+  it('finds the retained messages of a filter, and frees every byte', async () => {
     const property = fc.property(history(topics), filters, (steps, filter) => {
       const retained = new RetainedMessages();
       const set = (topic: string, size: number) =>
@@ -73,7 +73,7 @@ describe('matching, compared with a regular expression', () => {
       for (const topic of present) set(topic, 0);
       expect([retained.count, retained.bytes]).toEqual([0, 0]);
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 });
 

@@ -49,8 +49,8 @@ it("drops a whole chain if one of its rules is invalid, and accepts ModSecurity'
 const pieces = ['SecRule', 'SecAction', 'Include', 'ARGS', 'chain', ',deny', '%{a}', ...' "\'\\\n`/:|*é'.split('')];
 const texts = fc.string({ unit: fc.constantFrom(...pieces), maxLength: 30, size: 'max' });
 
-it('passes only known directives on to the engine, whatever it reads', () => {
-  fc.assert(
+it('passes only known directives on to the engine, whatever it reads', async () => {
+  await fc.assert(
     fc.property(texts, (text) => {
       for (const statement of readCustomRules(text).statements)
         expect(statement.text).toMatch(/^(Sec(Rule|Action) .*\n?)+$/);
@@ -59,8 +59,8 @@ it('passes only known directives on to the engine, whatever it reads', () => {
   );
 });
 
-it("keeps a client's text from becoming SecLang or YAML in an exclusion", () => {
-  fc.assert(
+it("keeps a client's text from becoming SecLang or YAML in an exclusion", async () => {
+  await fc.assert(
     fc.property(texts, (text) => {
       const rule = exclusionRule({ rule: 1, variable: `ARGS:${text}`, path: `/${text}` }, 2);
       expect(readCustomRules(rule)).toMatchObject({ faults: [], statements: [{ text: rule }] });

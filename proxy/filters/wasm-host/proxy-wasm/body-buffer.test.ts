@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
 import { PluginBodyBuffer } from './body-buffer.ts';
 
-it('splices as a string would, and leaves the first chunk unchanged', () => {
-  fc.assert(
+it('splices as a string would, and leaves the first chunk unchanged', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.array(fc.tuple(fc.nat(20), fc.nat(20), fc.string())), (first, edits) => {
       const [buffer, chunk] = [new PluginBodyBuffer(), Buffer.from(first)];
       let model = first;

@@ -52,7 +52,9 @@ export class CacheManager {
     const matches = matcherOf(request);
     this.flights.noteChange(unit);
     const candidates: Handle[] = [];
-    this.ring.forEach((handle, owner) => void (owner === wanted && candidates.push(handle)));
+    this.ring.forEach((handle, owner) => {
+      if (owner === wanted) candidates.push(handle);
+    });
     let purged = 0;
     for (const [index, handle] of candidates.entries()) {
       const response = this.responseOf(handle);

@@ -22,9 +22,9 @@ function use(ring: Ring, key: string): string | null {
   return ring.read(handle, 'all')?.body.toString() ?? null;
 }
 
-it('returns the last value of a key or nothing, and stays within its size', () => {
+it('returns the last value of a key or nothing, and stays within its size', async () => {
   const operation = fc.tuple(fc.nat(20), fc.nat(30), fc.nat(8000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 200, maxLength: 300 }), (operations) => {
       const ring = new Ring(createCacheMemory(size));
       const model = new Map<string, string>();

@@ -40,10 +40,10 @@ describe('a JSON body', () => {
     expect(parsed(text)).toEqual(revived(text));
   });
 
-  it('is parsed as a reviver would parse it, whatever it contains', () => {
+  it('is parsed as a reviver would parse it, whatever it contains', async () => {
     const piece = fc.constantFrom(...'0 1 23 - + . e E , , [ ] " \\ true {"a": } 1.5 -2'.split(' '), ' ');
     const texts = fc.array(piece, { maxLength: 7 }).map((pieces) => `[${pieces.join('')}]`);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(texts, fc.json()), (text) => {
         expect(parsed(text)).toEqual(revived(text));
       }),
@@ -52,14 +52,14 @@ describe('a JSON body', () => {
   });
 });
 
-it('preserves bytes that are not UTF-8 as text, next to characters of any length', () => {
+it('preserves bytes that are not UTF-8 as text, next to characters of any length', async () => {
   const character = fc
     .constantFrom('a', 'é', '日', '😀', '\u{10080}', '\ufffd')
     .map((text) => ({ text, bytes: Buffer.from(text) }));
   const invalid = fc
     .constantFrom(0x80, 0xc0, 0xff)
     .map((byte) => ({ text: String.fromCharCode(0xdc00 + byte), bytes: Buffer.of(byte) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(character, invalid)), (parts) => {
       const text = parts.map((part) => part.text).join('');
       const bytes = Buffer.concat(parts.map((part) => part.bytes));

@@ -88,7 +88,7 @@ describe('values in YAML', () => {
     expect(read(`body: ${place}`, value)).toEqual({ body: expected });
   });
 
-  it('never add a key, whatever they contain', () => {
+  it('never add a key, whatever they contain', async () => {
     const piece = fc.constantFrom(
       '"',
       "'",
@@ -117,7 +117,7 @@ describe('values in YAML', () => {
       '[{{ .v }}]',
       '>-\n  x {{ .v }} y',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(place, value, (where, text) => {
         let found: unknown;
         try {

@@ -27,8 +27,11 @@ function startServer(name: string) {
   const sessions = new Map();
   return serveLocally((request, response) => {
     const id = request.headers['mcp-session-id'];
-    if (id !== undefined)
-      return void (sessions.get(id)?.handleRequest(request, response) ?? response.writeHead(404).end());
+    if (id !== undefined) {
+      if (sessions.has(id)) void sessions.get(id).handleRequest(request, response);
+      else response.writeHead(404).end();
+      return;
+    }
     const own = randomUUID();
     const transport = new StreamableHTTPServerTransport({ sessionIdGenerator: () => own });
     sessions.set(own, transport);

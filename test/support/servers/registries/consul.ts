@@ -24,8 +24,9 @@ export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | 
     return response.json();
   };
   const entries = async (service: string) => listOf(await send(`health/service/${encodeURIComponent(service)}`));
-  const register = async (entry: Fields) =>
-    void (await send('catalog/register', { Node: 'apps', Address: '192.0.2.200', ...entry }));
+  const register = async (entry: Fields) => {
+    await send('catalog/register', { Node: 'apps', Address: '192.0.2.200', ...entry });
+  };
   return {
     ports: [port],
     spec: (route) => ({ type: 'consul', endpoints: [`127.0.0.1:${route.portOf(port)}`], syncInterval: '50ms' }),
@@ -35,8 +36,9 @@ export function consulClient(port: number): Omit<ConsulServer, 'breakHistory' | 
       const Check = { CheckID: ID, Name: 'alive', ServiceID: ID, Status: routable ? 'passing' : 'critical' };
       return register({ Node: nodeOf(service), Service: { ID, Service: service, Address: address, Port }, Check });
     },
-    remove: async (service, id) =>
-      void (await send('catalog/deregister', { Node: nodeOf(service), ServiceID: `${service}#${id}` })),
+    remove: async (service, id) => {
+      await send('catalog/deregister', { Node: nodeOf(service), ServiceID: `${service}#${id}` });
+    },
     async list(service) {
       const services = (await entries(service)).map((entry) => mappingOf(mappingOf(entry)['Service']));
       return services.map(({ Address, Port }) => `${scalarText(Address)}:${scalarText(Port)}`);

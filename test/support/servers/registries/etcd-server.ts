@@ -40,10 +40,12 @@ export async function startEtcd(): Promise<EtcdServer> {
   const api = new EtcdApi(url);
   while ((await api.call('kv/range', rangeOf('any')).catch(() => null)) === null)
     await program.check().then(() => sleep(30));
-  const write = async (key: string, value: string): Promise<void> =>
-    void (await api.call('kv/put', { key: base64(key), value: base64(value) }));
-  const remove = async (service: string, id: string): Promise<void> =>
-    void (await api.call('kv/deleterange', { key: base64(`/services/${service}/${id}`) }));
+  const write = async (key: string, value: string): Promise<void> => {
+    await api.call('kv/put', { key: base64(key), value: base64(value) });
+  };
+  const remove = async (service: string, id: string): Promise<void> => {
+    await api.call('kv/deleterange', { key: base64(`/services/${service}/${id}`) });
+  };
   return {
     ports: [port],
     spec: (route) => ({ type: 'etcd', endpoints: [`127.0.0.1:${route.portOf(port)}`] }),
@@ -64,7 +66,9 @@ export async function startEtcd(): Promise<EtcdServer> {
       const { header } = await api.call('kv/put', { key: base64('other') });
       await api.call('kv/compaction', { revision: header.revision });
     },
-    forget: async (service) => void (await api.call('kv/deleterange', rangeOf(service))),
+    forget: async (service) => {
+      await api.call('kv/deleterange', rangeOf(service));
+    },
     protect: () => api.protect(),
     async [Symbol.asyncDispose]() {
       await program[Symbol.asyncDispose]();

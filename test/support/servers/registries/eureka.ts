@@ -34,7 +34,9 @@ export function eurekaClient(port: number): Omit<EurekaServer, 'breakHistory' | 
     const usual = { app, hostName: 'host.test', status: 'UP', dataCenterInfo, leaseInfo: { durationInSecs: 3600 } };
     await send('POST', [app], { instance: { ...usual, ...fields } });
   };
-  const remove = async (service: string, id: string) => void (await send('DELETE', [service.toUpperCase(), id]));
+  const remove = async (service: string, id: string) => {
+    await send('DELETE', [service.toUpperCase(), id]);
+  };
   return {
     ports: [port],
     spec: (route) => ({ type: 'eureka', endpoints: [`127.0.0.1:${route.portOf(port)}`], syncInterval: '50ms' }),

@@ -62,7 +62,9 @@ export async function follow(
     spec,
     credentials: options.credentials ?? {},
     allows: (address) => address === '127.0.0.1',
-    log: logTo((level, fields) => void (level === 'warn' && warnings.push(fields))),
+    log: logTo((level, fields) => {
+      if (level === 'warn') warnings.push(fields);
+    }),
     onInstances: (service, instances) =>
       history.push([service, instances.map((i) => `${i.address}:${i.port}`).toSorted()]),
     timing,

@@ -99,7 +99,9 @@ function nacosClient(
       for (const place of await list(service)) await write('DELETE', service, place);
     },
     // Nacos asks all its clients to reconnect.
-    breakHistory: async () => void (await send('POST', 'admin/core/loader/reloadCurrent', { count: '0' })),
+    breakHistory: async () => {
+      await send('POST', 'admin/core/loader/reloadCurrent', { count: '0' });
+    },
     async protect() {
       await (admin ??= send('POST', 'auth/user/admin', { password: credentials.password }));
       await requireLogin(true);

@@ -94,7 +94,9 @@ export async function zookeeperAt(running: ZooKeeperProcess): Promise<RegistrySe
     async protect(service) {
       const digest = createHash('sha1').update(`ada:${zookeeperUser.password}`).digest('base64');
       await send(setAcl, `/services/${service}`, 1, 31, 'digest', `ada:${digest}`, -1);
-      const open = async (): Promise<void> => void (await send(setAcl, `/services/${service}`, ...access.open, -1));
+      const open = async (): Promise<void> => {
+        await send(setAcl, `/services/${service}`, ...access.open, -1);
+      };
       return {
         right: zookeeperUser,
         wrong: { username: 'ada', password: 'wrong-secret' },

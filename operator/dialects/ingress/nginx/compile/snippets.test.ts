@@ -63,7 +63,7 @@ describe('verdicts on snippets', () => {
     expect(verdict(lines.join('\n'))).toMatch(/^AnnotationsWork[^\n]*$/);
   });
 
-  it('are given for any arguments', () => {
+  it('are given for any arguments', async () => {
     const word = fc.constantFrom(
       ...'"" on off all 1h 403 /a ~ ~( = ($uri) $a $1 -s a:b http://app/ last __proto__'.split(' '),
     );
@@ -79,6 +79,6 @@ describe('verdicts on snippets', () => {
         /^((Annotation|InvalidAnnotation|ForeignProtection).*\n?)+$/,
       );
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 });

@@ -34,7 +34,7 @@ const examples = [...pieces, ...long.flatMap((text) => [`/${text}`, `a ${text}`,
 const ingress = { ...ingressOfFiles, nginx: { ...noNginxClass, className: 'nginx', snippets: true } };
 
 describe('any value of an annotation compiles, and only closes paths if the key protects them', () => {
-  it.each([...catalogue.keys])('%s', (key, { protects = false, names }) => {
+  it.each([...catalogue.keys])('%s', async (key, { protects = false, names }) => {
     // A missing object closes paths in ingress-nginx too, and a snippet that cannot be read might have protected them.
     const mayClose = protects || names !== undefined || key.endsWith('-snippet');
     const compiled = new Set<string>();
@@ -57,7 +57,7 @@ describe('any value of an annotation compiles, and only closes paths if the key 
       const isClosed = routed(units, 'listener/default/*:8080', { host: 'b', target: '/' }) === '503';
       expect(isClosed && !(mayClose && errors.length > 0), errors[0]?.message).toBe(false);
     };
-    fc.assert(fc.property(value, holds), {
+    await fc.assert(fc.property(value, holds), {
       examples: examples.map((text): [string] => [text]),
       numRuns: examples.length + 50,
     });

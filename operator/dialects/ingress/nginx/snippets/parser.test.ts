@@ -34,21 +34,21 @@ describe('the parser of snippets', () => {
     expect(words(snippet)).toContain(expected);
   });
 
-  it('reads any quoted text as one argument', () => {
+  it('reads any quoted text as one argument', async () => {
     const property = fc.property(fc.array(text), (args) => {
       const written = args.map((arg) => `"${arg.replaceAll(/["\\]/g, '\\$&')}"`);
       expect(words(`a ${written.join(' ')};`)).toEqual([['a', ...args]]);
     });
-    fc.assert(property, seeded);
+    await fc.assert(property, seeded);
   });
 
-  it('either refuses a text with a valid line number, or keeps it inside its block', () => {
+  it('either refuses a text with a valid line number, or keeps it inside its block', async () => {
     const property = fc.property(text, (start) => {
       const parsed = parseSnippet(`${start};`, '');
       if ('problem' in parsed) return parsed.line <= start.split('\n').length;
       const outer = parseSnippet(`outer {${start};\n}`, '');
       return !('problem' in outer) && outer.length === 1 && outer[0]?.block?.length === parsed.length;
     });
-    expect(fc.check(property, seeded).counterexample).toBeNull();
+    await fc.assert(property, seeded);
   });
 });

@@ -203,7 +203,7 @@ it('matches an endpoint to a Pod by its address, but only in the namespace of th
   expect(sentFor('10.96.0.5', 'bank', labelledNamespace('bank'), ...byHand('bank'))).not.toContain('meshId');
 });
 
-it('compiles any sequence of changes to the same units as the final objects', () => {
+it('compiles any sequence of changes to the same units as the final objects', async () => {
   const all = objectsFromYaml(
     asYaml([...base, ...metrics, ...byHand('shop'), direct, login, guarded, consumer, mesh({ name: 'stock' })]),
   );
@@ -217,5 +217,5 @@ it('compiles any sequence of changes to the same units as the final objects', ()
     }
     expect(compiler.units()).toEqual(new Map(compile([...present]).upserts.map((one) => [one.unit.name, one])));
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
 });

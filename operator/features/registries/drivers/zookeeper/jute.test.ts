@@ -35,17 +35,17 @@ function otherFault(run: () => void): unknown {
 }
 
 describe("ZooKeeper's decoder", () => {
-  test('reads what was written, however the stream is split', () => {
+  test('reads what was written, however the stream is split', async () => {
     const property = fc.property(messages, cuts, (sent, sizes) => {
       const readers = split(Buffer.concat(sent.map((fields) => frameOf(...fields))), sizes).map(
         (f) => new JuteReader(f),
       );
       expect(readers.map((reader, i) => sent[i]?.map((model) => readLike(reader, model)))).toEqual(sent);
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
-  test('fails only with its own error on damaged streams', () => {
+  test('fails only with its own error on damaged streams', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.constantFrom(0, 1, 0x7f, 0x80, 0xfe, 0xff)), { maxLength: 4 });
     const reads = fc.array(fc.constantFrom('int', 'long', 'bytes', 'string', 'strings'), { maxLength: 8 });
     const property = fc.property(messages, damage, cuts, reads, (sent, changes, sizes, methods) => {
@@ -58,7 +58,7 @@ describe("ZooKeeper's decoder", () => {
       };
       expect(otherFault(read)).toBeNull();
     });
-    fc.assert(property, { numRuns: 2000 });
+    await fc.assert(property, { numRuns: 2000 });
   });
 
   test('refuses an oversized frame by its first four bytes', () => {

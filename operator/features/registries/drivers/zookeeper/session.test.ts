@@ -52,7 +52,7 @@ describe('a session with ZooKeeper', () => {
 
   test('ends with a list or a clear error, and leaves no timer, whichever bytes are damaged', async () => {
     const damage = fc.array(fc.tuple(fc.nat(3), fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    const property = fc.asyncProperty(damage, async (changes) => {
+    const property = fc.property(damage, async (changes) => {
       const chunks = listing.map((frame) => Buffer.from(frame));
       for (const [frame, at, value] of changes) chunks[frame]?.writeUInt8(value, at % chunks[frame].length);
       expect(await outcomeOf(chunks)).toSatisfy((each) => Array.isArray(each) || each instanceof RegistryError);

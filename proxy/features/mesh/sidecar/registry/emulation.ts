@@ -60,6 +60,9 @@ export class Emulation {
 
   async serveGrpc(socket: Socket): Promise<void> {
     await this.catalog.settled();
-    if (!socket.destroyed) serveNacosGrpc(socket, this.catalog, () => void this.requests.nacos++);
+    if (!socket.destroyed)
+      serveNacosGrpc(socket, this.catalog, () => {
+        this.requests.nacos++;
+      });
   }
 }
