@@ -79,7 +79,7 @@ describe('three replicas and four proxies', () => {
       expect.stringContaining(`the replica at ${fleet.addresses[leader - 1] ?? ''}:`),
     ]);
     process.kill(hanging.pid, 'SIGCONT');
-  }, 180_000);
+  });
 
   it('have one writer, which completes only the writes in flight when it is stopped amid many writes and resumed', async () => {
     await using running = await Running.start(server.access);
@@ -128,7 +128,7 @@ describe('three replicas and four proxies', () => {
     await serve(fleet, 'two');
     await until('another leads', async () => ![0, leader].includes(await holder(fleet)), 60);
     await running.programmed('Pipeline', 'hello', 'True, 2', 60);
-  }, 180_000);
+  });
 
   it('cause no write to programmed objects when they are restarted one by one', async () => {
     await using running = await Running.start(server.access);
@@ -150,7 +150,7 @@ describe('three replicas and four proxies', () => {
     await fleet.namespace.put('Pipeline', 'new', { filters: [{ name: 'mock', kind: 'Mock', rules }] });
     await running.programmed('Pipeline', 'new', 'False Unused, 1');
     expect([(await running.writes()).length, await conditions()]).toEqual([before + 1, stood]);
-  }, 180_000);
+  });
 });
 
 describe('a replica whose connections to the API server are frozen', () => {
@@ -182,7 +182,7 @@ describe('a replica whose connections to the API server are frozen', () => {
     await serve(fleet, 'three');
     await fleet.startOperator(1);
     await answers('three');
-  }, 180_000);
+  });
 });
 
 async function apiPort(): Promise<number> {

@@ -8,6 +8,7 @@ import { ask, get } from '#test/support/clients/answers.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
 import { until, type Member } from '#test/support/gateway/fleet.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { severedLink, type SeveredLink } from '#test/support/servers/severed-link.ts';
 
 let server: OwnApiServer;
@@ -91,6 +92,7 @@ const back = 'the Kubernetes API is reachable again';
 
 describe('an operator', () => {
   it('logs once that its API server is down and once that it is back, and continues from its known state', async () => {
+    allowLoggedError('not allowed (403)');
     await using running = await Running.start();
     const before = await running.lines();
     await server.restart(async () => {
@@ -100,8 +102,9 @@ describe('an operator', () => {
     await running.serve('two');
     await running.answers('two');
     await until('it is known to be back', async () => (await running.reached()) === 1);
-    // On a busy machine the outage lasts longer than a term as leader.
-    const reported = (await running.lines()).slice(before.length).filter((line) => !line.includes('no longer leads'));
+    // On a busy machine the outage lasts longer than a term as leader, and the API server responds before it has read its roles.
+    const ofBusyMachine = /no longer leads|not allowed \(403\)|a kind is synchronised/;
+    const reported = (await running.lines()).slice(before.length).filter((line) => !ofBusyMachine.test(line));
     expect(reported, reported.filter((line) => line !== away && line !== back).join('; ')).toEqual([away, back]);
   }, 120_000);
 

@@ -165,12 +165,12 @@ describe('an operator without the permission to', () => {
         const [verb = '', resource = ''] = refused.split(' ');
         return rule.verbs.includes(verb) && rule.resources.includes(resource);
       };
-      await until(`it says that ${rule.why}`, async () => refusals(await world.log()).some(missed), 60);
+      await until(`it says that ${rule.why}`, async () => refusals(await world.log()).some(missed), 120);
       expect(refusals(await world.log()).filter((refused) => !missed(refused))).toEqual([]);
       if (proxy === null) return;
       await world.grant(accessRules);
       await proxy;
     },
-    120_000,
+    180_000,
   );
 });

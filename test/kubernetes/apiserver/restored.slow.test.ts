@@ -7,6 +7,10 @@ import { installCrds, startApiServer, type OwnApiServer } from '#test/support/ku
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
 import { until } from '#test/support/gateway/fleet.ts';
 import { programmed } from '#test/support/kubernetes/written-status.ts';
+import { allowLoggedError } from '#test/support/logged-errors.ts';
+
+// The API server stops while the operator is rotating its CA.
+allowLoggedError('-ca cannot be written');
 
 let server: OwnApiServer;
 beforeAll(async () => {
