@@ -187,7 +187,7 @@ function requests(): Row[] {
       'size of the head of an upstream response',
       `${size(answerLimits.maxHeaderBytes)}; grows with the number of fields allowed`,
       '`serverMaxHeaderFields` of the Proxy filter',
-      refused('UpstreamProtocol'),
+      `${refused('UpstreamProtocol')}; above ${size(announcedHeadBytes)}, the other requests of an HTTP/2 connection may fail too`,
     ],
     [
       'size of an upstream response body',

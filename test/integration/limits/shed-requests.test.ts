@@ -73,7 +73,7 @@ async function hang(server: typeof auth, host: string, prefix = '/hold'): Promis
 
 /** Every request then waits in the backlog, which refuses those for `busyHost`. Returns the hosts of the requests. */
 function lackCpu(busyHost: string): () => string[] {
-  const { admits } = Backlog.prototype;
+  const admits = Reflect.get(Backlog.prototype, 'admits');
   vi.spyOn(Backlog.prototype, 'admits').mockImplementation(function (this: Backlog, now) {
     return admits.call(this, now, Number.POSITIVE_INFINITY);
   });
