@@ -3,6 +3,7 @@
 import { maxReportedCounters } from '#proxy/common/contract/reports/rate-use.ts';
 import { maxStates } from '#proxy/common/contract/reports/live-state.ts';
 import { maxReportBytes, maxUnitBytes } from '#proxy/common/contract/messages.ts';
+import { announcedHeadBytes } from '#proxy/protocols/http2/limits.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { maxRegoBytes, regoTimeoutMs } from '#operator/control/sources/rego/opa-build.ts';
 import { maxEncoderStreams } from '#proxy/toolkit/compression/compressed-body.ts';
