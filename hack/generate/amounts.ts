@@ -6,7 +6,7 @@ export function count(value: number): string {
 
 export function size(bytes: number): string {
   const mebibytes = bytes / 1024 / 1024;
-  return mebibytes >= 1 ? `${mebibytes} MiB` : `${count(bytes / 1024)} KiB`;
+  return mebibytes >= 1 && Number.isInteger(mebibytes) ? `${mebibytes} MiB` : `${count(bytes / 1024)} KiB`;
 }
 
 export function time(ms: number): string {
