@@ -35,10 +35,13 @@ const usualPace: Pace = { sliceMs, overloadedSliceMs: 20, patience: 1 };
 /** At this pace, a handful of clients overloads a thread. */
 const rehearsalPace: Pace = { sliceMs: 0.1, overloadedSliceMs: 0.1, patience: 0 };
 /**
- * A request needs two or three turns, and five on a new TLS connection. Under a CPU quota, or while V8 compiles, a full
- * slice can make a turn last half a second, and clients then give up. So the slice shrinks until turns are this short.
+ * A request needs two turns, and five on a new TLS connection. Under a CPU quota, or while V8 compiles, a full slice can
+ * make a turn last half a second, and clients then give up. So the slice shrinks after each turn that takes this long.
+ * The time is below the 100 ms of a quota's period, so that several turns fit into one period.
  */
-const longTurnMs = 150;
+const longTurnMs = 80;
+/** From this size of the backlog, the slice also shrinks before the thread counts as overloaded. */
+const longBacklog = 100;
 const leastSliceMs = 2;
 /** When a rush is noticed, thousands of requests are overdue. Refusing all in one turn would delay the quiet hosts. */
 const refusalsPerTurn = 200;
@@ -77,7 +80,7 @@ export class Backlog {
   private backlogAt = 0;
   /** The same, or the beginning of a later turn in which queues were limited. */
   private workedAt = 0;
-  /** The slice of an overloaded thread. */
+  /** The slice of a thread that is overloaded or has a long backlog. */
   private fittedSliceMs = sliceMs;
   private isScheduled = false;
   private turnBeganAt = 0;
@@ -193,9 +196,10 @@ export class Backlog {
     const refuses = this.isRefusing;
     const unrouted = this.queues.get(unroutedQueue);
     if (refuses && unrouted !== undefined) this.markOverdue(unrouted, from);
-    if (refuses) this.fitSlice(from - this.workedAt);
+    const usualMs = refuses ? this.pace.overloadedSliceMs : this.pace.sliceMs;
+    const maxMs = refuses || this.size > longBacklog ? this.fitSlice(from - this.workedAt, usualMs) : usualMs;
     if (refuses) this.beginHandshakesInRush();
-    const now = this.beginSlice(this.now(), refuses ? this.fittedSliceMs : this.pace.sliceMs);
+    const now = this.beginSlice(this.now(), maxMs);
     this.backlogAt = this.workedAt = now;
     if (now - this.agedAt > demandHalfLifeMs) this.ageDemands(now);
     // A pause of the thread during this slice must not count against work that was about to begin.
@@ -235,10 +239,11 @@ export class Backlog {
     }
   }
 
-  private fitSlice(turnMs: number): void {
+  private fitSlice(turnMs: number, usualMs: number): number {
     const growth = turnMs < longTurnMs / 2 ? 1.25 : 1.1;
     const factor = turnMs > longTurnMs ? longTurnMs / turnMs / 1.25 : growth;
-    this.fittedSliceMs = Math.min(this.pace.overloadedSliceMs, Math.max(leastSliceMs, this.fittedSliceMs * factor));
+    this.fittedSliceMs = Math.min(usualMs, Math.max(leastSliceMs, this.fittedSliceMs * factor));
+    return this.fittedSliceMs;
   }
 
   private countRefusal(queue: HostQueue): void {
