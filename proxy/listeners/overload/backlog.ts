@@ -78,9 +78,9 @@ export class Backlog {
   private size = 0;
   /** When the last turn with a backlog ended. */
   private backlogAt = 0;
-  /** The same, or the beginning of a later turn in which queues were limited. */
+  /** The time of the last turn that had a backlog or a limited queue. Refusals on arrival use it as their clock. */
   private workedAt = 0;
-  /** The slice of a thread that is overloaded or has a long backlog. */
+  /** The CPU time of the work that one turn may begin while the thread is overloaded or has a long backlog. */
   private fittedSliceMs = sliceMs;
   private isScheduled = false;
   private turnBeganAt = 0;
@@ -282,7 +282,7 @@ export class Backlog {
     }
   }
 
-  /** Changing the order of handshakes refuses none, so it need not wait until the thread counts as overloaded. */
+  /** In a storm, the newest handshakes begin first. That refuses no client, so the thread need not be overloaded. */
   private isStorm(handshakes: HostQueue, now: number): boolean {
     return this.limited.has(handshakes) || (this.mayRefuse && now - (handshakes.oldest?.since ?? now) > maxWaitMs);
   }

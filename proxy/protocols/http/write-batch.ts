@@ -203,7 +203,7 @@ function copyInto(whole: Buffer, parts: readonly (string | Buffer)[]): Buffer {
 let waiting: WriteBatch[] = [];
 let flushing: WriteBatch[] = [];
 
-/** Writes what all sockets have queued. */
+/** Writes the queued data of every WriteBatch of this thread to its socket. */
 export function flushBatches(): void {
   const batch = waiting;
   waiting = flushing;

@@ -221,7 +221,7 @@ export class FrameWriter {
 let waiting: FrameWriter[] = [];
 let flushing: FrameWriter[] = [];
 
-/** Writes what all connections have queued. */
+/** Writes the queued frames of every HTTP/2 connection of this thread to its socket. */
 export function flushFrames(): void {
   const batch = waiting;
   waiting = flushing;

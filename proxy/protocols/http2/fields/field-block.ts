@@ -50,7 +50,7 @@ export class FieldBlock implements FieldSink {
   private seen = 0;
   private regular = false;
 
-  /** A block of up to `toleratedBytes` is decoded to its end, however far it exceeds `limits`. */
+  /** A field block of up to `toleratedBytes` is decoded even if it exceeds `limits`, to keep HPACK's table in step. */
   begin(kind: number, limits: ParserLimits, toleratedBytes = 0): void {
     this.headers = new HeaderList();
     this.method = '';
