@@ -164,7 +164,8 @@ async function runOperatorCommand(argv: readonly string[]): Promise<number> {
 }
 
 async function runProxyCommand(argv: readonly string[]): Promise<number> {
-  const { holdYoungGeneration } = await import('#proxy/common/process/engine-flags.ts');
+  const { collectWhenCalm, holdYoungGeneration } = await import('#proxy/common/process/engine-flags.ts');
+  collectWhenCalm();
   const loading = holdYoungGeneration();
   const { readProxySettings } = await import('#proxy/settings.ts');
   const settings = readProxySettings(argv, process.env);

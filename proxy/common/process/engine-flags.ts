@@ -74,10 +74,17 @@ export function holdYoungGeneration(): DisposableStack {
 export function keepHeapsSmall(): void {
   scavengeAlone();
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
-  if (Number.parseInt(process.versions.v8, 10) >= knowsCalm) {
-    setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${calmMs}`);
-    setFlagsFromString(`--memory-reducer-delay-ms=${calmMs}`);
-  }
+  collectWhenCalm();
+}
+
+/**
+ * A proxy calls this before it loads its code, because loading already schedules such a collection. Half a minute later
+ * the proxy may be in a rush, and under a CPU quota the main thread's collection then stops the data threads too.
+ */
+export function collectWhenCalm(): void {
+  if (Number.parseInt(process.versions.v8, 10) < knowsCalm) return;
+  setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${calmMs}`);
+  setFlagsFromString(`--memory-reducer-delay-ms=${calmMs}`);
 }
 
 /** Until disposal, V8's mid-tier compiler takes functions after far fewer calls, so a short warm-up reaches them all. */
