@@ -18,7 +18,7 @@ import { PendingConnection } from './pending-connection.ts';
 import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
 import { MemorySweep } from './memory-sweep.ts';
-import { queueHandshake } from './overload/queued-handshake.ts';
+import { type HandshakeSteps, queueHandshake } from './overload/queued-handshake.ts';
 import { StreamConnection, type StreamRoute } from './stream-connection.ts';
 import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
@@ -225,10 +225,10 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   }
 
   onTls(pending: PendingConnection, hello: Buffer): void {
-    this.beginHandshake(pending, () => this.mesh.accept(pending, hello));
+    this.beginHandshake(pending, { begin: () => this.mesh.accept(pending, hello) });
   }
 
-  private beginHandshake(pending: PendingConnection, begin: () => void): void {
+  private beginHandshake(pending: PendingConnection, steps: Omit<HandshakeSteps, 'refuse'>): void {
     if (pressure.memory !== null && this.handshakes.size >= maxHandshakesUnderPressure) {
       // A stalled handshake gives up its place. Otherwise a few silent connections would close the port for everybody.
       const [oldest] = this.handshakes.values();
@@ -239,7 +239,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     pending.noteHandshake();
     this.handshakes.set(pending.socket, pending);
     queueHandshake(this.options.backlog, pending, {
-      begin,
+      ...steps,
       refuse: () => this.admission.refuse(pending.socket, 'cpu'),
     });
   }
@@ -327,7 +327,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
       return;
     }
     // A change of the port's policy closes the pending connections, so this acceptor cannot serve under an outdated one.
-    this.beginHandshake(pending, () => acceptor.accept(pending, rest));
+    this.beginHandshake(pending, acceptor.handshakeOf(pending, rest));
   }
 
   private stopAccepting(): void {

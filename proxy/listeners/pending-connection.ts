@@ -64,6 +64,7 @@ export class PendingConnection implements ServedConnection, SocketOwner {
   peek(rest: Buffer | null, onData: (data: Buffer) => void): void {
     this.deadline = 0;
     this.onPeeked = onData;
+    this.first = null;
     this.socket.resume();
     if (rest !== null && rest.length > 0) this.receive(rest);
   }

@@ -11,6 +11,7 @@ import { handshakeMs, handshakeQueue, requestMs, unroutedQueue } from './host-qu
 
 interface Source {
   readonly host: string;
+  /** For handshakes, the host that they are for. */
   readonly listener?: string;
   /** The share of the thread's capacity that its requests would take. */
   load: number;
@@ -72,19 +73,17 @@ class Thread {
     const refuse = () => void this.refused.set(listener ?? host, (this.refused.get(listener ?? host) ?? 0) + 1);
     if (this.backlog.admits(since, host === handshakeQueue ? handshakeMs : requestMs)) return begin();
     const isGone = () => this.now - since > timeoutMs;
-    this.backlog.add(
-      host,
-      {
-        since,
-        begin,
-        refuse,
-        abort() {},
-        get isGone() {
-          return isGone();
-        },
+    const work = {
+      since,
+      begin,
+      refuse,
+      abort() {},
+      get isGone() {
+        return isGone();
       },
-      listener,
-    );
+    };
+    if (host === handshakeQueue) this.backlog.addHandshake(Object.assign(work, { handshakeFor: listener ?? '' }));
+    else this.backlog.add(host, work, listener);
   }
 
   forget(): this {
@@ -263,6 +262,31 @@ describe('a thread in a rush', () => {
     const storm = { host: handshakeQueue, load: 3, costMs: 2.5 };
     const thread = warm().run(1000, storm).forget().run(1000, storm);
     expect([thread.refused.size, thread.longestWait(handshakeQueue) < 100]).toEqual([0, true]);
+  });
+
+  it.each([0, 3])(
+    'serves the handshakes of a quiet host in the storm of another, beside requests at load %d',
+    (load) => {
+      const handshakes = { host: handshakeQueue, costMs: 2.5, timeoutMs: 1000 };
+      const sources = [shop(load), { ...handshakes, listener: 'shop', load: 3 }];
+      const thread = warm().run(3000, ...sources);
+      for (let count = 0; count < 20; count++) {
+        thread.arrive({ ...handshakes, listener: 'quiet' });
+        thread.run(100, ...sources);
+      }
+      expect(thread.served.get('quiet')).toHaveLength(20);
+      expect(thread.longestWait('quiet')).toBeLessThan(100);
+      expect(thread.run(4000).backlog.hasWaveOfHandshakes).toBe(false);
+    },
+  );
+
+  it('begins one handshake in a turn once the client of a waiting handshake has left', () => {
+    const thread = warm();
+    thread.backlog.admits(thread.now, 1000);
+    thread.arrive({ host: handshakeQueue, timeoutMs: -1 });
+    for (let count = 0; count < 3; count++) thread.arrive({ host: handshakeQueue, costMs: 2.5 });
+    thread.finishTurn();
+    expect([thread.served.get(handshakeQueue)?.length, thread.backlog.hasWaveOfHandshakes]).toEqual([1, true]);
   });
 
   it('finishes all handshakes of clients that reconnect together during a rush', () => {

@@ -14,6 +14,7 @@ import { flushBatches } from '#proxy/protocols/http/write-batch.ts';
 import { flushFrames } from '#proxy/protocols/http2/frame-writer.ts';
 import { handshakeQueue, HostQueue, requestMs, unroutedQueue, type Work } from './host-queue.ts';
 import { Lateness, maxWaitMs } from './lateness.ts';
+import { WaitingHandshakes } from './waiting-handshakes.ts';
 
 export interface BacklogReport {
   /** The longest wait. */
@@ -52,6 +53,8 @@ const refusalsPerTurn = 200;
 const maxHandshakeWaitMs = 2000;
 /** In a rush of requests, a slice may be shorter than one handshake. Each turn then begins this many beside its slice. */
 const handshakesInRush = 2;
+/** The key of the queue for the first few handshakes of each host. Further ones wait under the key `handshakeQueue`. */
+const firstHandshakes = `first ${handshakeQueue}`;
 /** A host is quiet if its demand is less than this share of the busiest host's. */
 const quietShare = 0.25;
 /** The work of a quiet host is only late because a pause has cut a slice short, or because very many hosts have work. */
@@ -75,6 +78,7 @@ export class Backlog {
   private readonly limited = new Set<HostQueue>();
   /** Work that has left its queue and waits for its refusal. */
   private readonly overdue: { readonly work: Work; readonly queue: HostQueue }[] = [];
+  private readonly handshakes = new WaitingHandshakes();
   private size = 0;
   /** When the last turn with a backlog ended. */
   private backlogAt = 0;
@@ -115,9 +119,21 @@ export class Backlog {
     return this.mayRefuse && this.lateness.isOverloaded(this.now());
   }
 
+  /** Whether so many clients connect that the host of a handshake decides how long it waits. */
+  get hasWaveOfHandshakes(): boolean {
+    return this.handshakes.isWave(this.now());
+  }
+
   /** `host` and `listener` must come from the configuration, so that clients cannot create queues. */
   add(host: string, work: Work, listener = ''): void {
-    const key = queueKey(host, listener);
+    this.enqueue(queueKey(host, listener), host, work);
+  }
+
+  addHandshake(work: Work & { readonly handshakeFor: string }): void {
+    this.enqueue(this.handshakes.add(work.handshakeFor) ? firstHandshakes : handshakeQueue, handshakeQueue, work);
+  }
+
+  private enqueue(key: string, host: string, work: Work): void {
     let queue = this.queues.get(key);
     if (queue === undefined) this.queues.set(key, (queue = new HostQueue(host)));
     queue.isUsed = true;
@@ -198,7 +214,7 @@ export class Backlog {
     if (refuses && unrouted !== undefined) this.markOverdue(unrouted, from);
     const usualMs = refuses ? this.pace.overloadedSliceMs : this.pace.sliceMs;
     const maxMs = refuses || this.size > longBacklog ? this.fitSlice(from - this.workedAt, usualMs) : usualMs;
-    if (refuses) this.beginHandshakesInRush();
+    if (refuses) this.beginHandshakesInRush(from);
     const now = this.beginSlice(this.now(), maxMs);
     this.backlogAt = this.workedAt = now;
     if (now - this.agedAt > demandHalfLifeMs) this.ageDemands(now);
@@ -272,19 +288,20 @@ export class Backlog {
     }
   }
 
-  private beginHandshakesInRush(): void {
-    const queue = this.queues.get(handshakeQueue);
-    if (queue === undefined) return;
-    const isStorm = this.limited.has(queue);
-    const hasBusyHost = this.limited.size > (isStorm ? 1 : 0);
-    for (let count = 0; hasBusyHost && count < handshakesInRush && this.oldestIn(queue) !== undefined; count++) {
-      this.beginOne(queue, isStorm);
+  private beginHandshakesInRush(now: number): void {
+    if ([...this.limited].every(({ host }) => host === handshakeQueue)) return;
+    let room = handshakesInRush;
+    for (const key of [firstHandshakes, handshakeQueue]) {
+      const queue = this.queues.get(key);
+      if (queue === undefined) continue;
+      for (; room > 0 && this.oldestIn(queue) !== undefined; room--) this.beginOne(queue, this.isStorm(queue, now));
     }
   }
 
   /** In a storm, the newest handshakes begin first. That refuses no client, so the thread need not be overloaded. */
-  private isStorm(handshakes: HostQueue, now: number): boolean {
-    return this.limited.has(handshakes) || (this.mayRefuse && now - (handshakes.oldest?.since ?? now) > maxWaitMs);
+  private isStorm(queue: HostQueue, now: number): boolean {
+    const isLate = now - (queue.oldest?.since ?? now) > maxWaitMs || this.handshakes.hasLostClient(now);
+    return this.limited.has(queue) || (this.mayRefuse && isLate);
   }
 
   private beginOne(queue: HostQueue, isStorm: boolean): void {
@@ -340,6 +357,7 @@ export class Backlog {
   private oldestIn(queue: HostQueue): Work | undefined {
     while (queue.oldest?.isGone === true) {
       this.lostClients++;
+      if (queue.host === handshakeQueue) this.handshakes.noteLostClient(this.now());
       this.take(queue);
     }
     return queue.oldest;
@@ -348,6 +366,7 @@ export class Backlog {
   private take(queue: HostQueue, which: 'oldest' | 'newest' = 'oldest'): Work | undefined {
     const work = which === 'oldest' ? queue.shift() : queue.pop();
     this.size--;
+    if (work?.handshakeFor !== undefined) this.handshakes.remove(work.handshakeFor);
     if (queue.oldest === undefined) this.round.delete(queue);
     return work;
   }

@@ -6,6 +6,8 @@ export interface Work {
   readonly since: number;
   /** The client has left. */
   readonly isGone: boolean;
+  /** For a TLS handshake: the host pattern that its server name matches, or `` if that is unknown. */
+  readonly handshakeFor?: string;
   begin(queue: HostQueue): void;
   refuse(queue: HostQueue): void;
   /** Called if one of those has thrown. */
@@ -14,7 +16,7 @@ export interface Work {
 
 /** The queue of requests for hosts that have no route. */
 export const unroutedQueue = '';
-/** The queue of TLS handshakes. No host pattern has this name. */
+/** The `host` of the queues of TLS handshakes. No host pattern has this name. */
 export const handshakeQueue = '(TLS handshakes)';
 
 /** The estimated CPU time of a request, a TLS handshake and a byte of a body, in milliseconds. */

@@ -14,6 +14,7 @@ import type { Socket } from 'node:net';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { PeerTls } from '#proxy/protocols/exchange/exchange.ts';
+import type { HandshakeSteps } from '../overload/queued-handshake.ts';
 import type { PendingConnection } from '../pending-connection.ts';
 import type { StreamRoute } from '../stream-connection.ts';
 import { protocolsIn, serverNameIn } from './client-hello.ts';
@@ -24,6 +25,8 @@ export interface HostTlsSource {
   /** Whether the server name matters for more than the certificate. */
   any(): boolean;
   of(host: string): HostTls | undefined;
+  /** The host pattern of the configuration that a server name matches. */
+  patternOf(host: string): string;
   /** The route that takes the connection instead of HTTP, if there is one. */
   streamOf(host: string): StreamRoute | null;
   /** The certificate that answers a TLS-ALPN-01 challenge for the host, if one is open. */
@@ -57,20 +60,41 @@ export class TlsDispatcher {
   }
 
   /** `rest`: data that was already read, or null. */
-  accept(pending: PendingConnection, rest: Buffer | null): void {
+  handshakeOf(pending: PendingConnection, rest: Buffer | null): Omit<HandshakeSteps, 'refuse'> {
+    const { hosts } = this;
+    let data = rest;
+    return {
+      readHost: (then) =>
+        this.readHello(pending, rest, (host, hello) => {
+          data = hello;
+          then(hosts?.patternOf(host) ?? '');
+        }),
+      begin: () => this.accept(pending, data),
+    };
+  }
+
+  private accept(pending: PendingConnection, rest: Buffer | null): void {
     const { hosts } = this;
     if (hosts?.any() !== true) {
       pending.secure(rest);
       this.port.accept(pending.socket);
       return;
     }
+    this.readHello(pending, rest, (host, hello) => this.dispatch(pending, hosts, host, hello));
+  }
+
+  private readHello(
+    pending: PendingConnection,
+    rest: Buffer | null,
+    then: (host: string, hello: Buffer) => void,
+  ): void {
     const arrived = this.port.awaitHello(pending.socket);
     pending.peek(rest, (data) => {
       const host = serverNameIn(data);
       if (host === null) return;
       arrived();
       if (this.disposed) pending.close();
-      else this.dispatch(pending, hosts, host, data);
+      else then(host, data);
     });
   }
 

@@ -212,6 +212,7 @@ export class Ports {
     return {
       any: () => hosts.withTls > 0 || port.content?.streams !== undefined || !challenges.isEmpty,
       of: (host) => hosts.choose(host)?.content.tls,
+      patternOf: (host) => hosts.patternOf(host),
       streamOf: (host) => (port.content === null ? null : (this.scope.streamOf(port.name, port.content, host) ?? null)),
       challengeOf: (host) => challenges.certificateOf(port.content?.gateway ?? '', host),
     };

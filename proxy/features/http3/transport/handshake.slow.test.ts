@@ -25,7 +25,13 @@ function withHosts(hosts: Readonly<Record<string, HostTls>>) {
   const route = { terminates: false, idleTimeout: undefined, open() {}, close() {} };
   const streamOf = (host: string) => (hosts[host]?.passthrough === undefined ? null : route);
   return {
-    hostTls: { any: () => true, of: (host: string) => hosts[host], streamOf, challengeOf: () => null },
+    hostTls: {
+      any: () => true,
+      of: (host: string) => hosts[host],
+      patternOf: String,
+      streamOf,
+      challengeOf: () => null,
+    },
   };
 }
 
