@@ -16,6 +16,7 @@ import { type Failure, failures } from './failures.ts';
 import { Gateway, poll } from './gateway.ts';
 import { allPairs, chance, type DaySettings, type FailureName, type Pair, plan } from './plan.ts';
 import { PodLogs } from './pod-logs.ts';
+import { favourPods } from './pod-priority.ts';
 import { openSites, type Sites, workflowOfSteps } from './sites.ts';
 import { formatOutcome, formatTable, judgeTraffic, type Outcome, type Period } from './verdict.ts';
 
@@ -28,6 +29,7 @@ it('a day of failures costs only the hosts that they concern', { timeout: 0, ret
   const gateway = new Gateway(run.use(await clientFor(inject('cluster').kubeconfig)), settings);
   const logs = run.use(new PodLogs(settings.logs));
   await gateway.installPrevious();
+  favourPods();
   const sites = await openSites(run);
   const clients = run.use(new SteadyClients(sites));
   let faults: Attempt[] = [];
