@@ -225,10 +225,11 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   }
 
   onTls(pending: PendingConnection, hello: Buffer): void {
-    this.beginHandshake(pending, { begin: () => this.mesh.accept(pending, hello) });
+    const refuse = (): void => this.admission.refuse(pending.socket, 'cpu');
+    this.beginHandshake(pending, { begin: () => this.mesh.accept(pending, hello), refuse });
   }
 
-  private beginHandshake(pending: PendingConnection, steps: Omit<HandshakeSteps, 'refuse'>): void {
+  private beginHandshake(pending: PendingConnection, steps: HandshakeSteps): void {
     if (pressure.memory !== null && this.handshakes.size >= maxHandshakesUnderPressure) {
       // A stalled handshake gives up its place. Otherwise a few silent connections would close the port for everybody.
       const [oldest] = this.handshakes.values();
@@ -238,10 +239,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     }
     pending.noteHandshake();
     this.handshakes.set(pending.socket, pending);
-    queueHandshake(this.options.backlog, pending, {
-      ...steps,
-      refuse: () => this.admission.refuse(pending.socket, 'cpu'),
-    });
+    queueHandshake(this.options.backlog, pending, steps);
   }
 
   onSecure(raw: Socket, socket: TLSSocket): void {
@@ -327,7 +325,8 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
       return;
     }
     // A change of the port's policy closes the pending connections, so this acceptor cannot serve under an outdated one.
-    this.beginHandshake(pending, acceptor.handshakeOf(pending, rest));
+    const steps = acceptor.handshakeOf(pending, rest, () => this.admission.refuse(pending.socket, 'cpu'));
+    this.beginHandshake(pending, steps);
   }
 
   private stopAccepting(): void {

@@ -112,7 +112,8 @@ export class PendingConnection implements ServedConnection, SocketOwner {
   }
 
   get buffered(): number {
-    return this.first === null ? 0 : this.first.length;
+    // A socket that was paused after peek() goes on reading until its buffer is full.
+    return (this.first?.length ?? 0) + this.socket.readableLength;
   }
 
   /** Browsers open connections in advance, and may never use them. */

@@ -280,13 +280,18 @@ describe('a thread in a rush', () => {
     },
   );
 
-  it('begins one handshake in a turn once the client of a waiting handshake has left', () => {
+  it.each([
+    { lost: 1, begun: 3, isWave: false },
+    { lost: 8, begun: 1, isWave: true },
+  ])('begins one handshake in a turn once many waiting clients have left: %o', ({ lost, begun, isWave }) => {
     const thread = warm();
     thread.backlog.admits(thread.now, 1000);
-    thread.arrive({ host: handshakeQueue, timeoutMs: -1 });
+    for (let count = 0; count < lost; count++) thread.arrive({ host: handshakeQueue, timeoutMs: -1 });
+    thread.finishTurn();
+    thread.backlog.admits(thread.now, 1000);
     for (let count = 0; count < 3; count++) thread.arrive({ host: handshakeQueue, costMs: 2.5 });
     thread.finishTurn();
-    expect([thread.served.get(handshakeQueue)?.length, thread.backlog.hasWaveOfHandshakes]).toEqual([1, true]);
+    expect([thread.served.get(handshakeQueue)?.length, thread.backlog.hasWaveOfHandshakes]).toEqual([begun, isWave]);
   });
 
   it('finishes all handshakes of clients that reconnect together during a rush', () => {

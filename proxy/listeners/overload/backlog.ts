@@ -300,7 +300,7 @@ export class Backlog {
 
   /** In a storm, the newest handshakes begin first. That refuses no client, so the thread need not be overloaded. */
   private isStorm(queue: HostQueue, now: number): boolean {
-    const isLate = now - (queue.oldest?.since ?? now) > maxWaitMs || this.handshakes.hasLostClient(now);
+    const isLate = now - (queue.oldest?.since ?? now) > maxWaitMs || this.handshakes.losesClients(now);
     return this.limited.has(queue) || (this.mayRefuse && isLate);
   }
 

@@ -4,6 +4,7 @@ import { RawClient } from '#test/support/clients/raw-client.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { startTls } from '#test/support/harness/tls-listener.ts';
 import { Backlog } from './backlog.ts';
+import { handshakeQueue, HostQueue } from './host-queue.ts';
 
 const certificates = { 'c/a': [testAuthority('servers').server('a.test'), 'a.test'] } as const;
 
@@ -47,14 +48,24 @@ describe.each([false, true])('a handshake in a wave (hosts with TLS settings: %s
   });
 });
 
-it('spends no handshake on a client that leaves while it waits', async () => {
+it('spends no handshake on a client that leaves while it waits, and counts it as closed', async () => {
   await using wave = await startInWave(false);
   const client = connect({ host: '127.0.0.1', port: wave.port, servername: 'a.test' }).on('error', () => {});
   await wave.until(() => wave.waiting().length > 0);
   client.destroy();
   await expect.poll(() => wave.waiting()[0]?.isGone).toBe(true);
   wave.endTurn();
+  await expect.poll(() => wave.failures.map(([reason]) => reason)).toEqual(['closed']);
   expect([wave.kept.contexts, wave.listener.counters.open]).toEqual([0, 0]);
+});
+
+it('counts a refused handshake only as turned away', async () => {
+  await using wave = await startInWave(false);
+  const answer = askTls({ port: wave.port, servername: 'a.test' });
+  await wave.until(() => wave.waiting().length > 0);
+  wave.waiting()[0]?.refuse(new HostQueue(handshakeQueue));
+  expect((await answer).error).toBe('ECONNRESET');
+  expect([wave.listener.counters.turnedAway, wave.failures]).toEqual([1, []]);
 });
 
 it('closes a silent connection in a wave at the timeout, without a place in the backlog', async () => {

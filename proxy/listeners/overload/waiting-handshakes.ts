@@ -3,14 +3,15 @@
 // many hosts, all handshakes are in that queue, and the newest can still begin first.
 
 const fewHandshakes = 4;
-/** For how long a client that has left counts as the sign of a storm. */
-const lostClientMs = 1000;
+/** So many clients that leave within this time show a storm. Single ones also leave on an ordinary day. */
+const storm = { lostClients: 8, withinMs: 1000 } as const;
 
 export class WaitingHandshakes {
   /** By host pattern, without the hosts that have none. */
   private readonly counts = new Map<string, number>();
   private total = 0;
-  private lostClientAt = Number.NEGATIVE_INFINITY;
+  /** When the last few clients were found to have left, oldest first. */
+  private readonly lostAt = Array.from({ length: storm.lostClients }, () => Number.NEGATIVE_INFINITY);
 
   /** Returns whether the handshake is one of the first few of its host. */
   add(host: string): boolean {
@@ -28,15 +29,16 @@ export class WaitingHandshakes {
   }
 
   noteLostClient(now: number): void {
-    this.lostClientAt = now;
+    this.lostAt.shift();
+    this.lostAt.push(now);
   }
 
   /** Clients that gave up while they waited in the kernel are discarded at once, so a storm may leave the queues short. */
-  hasLostClient(now: number): boolean {
-    return now - this.lostClientAt < lostClientMs;
+  losesClients(now: number): boolean {
+    return now - (this.lostAt[0] ?? now) < storm.withinMs;
   }
 
   isWave(now: number): boolean {
-    return this.total >= fewHandshakes || this.hasLostClient(now);
+    return this.total >= fewHandshakes || this.losesClients(now);
   }
 }

@@ -60,16 +60,26 @@ export class TlsDispatcher {
   }
 
   /** `rest`: data that was already read, or null. */
-  handshakeOf(pending: PendingConnection, rest: Buffer | null): Omit<HandshakeSteps, 'refuse'> {
-    const { hosts } = this;
+  handshakeOf(pending: PendingConnection, rest: Buffer | null, refuse: () => void): HandshakeSteps {
     let data = rest;
+    // A connection that waits after its ClientHello still counts as a handshake in progress, also if its client leaves.
+    let endWait: (() => void) | null = null;
     return {
-      readHost: (then) =>
+      readHost: (then) => {
+        endWait = this.port.awaitHello(pending.socket);
         this.readHello(pending, rest, (host, hello) => {
           data = hello;
-          then(hosts?.patternOf(host) ?? '');
-        }),
-      begin: () => this.accept(pending, data),
+          then(this.hosts?.patternOf(host) ?? '');
+        });
+      },
+      begin: () => {
+        endWait?.();
+        this.accept(pending, data);
+      },
+      refuse: () => {
+        endWait?.();
+        refuse();
+      },
     };
   }
 
@@ -80,7 +90,11 @@ export class TlsDispatcher {
       this.port.accept(pending.socket);
       return;
     }
-    this.readHello(pending, rest, (host, hello) => this.dispatch(pending, hosts, host, hello));
+    const arrived = this.port.awaitHello(pending.socket);
+    this.readHello(pending, rest, (host, hello) => {
+      arrived();
+      this.dispatch(pending, hosts, host, hello);
+    });
   }
 
   private readHello(
@@ -88,11 +102,9 @@ export class TlsDispatcher {
     rest: Buffer | null,
     then: (host: string, hello: Buffer) => void,
   ): void {
-    const arrived = this.port.awaitHello(pending.socket);
     pending.peek(rest, (data) => {
       const host = serverNameIn(data);
       if (host === null) return;
-      arrived();
       if (this.disposed) pending.close();
       else then(host, data);
     });
