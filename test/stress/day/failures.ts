@@ -114,9 +114,14 @@ async function busyApi({ sites }: Scene): Promise<Failure> {
 /** Kills the process of the leader, or of any proxy, unless that Pod is spared. The kubelet restarts the container. */
 async function kill(component: Component, scene: Scene): Promise<Failure> {
   const { gateway } = scene;
-  const candidates = (await gateway.pods()).filter(
-    (pod) => pod.component === component && pod.isReady && !pod.isEnding && !gateway.spared.has(pod.name),
-  );
+  const isCandidate = (pod: Pod): boolean =>
+    pod.component === component && pod.isReady && !pod.isEnding && !gateway.spared.has(pod.name);
+  let candidates: Pod[] = [];
+  // Kubernetes may only now report an operator as unready that a busy API server has left behind in the previous step.
+  await poll(`a ready ${component} is not spared`, 60, async () => {
+    candidates = (await gateway.pods()).filter(isCandidate);
+    return candidates.length > 0;
+  });
   const leading = await Promise.all(candidates.map((pod) => gateway.leads(pod)));
   const victim = candidates[Math.max(0, leading.indexOf(true))];
   const [pid] = victim === undefined ? [] : await processesOf(component, victim.name);
