@@ -58,7 +58,7 @@ export const consumerAuthSchema = defineFilterSchema({
   identifies: true,
   usesConsumers: () => true,
   guesses: { consumer: '', consumers: '', quota: '' },
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   since: '0.4.0',
 });
