@@ -38,7 +38,12 @@ const quietTarget = { percent: 95, withinMs: 1000 };
 export function judgeTraffic(attempts: readonly Attempt[], periods: readonly Period[]): Traffic {
   const [parts, problems, shares]: [string[], string[], number[]] = [[], [], []];
   let lost = 0;
-  for (const [client, own] of Map.groupBy(attempts, (attempt) => attempt.client)) {
+  const clients = Map.groupBy(attempts, (attempt) => attempt.client);
+  // All clients send at one rate. A host whose own failure begins seconds after the rush has too few requests for a
+  // percentage of its own, so each client's misses count against the requests of a whole rush.
+  const isQuiet = (one: Attempt): boolean => classOf(one, periods) === 'quiet';
+  const inRush = Math.max(...Array.from(clients.values(), (own) => own.filter(isQuiet).length));
+  for (const [client, own] of clients) {
     const {
       concerned = [],
       killed = [],
@@ -49,9 +54,8 @@ export function judgeTraffic(attempts: readonly Attempt[], periods: readonly Per
     const missed = quiet.filter((one) => hasFailed(one) || one.ended - one.began > quietTarget.withinMs);
     lost += failed.length;
     if (failed.length > 0) problems.push(`${client} lost ${failed.length} requests: ${reasonsOf(failed)}`);
-    if (quiet.length > 0) shares.push(100 - (100 * missed.length) / quiet.length);
-    // A host whose own failure begins soon after the rush has too few requests for a percentage.
-    if (missed.length > Math.max(1, (quiet.length * (100 - quietTarget.percent)) / 100)) {
+    if (quiet.length > 0) shares.push(100 - (100 * missed.length) / inRush);
+    if (missed.length > (inRush * (100 - quietTarget.percent)) / 100) {
       problems.push(`${client} missed ${missed.length} of ${quiet.length} in the rush: ${reasonsOf(missed)}`);
     }
     const counts = Object.entries({
