@@ -7,13 +7,13 @@ const fewHandshakes = 4;
 const storm = { lostClients: 8, withinMs: 1000 } as const;
 
 export class WaitingHandshakes {
-  /** By host pattern, without the hosts that have none. */
+  /** The number of waiting handshakes by host pattern. A host without waiting handshakes has no entry. */
   private readonly counts = new Map<string, number>();
   private total = 0;
   /** When the last few clients were found to have left, oldest first. */
   private readonly lostAt = Array.from({ length: storm.lostClients }, () => Number.NEGATIVE_INFINITY);
 
-  /** Returns whether the handshake is one of the first few of its host. */
+  /** Counts a waiting handshake. Returns true if at most `fewHandshakes` now wait for the host. */
   add(host: string): boolean {
     const count = (this.counts.get(host) ?? 0) + 1;
     this.counts.set(host, count);

@@ -1,5 +1,5 @@
 // A real node guarantees its Pods the CPU that they request, and its clients run elsewhere. Here the clients, the control
-// plane and all nodes share a machine, on which the Pods of a node together weigh only as much as any single thread.
+// plane and all nodes share a machine. By default, the scheduler gives all Pods of a node the weight of a single thread.
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { placeOf, workerNumbers } from '#hack/cluster/workers.ts';
