@@ -68,7 +68,11 @@ export function ratioOf(
 ): Figure {
   const ratios = own.map((value, round) => value / (other[round] ?? Number.NaN));
   const figure = target === undefined ? noted(what, median(ratios)) : atMost(what, target, median(ratios));
-  return { ...figure, value: `${figure.value} (${shown(Math.min(...ratios))}–${shown(Math.max(...ratios))})` };
+  return { ...figure, value: `${figure.value} (${rangeOf(ratios)})` };
+}
+
+export function rangeOf(values: readonly number[]): string {
+  return `${shown(Math.min(...values))}–${shown(Math.max(...values))}`;
 }
 
 /** In runs without a regression, the medians of these ratios were between 0.93 and 1.09. */

@@ -12,7 +12,7 @@ import { makeCertificate } from '../compare/certificates.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
 import { isReady } from '../compare/first-seconds.ts';
 import { startOrigin } from '../compare/origin.ts';
-import { exactly, type Figure, median, noted, type Settings, shown } from '../figures.ts';
+import { exactly, type Figure, median, noted, rangeOf, type Settings, shown } from '../figures.ts';
 import { easegressOne, easegressTwo } from '../peers/easegress.ts';
 import { envoy } from '../peers/envoy.ts';
 import { nginx } from '../peers/nginx.ts';
@@ -61,14 +61,11 @@ export async function measureOverload(settings: Settings, names?: readonly strin
     }
   }
   const figure = (what: string, key: keyof Awaited<ReturnType<typeof rush>>, unit: string, least?: number): Figure => {
-    const [own = [], ...others] = Array.from(
-      results,
-      ([name, rounds]) => [name, median(rounds.map((one) => one[key]))] as const,
-    );
-    const detail = others.map(([name, value]) => `${name} ${shown(value, unit)}`).join('; ');
-    const value = own[1] ?? Number.NaN;
-    const verdict = least === undefined ? {} : { target: `≥ ${least}${unit}`, passed: value >= least };
-    return { what, value: shown(value, unit), detail, ...verdict };
+    const [own, ...others] = Array.from(results, ([name, rounds]) => ({ name, values: rounds.map((one) => one[key]) }));
+    const detail = others.map(({ name, values }) => `${name} ${shown(median(values), unit)}`).join('; ');
+    const ours = own?.values ?? [];
+    const verdict = least === undefined ? {} : { target: `≥ ${least}${unit}`, passed: median(ours) >= least };
+    return { what, value: `${shown(median(ours), unit)} (${rangeOf(ours)})`, detail, ...verdict };
   };
   return [
     figure(`capacity over HTTP/2 with ${millicores}m of CPU`, 'capacity', '/s'),
