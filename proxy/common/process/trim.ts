@@ -1,7 +1,7 @@
 // Frees memory after a large piece of work, because V8 never collects the garbage of an idle process. Examples are
 // startup (a proxy without data threads: 89 MB before, 76 MB after, 20 ms once) and loading ten thousand routes.
 
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { releaseFreedMemory } from './system-calls.ts';
 
@@ -27,8 +27,18 @@ export function collectIfLarge(): void {
  */
 export function collectIncrementally(): void {
   setFlagsFromString('--stress-incremental-marking');
-  collectGarbage({ type: 'minor' });
+  collectYoung();
   setFlagsFromString('--no-stress-incremental-marking');
+}
+
+export function collectYoung(): void {
+  collectGarbage({ type: 'minor' });
+}
+
+/** The thread's old generation and buffers, including garbage. */
+export function lastingBytes(): number {
+  const old = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'old_space');
+  return (old?.space_used_size ?? 0) + getHeapStatistics().external_memory;
 }
 
 /** A regular collection keeps the size of the heap, and takes half as long. */

@@ -1,9 +1,8 @@
 // Collects a data thread's garbage when a burst has ended. Requests that wait long reach the old generation, which V8
 // only collects when it grows further. Ordinary requests die young, so the memory of a burst would stay indefinitely.
 
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { repeatContained } from '#proxy/common/process/clock.ts';
-import { collectIncrementally } from '#proxy/common/process/trim.ts';
+import { collectIncrementally, lastingBytes } from '#proxy/common/process/trim.ts';
 
 interface ThreadSample {
   readonly sockets: number;
@@ -53,9 +52,4 @@ export class BurstWatch {
     this.samples = 0;
     return true;
   }
-}
-
-function lastingBytes(): number {
-  const old = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'old_space');
-  return (old?.space_used_size ?? 0) + getHeapStatistics().external_memory;
 }

@@ -47,6 +47,51 @@ it.each([
   expect(loads.ticks(0)).toBe(1);
 });
 
+function watchOfHeap() {
+  const state = { used: 100, lasting: 30, collections: [] as string[] };
+  const watch = new PressureWatch({
+    index: 0,
+    threads: 2,
+    memoryLimit: 400 * mebibyte,
+    usedMemory: () => state.used * mebibyte,
+    descriptors: Infinity,
+    clients: new ClientSlots(1000),
+    loads: new ThreadLoads(createThreadLoads(2)),
+    backlog: new Backlog(true),
+    idle: new IdleConnections(() => {}),
+    report() {},
+    heap: {
+      lastingBytes: () => state.lasting * mebibyte,
+      collectYoung: () => void state.collections.push('young'),
+      collectIncrementally: () => void state.collections.push('full'),
+    },
+  });
+  const collectionsAt = (second: number, mebibytes: { used?: number; lasting?: number }): string[] => {
+    Object.assign(state, mebibytes);
+    watch.sweep(second * 1000);
+    return state.collections.splice(0);
+  };
+  return { collectionsAt, [Symbol.dispose]: () => watch[Symbol.dispose]() };
+}
+
+it('collects garbage only while memory is short, and fully whenever the old generations have grown by 2 % of the limit', () => {
+  using watch = watchOfHeap();
+  expect(watch.collectionsAt(1, { used: 320 })).toEqual([]);
+  expect(watch.collectionsAt(2, { used: 321 })).toEqual(['young', 'full']);
+  expect(watch.collectionsAt(4, { lasting: 20 })).toEqual(['young']);
+  expect(watch.collectionsAt(6, { lasting: 23 })).toEqual(['young']);
+  expect(watch.collectionsAt(8, { lasting: 24 })).toEqual(['young', 'full']);
+  expect(watch.collectionsAt(10, { lasting: 27 })).toEqual(['young']);
+  expect(watch.collectionsAt(12, { used: 300, lasting: 90 })).toEqual([]);
+});
+
+it('rests longer between two full collections of a larger heap', () => {
+  using watch = watchOfHeap();
+  expect(watch.collectionsAt(1, { used: 350, lasting: 100 })).toEqual(['young', 'full']);
+  expect(watch.collectionsAt(3.9, { lasting: 120 })).toEqual(['young']);
+  expect(watch.collectionsAt(4.1, { lasting: 120 })).toEqual(['young', 'full']);
+});
+
 it('pauses the optimiser for the first minute of each overload, and never leaves it paused', () => {
   const backlog = { isRefusing: false, takeReport: () => ({ waitMs: 0, refused: [] }) };
   const calls: boolean[] = [];

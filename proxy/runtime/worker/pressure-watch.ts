@@ -1,6 +1,6 @@
 // Measures what a data thread is short of: the container's memory, file descriptors, and its budget for clients. The
 // result goes into `pressure`, on which listeners and pools act. Once a second, the main thread is told what was refused.
-// While the thread refuses requests for lack of CPU, the watch also pauses V8's top-tier compiler.
+// The watch also limits garbage while memory is short, and pauses V8's top-tier compiler while CPU is short.
 
 import { openContainerMemory } from '#proxy/common/process/container-memory.ts';
 import { pauseOptimizer } from '#proxy/common/process/engine-flags.ts';
@@ -13,6 +13,7 @@ import type { ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
 import type { IdleConnections } from '#proxy/upstream/connections/idle.ts';
 import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
 import { type PoolRefusals, takePoolRefusals } from '#proxy/upstream/resilience/shedding.ts';
+import { GarbageLimit, type Heap } from './garbage-limit.ts';
 
 /** The subject of a data thread's notices to the main thread. */
 export const overloadNotice = 'overload';
@@ -35,6 +36,8 @@ export interface PressureDeps {
   readonly report: (report: OverloadReport) => void;
   /** Default: reads the container's cgroup. */
   readonly usedMemory?: () => number;
+  /** Default: the thread's own heap. */
+  readonly heap?: Heap;
   /** Default: sets the flags of V8. */
   readonly pauseOptimizer?: (isPaused: boolean) => void;
 }
@@ -56,6 +59,7 @@ export class PressureWatch implements Swept, Disposable {
   private readonly deps: PressureDeps;
   private readonly usedMemory: (() => number) | null;
   private readonly pauseOptimizer: (isPaused: boolean) => void;
+  private readonly garbage: GarbageLimit;
   private reportedAt = 0;
   /** When the thread was last not overloaded. */
   private calmAt = 0;
@@ -66,6 +70,7 @@ export class PressureWatch implements Swept, Disposable {
     this.deps = deps;
     this.usedMemory = Number.isFinite(deps.memoryLimit) ? (deps.usedMemory ?? openContainerMemory()) : null;
     this.pauseOptimizer = deps.pauseOptimizer ?? pauseOptimizer;
+    this.garbage = new GarbageLimit(deps.memoryLimit, deps.threads, deps.heap);
     watchClock(this);
   }
 
@@ -81,6 +86,7 @@ export class PressureWatch implements Swept, Disposable {
       shortageOf('descriptors', sockets, descriptors, threads) ??
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
+    if (pressure.memory !== null) this.garbage.enforce(now);
     this.pauseOptimizerInRush(now);
     if (now - this.reportedAt >= reportMs) this.report(now);
   }

@@ -1,0 +1,40 @@
+// Limits a data thread's garbage while the container is short of memory. V8 does not know the container's limit, and
+// refused requests leave garbage too, so the heaps alone could fill the room between the first refusal and that limit.
+
+import { collectIncrementally, collectYoung, lastingBytes } from '#proxy/common/process/trim.ts';
+
+/** The share of the memory limit by which the old generations of all threads together may grow between collections. */
+const garbageShare = 0.02;
+/** A full collection costs a few milliseconds for each MiB, so a larger heap gets a longer rest between two of them. */
+const restMsPerByte = 30 / (1024 * 1024);
+
+export interface Heap {
+  lastingBytes(): number;
+  collectYoung(): void;
+  collectIncrementally(): void;
+}
+
+export class GarbageLimit {
+  private readonly maxGrowthBytes: number;
+  private readonly heap: Heap;
+  /** The smallest size of the old generation since the last full collection began. */
+  private fewestBytes = 0;
+  private restUntil = 0;
+
+  constructor(memoryLimit: number, threads: number, heap: Heap = { lastingBytes, collectYoung, collectIncrementally }) {
+    this.maxGrowthBytes = (memoryLimit * garbageShare) / threads;
+    this.heap = heap;
+  }
+
+  /** Call several times a second during a shortage. */
+  enforce(now: number): void {
+    // Frequent collections keep the young generation from growing, and leave its unused pages untouched.
+    this.heap.collectYoung();
+    const bytes = this.heap.lastingBytes();
+    this.fewestBytes = Math.min(this.fewestBytes, bytes);
+    if (bytes - this.fewestBytes < this.maxGrowthBytes || now < this.restUntil) return;
+    this.fewestBytes = bytes;
+    this.restUntil = now + bytes * restMsPerByte;
+    this.heap.collectIncrementally();
+  }
+}
