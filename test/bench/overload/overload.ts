@@ -12,7 +12,7 @@ import { makeCertificate } from '../compare/certificates.ts';
 import { type Contestant, startContestant } from '../compare/contestant.ts';
 import { isReady } from '../compare/first-seconds.ts';
 import { startOrigin } from '../compare/origin.ts';
-import { exactly, type Figure, median, noted, rangeOf, type Settings, shown } from '../figures.ts';
+import { atMost, exactly, type Figure, median, noted, rangeOf, type Settings, shown } from '../figures.ts';
 import { easegressOne, easegressTwo } from '../peers/easegress.ts';
 import { envoy } from '../peers/envoy.ts';
 import { nginx } from '../peers/nginx.ts';
@@ -23,6 +23,7 @@ import { atRate, Crowd, newTally, type Tally, visit } from './open-loop.ts';
 
 const mainHost = 'bench.test';
 const millicores = 200;
+const limitMebibytes = 320;
 const percentGood = ({ good, sent }: Tally): number => (100 * good) / sent;
 
 interface Setup {
@@ -143,10 +144,11 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
   const memory: Figure[] = [];
   for (const peer of peersOf(easegressTwo, settings, names)) {
     await using group = new Cgroup('memory');
-    group.limitMemory(320);
+    group.limitMemory(limitMebibytes);
     await using gateway = await startGateway(group.around(peer), { dir, upstreamPort: origin.port, secondPort });
     const sockets: Disposable[] = [];
-    const [hung, healthy] = await Promise.all([
+    const [peak, hung, healthy] = await Promise.all([
+      peer.metrics === true ? peakMebibytes(gateway, seconds) : 0,
       atRate(200, seconds, (tally) => {
         const socket = visit(gateway.port, secondHost, tally, 65_000);
         sockets.push({ [Symbol.dispose]: () => socket.destroy() });
@@ -162,13 +164,15 @@ export async function measureHangingBackend(settings: Settings, names?: readonly
       );
       await sleep(20_000);
       const later = noted('the same: memory 20 s after the clients have left', await usedMebibytes(gateway), ' MiB');
+      // A process that only just survives would be killed in another run.
+      memory.push(atMost('the same: peak of memory ÷ limit', 90, (100 * peak) / limitMebibytes, ' %'));
       memory.push({ ...later, detail: `${shown(atEnd, ' MiB')} before` });
     }
     results.push({ name: peer.name, kills: group.kills, lost: healthy.sent - healthy.good, sent: healthy.sent });
     console.error(JSON.stringify({ ...results.at(-1), hung, memory }));
   }
   const [own, ...others] = results;
-  const title = `a backend hangs for ${seconds} s under 200 requests a second, with a limit of 320 MiB`;
+  const title = `a backend hangs for ${seconds} s under 200 requests a second, with a limit of ${limitMebibytes} MiB`;
   const counts = (['kills', 'lost'] as const).map((key) => ({
     ...exactly(
       key === 'kills'
@@ -192,6 +196,14 @@ function metricsOf({ adminPort }: Contestant): Promise<string> {
 
 async function usedMebibytes(gateway: Contestant): Promise<number> {
   return Number(/^easegress_proxy_memory_bytes (\d+)/m.exec(await metricsOf(gateway))?.[1]) / 2 ** 20;
+}
+
+async function peakMebibytes(gateway: Contestant, seconds: number): Promise<number> {
+  let peak = 0;
+  for (const end = performance.now() + seconds * 1000; performance.now() < end; await sleep(1000)) {
+    peak = Math.max(peak, await usedMebibytes(gateway));
+  }
+  return peak;
 }
 
 export async function measureBelowCapacity({ dir }: Settings): Promise<Figure[]> {
