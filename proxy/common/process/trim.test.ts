@@ -58,3 +58,13 @@ test('trims a heap that traffic has grown once, when the process is idle again',
   vi.advanceTimersByTime(60_000);
   expect(trim).toHaveBeenCalledOnce();
 });
+
+test('trims at rest when only memory outside the heap has grown', () => {
+  const trim = vi.fn();
+  const resident = vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(80 * 2 ** 20);
+  using _trimming = trimAtRest(trim);
+  busy = 0;
+  resident.mockReturnValue(110 * 2 ** 20);
+  vi.advanceTimersByTime(60_000);
+  expect(trim).toHaveBeenCalledOnce();
+});

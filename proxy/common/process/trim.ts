@@ -3,6 +3,7 @@
 
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { residentBytes } from './container-memory.ts';
 import { releaseFreedMemory } from './system-calls.ts';
 
 const maxAttempts = 20;
@@ -125,24 +126,22 @@ const idleShare = 0.02;
 const worthwhileBytes = 8 * 1024 * 1024;
 
 /**
- * Trims the heap when it has grown and the process has become idle again. Traffic grows the young generation, and V8
- * only shrinks it during a collection, which may not happen for hours in an idle process.
+ * Trims the heap when the process has grown and has become idle again. Traffic grows the young generation, and V8 only
+ * shrinks it during a collection, which may not happen for hours in an idle process. The resident size decides, because
+ * V8's compilers leave freed memory in the allocator even if the heap has hardly grown.
  */
-export function trimAtRest(
-  trim: () => void = trimHeap,
-  heapBytes = () => getHeapStatistics().total_heap_size,
-): Disposable {
+export function trimAtRest(trim: () => void = trimHeap, usedBytes = residentBytes): Disposable {
   let before = process.cpuUsage();
-  let smallest = heapBytes();
+  let smallest = usedBytes();
   const watch = setInterval(() => {
     const { user, system } = process.cpuUsage(before);
     before = process.cpuUsage();
-    const size = heapBytes();
+    const size = usedBytes();
     smallest = Math.min(smallest, size);
     if (user + system > idleShare * restMs * 1000 || size - smallest < worthwhileBytes) return;
     trim();
     releaseFreedMemory();
-    smallest = heapBytes();
+    smallest = usedBytes();
   }, restMs).unref();
   return { [Symbol.dispose]: () => clearInterval(watch) };
 }
