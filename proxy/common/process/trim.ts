@@ -38,8 +38,8 @@ export function collectYoung(): void {
 
 /** The thread's old generation and buffers, including garbage. */
 export function lastingBytes(): number {
-  const old = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'old_space');
-  return (old?.space_used_size ?? 0) + getHeapStatistics().external_memory;
+  const old = getHeapSpaceStatistics().filter(({ space_name: name }) => /^(old|large_object)_space$/.test(name));
+  return old.reduce((sum, space) => sum + space.space_used_size, getHeapStatistics().external_memory);
 }
 
 /** A regular collection keeps the size of the heap, and takes half as long. */

@@ -5,8 +5,10 @@ import { collectIncrementally, collectYoung, lastingBytes } from '#proxy/common/
 
 /** The share of the memory limit by which the old generations of all threads together may grow between collections. */
 const garbageShare = 0.02;
-/** A full collection costs a few milliseconds for each MiB, so a larger heap gets a longer rest between two of them. */
-const restMsPerByte = 30 / (1024 * 1024);
+/** How long a full collection may run in small steps. A young collection in that time would end it in one long pause. */
+const collectingMsPerByte = 10 / (1024 * 1024);
+/** Unless the shortage is critical, full collections begin this many times as far apart, which bounds their CPU time. */
+const restFactor = 3;
 
 export interface Heap {
   lastingBytes(): number;
@@ -19,6 +21,7 @@ export class GarbageLimit {
   private readonly heap: Heap;
   /** The smallest size of the old generation since the last full collection began. */
   private fewestBytes = 0;
+  private collectingUntil = 0;
   private restUntil = 0;
 
   constructor(memoryLimit: number, threads: number, heap: Heap = { lastingBytes, collectYoung, collectIncrementally }) {
@@ -27,14 +30,17 @@ export class GarbageLimit {
   }
 
   /** Call several times a second during a shortage. */
-  enforce(now: number): void {
-    // Frequent collections keep the young generation from growing, and leave its unused pages untouched.
+  enforce(now: number, isCritical: boolean): void {
+    if (now < this.collectingUntil) return;
+    // Frequent collections keep the young generation from growing. Its pages that stay untouched do not count as memory.
     this.heap.collectYoung();
     const bytes = this.heap.lastingBytes();
     this.fewestBytes = Math.min(this.fewestBytes, bytes);
-    if (bytes - this.fewestBytes < this.maxGrowthBytes || now < this.restUntil) return;
+    if (bytes - this.fewestBytes < this.maxGrowthBytes || (now < this.restUntil && !isCritical)) return;
     this.fewestBytes = bytes;
-    this.restUntil = now + bytes * restMsPerByte;
+    const collectingMs = bytes * collectingMsPerByte;
+    this.collectingUntil = now + collectingMs;
+    this.restUntil = now + restFactor * collectingMs;
     this.heap.collectIncrementally();
   }
 }

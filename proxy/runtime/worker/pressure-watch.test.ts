@@ -85,11 +85,13 @@ it('collects garbage only while memory is short, and fully whenever the old gene
   expect(watch.collectionsAt(12, { used: 300, lasting: 90 })).toEqual([]);
 });
 
-it('rests longer between two full collections of a larger heap', () => {
+it('lets a full collection finish undisturbed, and rests before the next unless the shortage is critical', () => {
   using watch = watchOfHeap();
   expect(watch.collectionsAt(1, { used: 350, lasting: 100 })).toEqual(['young', 'full']);
+  expect(watch.collectionsAt(1.9, { lasting: 120 })).toEqual([]);
   expect(watch.collectionsAt(3.9, { lasting: 120 })).toEqual(['young']);
   expect(watch.collectionsAt(4.1, { lasting: 120 })).toEqual(['young', 'full']);
+  expect(watch.collectionsAt(5.4, { used: 370, lasting: 130 })).toEqual(['young', 'full']);
 });
 
 it('pauses the optimiser for the first minute of each overload, and never leaves it paused', () => {

@@ -86,7 +86,7 @@ export class PressureWatch implements Swept, Disposable {
       shortageOf('descriptors', sockets, descriptors, threads) ??
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
-    if (pressure.memory !== null) this.garbage.enforce(now);
+    if (pressure.memory !== null) this.garbage.enforce(now, pressure.memory.isCritical);
     this.pauseOptimizerInRush(now);
     if (now - this.reportedAt >= reportMs) this.report(now);
   }
