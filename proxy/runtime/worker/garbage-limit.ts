@@ -7,7 +7,10 @@ import { collectIncrementally, collectYoung, lastingBytes } from '#proxy/common/
 const garbageShare = 0.02;
 /** How long a full collection may run in small steps. A young collection in that time would end it in one long pause. */
 const collectingMsPerByte = 10 / (1024 * 1024);
-/** Unless the shortage is critical, full collections begin this many times as far apart, which bounds their CPU time. */
+/**
+ * The least interval between two full collections, as a multiple of the time that one may run. The interval bounds their
+ * CPU time, and does not apply while memory is critically short.
+ */
 const restFactor = 3;
 
 export interface Heap {
@@ -29,7 +32,7 @@ export class GarbageLimit {
     this.heap = heap;
   }
 
-  /** Call several times a second during a shortage. */
+  /** Collects the thread's garbage if a collection is due. Call several times a second while memory is short. */
   enforce(now: number, isCritical: boolean): void {
     if (now < this.collectingUntil) return;
     // Frequent collections keep the young generation from growing. Its pages that stay untouched do not count as memory.
