@@ -57,7 +57,7 @@ export interface PipelineResponse extends ResponseHead {
  * The parts of a request that an error page may use. A page gets no RequestContext, because the request may have had no
  * route.
  */
-export interface FailedRequest {
+export interface FailedRequest extends Pick<RequestContext, 'upstreamOf'> {
   readonly method: string;
   readonly authority: string;
   /** The path as the client sent it. The query is left out, because it may hold secrets. */
@@ -197,6 +197,11 @@ export interface RequestContext {
   readonly waited: number;
   /** A step has sent an unsafe request, so the calls that follow must not be refused because of overload. */
   readonly isInBegunWorkflow: boolean;
+  /**
+   * The version of a `scope.upstream()` with which this request was routed. Ask at the moment of each call, because an
+   * edit may have given the pool other servers, which must not get this request's credentials.
+   */
+  upstreamOf(upstream: Upstream): Upstream;
   /** The trace context in the current headers of the client's request; null if there is none. */
   readonly traceContext: TraceContext | null;
   /** Null unless the gateway traces the request. */

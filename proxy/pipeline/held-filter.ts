@@ -24,7 +24,7 @@ export class HeldFilter {
   readonly instance: FilterInstance;
   readonly backgrounds: Backgrounds | null;
   private readonly spec: string;
-  private readonly upstreams: UpstreamsByPath;
+  readonly upstreams: UpstreamsByPath;
   private holders = 1;
   /** The number of live pipelines that use it: two while an update carries it over. */
   private live = 0;

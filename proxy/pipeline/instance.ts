@@ -11,6 +11,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { type Context, defaultNamespace, type FlowEnd, type RunningFlow } from './context.ts';
 import { DeferredNode } from './deferred-node.ts';
 import { type Edge, prevailingEdge } from './edge.ts';
@@ -53,6 +54,20 @@ export interface PipelineParts {
   readonly identifies?: boolean;
 }
 
+/** A former version of an upstream, which stays usable until release(). */
+export interface KeptUpstream {
+  readonly upstream: Upstream;
+  release(): void;
+}
+
+/** What is kept for the running requests of a pipeline that was replaced or removed. */
+export interface Retirement {
+  /** The former versions of the upstreams that have changed, by the handle that filters have. */
+  readonly upstreams: Map<Upstream, KeptUpstream>;
+  /** Called when the last of those requests has ended. */
+  end(): void;
+}
+
 export class PipelineInstance implements RunningFlow {
   readonly name: string;
   readonly title: string;
@@ -69,6 +84,7 @@ export class PipelineInstance implements RunningFlow {
   readonly nodes: readonly FlowNode[];
   private readonly now: () => number;
   private holders = 1;
+  retirement: Retirement | null = null;
 
   constructor(parts: PipelineParts) {
     this.name = parts.name;
@@ -135,6 +151,24 @@ export class PipelineInstance implements RunningFlow {
     if (this.holders > 0) return;
     if (this.holders < 0) throw new Error(`pipeline ${this.name} was released more often than held`);
     for (const filter of this.filters) filter.release();
+    this.retirement?.end();
+  }
+
+  /** Only meaningful while the creator holds its own reference. */
+  get hasRequests(): boolean {
+    return this.holders > 1;
+  }
+
+  /** Another instance with the same filters, which counts its own requests. The caller must release() it once. */
+  copy(): PipelineInstance {
+    const { name, title, nodes, data, now, hash, identifies } = this;
+    const filters = this.filters.map((filter) => filter.retain());
+    return new PipelineInstance({ name, title, nodes, filters, data, now, hash, identifies });
+  }
+
+  /** The version of `upstream` for this instance's requests. Undefined if that is still the current version. */
+  formerVersionOf(upstream: Upstream): Upstream | undefined {
+    return this.retirement?.upstreams.get(upstream)?.upstream;
   }
 
   /** Whether any of its filters accepts CONNECT. */

@@ -5,6 +5,7 @@
 // Context if two branches that run at the same time need different values.
 
 import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 import type { OriginalRequest } from './original-request.ts';
 import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
@@ -28,6 +29,7 @@ export class SharedState {
 
   // The request path sets these before a flow starts.
   requestId = '';
+  route: Pick<RequestContext, 'upstreamOf'> | null = null;
   sentTarget: string;
   sentAuthority: string;
   settledTarget: string | null = null;
@@ -75,6 +77,10 @@ export class SharedState {
 /** Presents the shared state under the names of RequestContext, so that filters need not know where a field lives. */
 export abstract class SharedStateAccessors {
   abstract readonly shared: SharedState;
+
+  upstreamOf(upstream: Upstream): Upstream {
+    return this.shared.route?.upstreamOf(upstream) ?? upstream;
+  }
 
   get peer(): Peer {
     return this.shared.origin.peer;

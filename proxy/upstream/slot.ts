@@ -1,5 +1,6 @@
 // The stable handle of an upstream that pipelines hold. A change to the upstream swaps `current` in place, so pipelines
-// that refer to it need no rebuild. Calls in progress stay with the instance that took them.
+// that refer to it need no rebuild. Calls in progress stay with the instance that took them, and requests that began
+// before the change get the former version from `ctx.upstreamOf()`.
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -21,7 +22,6 @@ import type { UpstreamInstance } from './upstream-instance.ts';
 export class UpstreamSlot implements Upstream {
   readonly name: string;
   current: UpstreamInstance | null = null;
-  /** Kept in the slot, so that delayed requests go to the instance that is current when their wait ends. */
   rate: PoolRate | null = null;
   bodyBuffer: BodyBuffer | null = null;
   private watchers: Set<() => void> | null = null;
@@ -85,15 +85,21 @@ export class UpstreamSlot implements Upstream {
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
-    const { rate } = this;
+    const { rate, current } = this;
     // A request with no time left must not count against the rate limit.
     if (rate === null || (waited > 0 && waited >= (this.timeLimit || Infinity)))
-      return this.forward(request, callbacks, waited);
-    return rate.send(request, callbacks, this, waited);
+      return this.forward(current, request, callbacks, waited);
+    const next = { timeLimit: this.timeLimit, forward: this.forward.bind(this, current) };
+    return rate.send(request, callbacks, next, waited);
   }
 
-  forward(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited: number): UpstreamCall {
-    const { current } = this;
+  /** `current` is the version at the time of send(), also if the rate limit has delayed the call past a change. */
+  private forward(
+    current: UpstreamInstance | null,
+    request: UpstreamRequest,
+    callbacks: UpstreamCallbacks,
+    waited: number,
+  ): UpstreamCall {
     const refusal = current === null ? null : shedCall(current, callbacks);
     if (current !== null && refusal === null) return current.send(request, callbacks, waited);
     callbacks.error(refusal ?? new ProxyError('NoEndpoint', `${this.name} does not exist`));

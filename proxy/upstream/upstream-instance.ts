@@ -66,7 +66,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   readonly name: string;
   readonly title: string;
   readonly headLimits: ParserLimits;
-  private readonly namespace: string;
+  readonly namespace: string;
   private readonly deadlines: DeadlineQueue | null;
   private readonly queues: UpstreamQueues;
   readonly content: UpstreamContent;
@@ -76,11 +76,13 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   private meshGeneration = 0;
   /** Null until a name is resolved. */
   private resolved: Map<string, readonly string[]> | null = null;
-  private endpoints: EndpointsContent | null = null;
+  endpoints: EndpointsContent | null = null;
   /** Shared with earlier and later versions that have the same endpoints. */
   awaited: AwaitedCalls | null;
-  /** The version that has taken over. */
-  private successor: UpstreamInstance | null = null;
+  /** Takes the further attempts of running calls once this version is replaced. See retiredCopy(). */
+  private copy: UpstreamInstance | null = null;
+  /** When this version stops beginning calls, because its servers were withdrawn. Null = never. */
+  callsUntil: number | null = null;
   targets: readonly Target[] = [];
   balancer: Balancer<Target>;
   /** If there is one, it is also the balancer. */
@@ -171,7 +173,14 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, waited = 0): UpstreamCall {
+    // The refusal skips the policies, because current routes may share the circuit breaker.
+    if (this.isWithdrawn) return this.attempt(request, callbacks, null);
     return this.policies?.send(request, callbacks, waited) ?? this.attempt(request, callbacks, null);
+  }
+
+  private get isWithdrawn(): boolean {
+    if (this.copy !== null) return this.copy.isWithdrawn;
+    return this.callsUntil !== null && this.now() >= this.callsUntil;
   }
 
   private policiesOf(content: UpstreamContent): Policies | null {
@@ -196,7 +205,11 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   attempt(request: UpstreamRequest, callbacks: UpstreamCallbacks, failed: ReadonlySet<string> | null): UpstreamCall {
-    if (failed !== null && this.successor !== null) return this.successor.attempt(request, callbacks, failed);
+    if (this.copy !== null) return this.copy.attempt(request, callbacks, failed);
+    if (this.isWithdrawn) {
+      callbacks.error(new ProxyError('NoEndpoint', `the servers of ${this.title} were removed during the request`));
+      return noCall;
+    }
     if (this.content.tls.mesh === true || this.pools.hasSidecars) {
       const { mesh } = this.deps;
       if (mesh === undefined || (mesh.credentials === null && this.content.tls.mesh === true)) {
@@ -238,10 +251,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   another(request: UpstreamRequest, callbacks: UpstreamCallbacks, refused: ReadonlySet<string>): Target | null {
-    if (callbacks.server !== undefined) return null;
-    // This version's endpoints are out of date.
-    if (this.successor !== null) return this.successor.another(request, callbacks, refused);
-    return pickAnother(this, request, callbacks, refused);
+    if (callbacks.server !== undefined || this.isWithdrawn) return null;
+    return pickAnother(this.copy ?? this, request, callbacks, refused);
   }
 
   timedOut(endpoint: string): void {
@@ -294,6 +305,18 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (now !== null) this.awaited?.endpointsChanged({ before, now, targets }, queues);
   }
 
+  /**
+   * Returns an upstream with the same settings for the requests that began before a change. This instance cannot serve
+   * them, because the next version inherits its connections and its selector. The caller sets the copy's endpoints.
+   */
+  retiredCopy(): UpstreamInstance {
+    const copy = new UpstreamInstance(this.name, this.content, this.deps, this.namespace);
+    copy.awaited = this.awaited;
+    copy.budgetOfRetries = this.budgetOfRetries;
+    copy.setResolved(Object.fromEntries(this.resolved ?? []));
+    return (this.copy = copy);
+  }
+
   /** Takes over reusable state from the previous version, which is then disposed. Call when this one goes live. */
   inherit(previous: UpstreamInstance): void {
     for (const { host } of this.content.servers) {
@@ -308,7 +331,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
       this.useEndpoints(this.endpoints ?? previous.endpoints);
       this.awaited = previous.awaited ?? this.awaited;
     }
-    previous.successor = this;
+    // The inherited selector would send the previous version's retries, with their credentials, to the new servers.
+    if (this.selector !== null && previous.selector !== null) previous.callsUntil = this.now();
     if (this.selector !== null) this.selector = previous.selector ?? this.selector;
     this.budgetOfRetries = previous.budgetOfRetries;
     this.concurrency &&= previous.concurrency?.changeTo(this.concurrency, this.deps.thread) ?? this.concurrency;

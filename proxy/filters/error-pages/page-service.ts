@@ -44,7 +44,7 @@ export class PageService {
     const stopTimer = this.scope.timer(pageTimeoutMs, () =>
       finish(new ProxyError('UpstreamTimeout', `no page within ${pageTimeoutMs} ms`)),
     );
-    call = this.upstream.send(this.requestFor(request, status), {
+    call = request.upstreamOf(this.upstream).send(this.requestFor(request, status), {
       inform() {},
       head({ status: received, headers }, body) {
         const refuse = (problem: string): void => {

@@ -170,7 +170,7 @@ class ForwardAuth implements FilterInstance<Result> {
       if (key !== null) this.cache?.set(key, request, head);
       return outcomes.apply(variables, head, null);
     };
-    call = this.upstream.send(request, {
+    call = ctx.upstreamOf(this.upstream).send(request, {
       account: ctx.peer.memory ?? null,
       isNeverShed: ctx.isInBegunWorkflow,
       inform() {},
@@ -218,7 +218,7 @@ class ForwardAuth implements FilterInstance<Result> {
       fail(late);
       call?.cancel(late);
     });
-    call = this.upstream.send(request, {
+    call = ctx.upstreamOf(this.upstream).send(request, {
       account: ctx.peer.memory ?? null,
       isNeverShed: ctx.isInBegunWorkflow,
       inform() {},

@@ -34,6 +34,14 @@ export class ClientCall extends Invocation implements AbortListener {
     return true;
   }
 
+  /** The request may still call a running instance. It does not wait for one, because the function may be deleted. */
+  protected override gateWithoutRoute(): Gate | null {
+    const { upstream } = this.revision;
+    if (upstream === null || this.hasWaited) return null;
+    this.revision = this.revision.withUpstream(this.ctx.upstreamOf(upstream));
+    return this.revision.isCold ? null : this.gate;
+  }
+
   inform(status: number, headers: HeaderList): void {
     this.ctx.inform(status, headers);
   }

@@ -39,7 +39,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
   private status = 0;
   /** Cancels the timer of the wait, the pause or the timeout. Only one of them runs at a time. */
   private cancelTimer: (() => void) | null = null;
-  private hasWaited = false;
+  protected hasWaited = false;
   private isCold = false;
   private isOver = false;
 
@@ -124,7 +124,7 @@ export abstract class Invocation implements Waiter, AttemptOwner {
   }
 
   private admit(now: number): void {
-    const gate = this.gate.current;
+    const gate = this.gate.current ?? this.gateWithoutRoute();
     if (gate === null) return this.giveUp(failures.removed(this));
     if (gate !== this.gate) {
       this.revision.usage.leave(now);
@@ -139,6 +139,11 @@ export abstract class Invocation implements Waiter, AttemptOwner {
     const permit = othersWait ? null : revision.take();
     if (permit === null) this.wait(now);
     else this.send(permit, now);
+  }
+
+  /** The gate to use after the last route to the function was edited or removed. Null if the call must fail. */
+  protected gateWithoutRoute(): Gate | null {
+    return null;
   }
 
   private startWaiting(now: number): void {

@@ -44,9 +44,10 @@ export interface KnativeAddress {
 }
 
 type RevisionParts = Pick<Revision, 'name' | 'upstream' | 'concurrency'> & {
-  readonly knative?: KnativeAddress;
+  readonly knative?: KnativeAddress | null;
   readonly isRunner?: boolean;
   readonly lost?: boolean | undefined;
+  readonly usage?: RevisionUsage;
 };
 
 const anyServer: Permit = { server: undefined, entry: 0 };
@@ -79,7 +80,7 @@ export class Revision {
     this.upstream = parts.upstream;
     this.concurrency = parts.concurrency;
     this.knative = parts.knative ?? null;
-    this.usage = new RevisionUsage(demandKey(state.namespace, parts.name), state.thread.demand);
+    this.usage = parts.usage ?? new RevisionUsage(demandKey(state.namespace, parts.name), state.thread.demand);
   }
 
   /**
@@ -95,6 +96,13 @@ export class Revision {
     const { servers, resting } = this;
     if (servers.length === 0 || resting === null) return servers.length === 0;
     return this.concurrency === 0 || servers.every((server) => resting.has(server));
+  }
+
+  /** The same revision, reached through another version of its pool. */
+  withUpstream(upstream: Upstream): Revision {
+    if (upstream === this.upstream) return this;
+    const { name, concurrency, knative, isRunner, isLost: lost, usage } = this;
+    return new Revision(this.state, { name, upstream, concurrency, knative, isRunner, lost, usage });
   }
 
   take(): Permit | null {

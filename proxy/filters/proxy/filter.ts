@@ -82,13 +82,14 @@ class ProxyFilter implements FilterInstance<PoolResult> {
     if (request.method === 'CONNECT')
       return failCall(ctx, new ProxyError('MethodNotImplemented', 'a Proxy has no tunnels'));
     const pool = this.pools.choose(request, ctx);
-    if (request.authority === '' && request.host === 'ofPool') request.authority = serviceHostOf(pool.upstream);
+    if (request.authority === '' && request.host === 'ofPool')
+      request.authority = serviceHostOf(ctx.upstreamOf(pool.upstream));
     pool.compression?.enable(ctx);
     return request.body === null ? this.send(ctx, request, pool) : this.sendWithBody(ctx, request, pool);
   }
 
   private sendWithBody(ctx: RequestContext, request: PipelineRequest, pool: ProxyPool): HandleResult<PoolResult> {
-    const buffer = pool.upstream.bodyBuffer ?? null;
+    const buffer = ctx.upstreamOf(pool.upstream).bodyBuffer ?? null;
     if (buffer === null) return this.send(ctx, request, pool);
     return sendBuffered(ctx, request, buffer, () => this.send(ctx, request, pool));
   }

@@ -6,6 +6,7 @@ import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.t
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 
 type Path = Pick<CompiledPath<PipelineInstance>, 'through' | 'after'>;
 
@@ -16,13 +17,15 @@ export interface ListenerFilters {
   readonly pipelines: AttachedPipelines;
   /** The request before the filters changed it. */
   readonly sent: RequestHead;
+  /** Called before `route`. Returns true if the request has begun again, because the filters were edited meanwhile. */
+  readonly restartIfEdited: () => boolean;
   /** Called if all filters let the request continue. */
   readonly route: () => void;
 }
 
 export class AttachedPipelines {
   readonly through: readonly PipelineInstance[];
-  private readonly after: readonly PipelineInstance[];
+  readonly after: readonly PipelineInstance[];
   /** The route's rewrite, if it follows `through`. It returns false if the path would leave its prefix. */
   rewrite: ((request: PipelineRequest) => boolean) | null = null;
   private readonly path: Path;
@@ -73,6 +76,13 @@ export class AttachedPipelines {
   /** The nodes of the `after` pipelines that have not started, which may read the response. */
   laterNodes(): PipelineInstance['nodes'] {
     return this.after.slice(this.afterIndex).flatMap(({ nodes }) => nodes);
+  }
+
+  formerVersionOf(upstream: Upstream): Upstream | undefined {
+    let former: Upstream | undefined;
+    for (const pipeline of this.through) former ??= pipeline.formerVersionOf(upstream);
+    for (const pipeline of this.after) former ??= pipeline.formerVersionOf(upstream);
+    return former;
   }
 
   release(): void {

@@ -4,22 +4,27 @@
 import type { FailedRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
-import type { Exchange, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
+import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import type { OwnerPolicy } from '#proxy/router/owner.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
+import type { AttachedPipelines, ListenerFilters } from './attached-pipelines.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
 /** The part of a RequestRun that the search needs. The fields are explained there. */
-export interface RoutedRequest {
+export interface RoutedRequest extends Pick<FailedRequest, 'upstreamOf'> {
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;
-  readonly head: RequestHead;
   readonly method: string;
   readonly target: string;
   readonly authority: string;
   readonly requestId: string;
   readonly ownerPolicy: OwnerPolicy | null;
   readonly path: CompiledPath<PipelineInstance> | null;
+  readonly before: PipelineInstance | null;
+  readonly main: PipelineInstance | null;
+  readonly after: PipelineInstance | null;
+  readonly attached: AttachedPipelines | null;
+  readonly listenerFilters: ListenerFilters | null;
 }
 
 /** Returns false if no filter has a page. Otherwise `done` is called once, possibly before this returns. */
@@ -29,31 +34,38 @@ export function renderErrorPage(run: RoutedRequest, response: PipelineResponse, 
     for (const { instance } of pipeline?.filters ?? []) {
       if (instance.renderError === undefined) continue;
       const { method, authority, requestId, target, exchange } = run;
-      request ??= { method, authority, requestId, path: rawPathOf(target), headers: exchange.head.headers };
+      request ??= {
+        method,
+        authority,
+        requestId,
+        path: rawPathOf(target),
+        headers: exchange.head.headers,
+        upstreamOf: (upstream) => run.upstreamOf(upstream),
+      };
       if (instance.renderError(request, response, done)) return true;
     }
   }
   return false;
 }
 
-function pipelinesOf({ listener, authority, head, ownerPolicy: owner, path }: RoutedRequest) {
+/** The pipelines that the request holds, or the current ones if it was refused before it acquired any. */
+function pipelinesOf(run: RoutedRequest): (PipelineInstance | null | undefined)[] {
+  const { listener, authority, ownerPolicy: owner, path, attached, listenerFilters } = run;
   const isRouted = path !== null && path.slot !== null;
   // The pages of GlobalFilters do not apply to the hosts of an HTTPServer, which does not share its hosts with other
   // routes.
   const isShared = owner === null || owner.semantics === 'longest';
-  // Until the filters of a Gateway's listener have passed, their owner is the request's owner.
-  const filtering = head.listenerFilters === undefined ? owner : listener.hosts.named(head.listenerFilters)?.content;
-  const ofListener = filtering?.listenerFilters?.pipelines?.toReversed() ?? [];
-  const named = [
-    owner?.after,
-    owner?.before,
-    ...ofListener,
-    ...(isShared && !isRouted ? listener.hosts.errorPagesOf(authority) : []),
-  ];
+  const named = (name: string | null | undefined) => (name ? listener.slot(name)?.current : null);
+  const through = attached?.through ?? path?.through?.map(({ current }) => current) ?? [];
+  // Until the filters of a Gateway's listener have begun, their owner is the request's owner.
+  const ofListener = listenerFilters?.pipelines.through ?? owner?.listenerFilters?.pipelines?.map(named) ?? [];
   return [
-    path?.slot,
-    ...(path?.through?.toReversed() ?? []),
-    ...(path?.after?.map(({ slot }) => slot) ?? []),
-    ...named.map((name) => (name ? listener.slot(name) : null)),
-  ].map((slot) => slot?.current);
+    run.main ?? path?.slot?.current,
+    ...through.toReversed(),
+    ...(attached?.after ?? path?.after?.map(({ slot }) => slot.current) ?? []),
+    run.after ?? named(owner?.after),
+    run.before ?? named(owner?.before),
+    ...ofListener.toReversed(),
+    ...(isShared && !isRouted ? listener.hosts.errorPagesOf(authority).map(named) : []),
+  ];
 }

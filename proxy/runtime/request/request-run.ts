@@ -33,6 +33,7 @@ import { forwardedRequest } from './request-head.ts';
 import type { Counted, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { RoutedTunnel } from './routed-tunnel.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 import { bodyLimitOf, limitBody, startGrpcDeadline, startRouteTimeout } from './request-limits.ts';
@@ -64,7 +65,7 @@ export class RequestRun implements OpenRequest {
   attached: AttachedPipelines | null = null;
   /** The head by which the request is routed: that of the exchange, or its copy after the listener's filters. */
   head: RequestHead;
-  private listenerFilters: ListenerFilters | null = null;
+  listenerFilters: ListenerFilters | null = null;
   /** The rules of Envoy that were applied to the request most recently (envoy-edge.ts). */
   edge: Edge | null = null;
   rerouting: Rerouting | null = null;
@@ -88,11 +89,11 @@ export class RequestRun implements OpenRequest {
   accessLogFormat = '';
   ownerLog: RequestRecord['ownerLog'] = undefined;
   pathLog: RequestRecord['pathLog'] = undefined;
-  private before: PipelineInstance | null = null;
-  private main: PipelineInstance | null = null;
+  before: PipelineInstance | null = null;
+  main: PipelineInstance | null = null;
   pipeline = '';
   pipelineTitle = '';
-  private after: PipelineInstance | null = null;
+  after: PipelineInstance | null = null;
   private fallthrough: Fallthrough | null = null;
   private stage: Stage = 'before';
   ctx: Context | null = null;
@@ -190,6 +191,18 @@ export class RequestRun implements OpenRequest {
     return true;
   }
 
+  /** See RequestContext. */
+  upstreamOf(upstream: Upstream): Upstream {
+    return (
+      this.main?.formerVersionOf(upstream) ??
+      this.attached?.formerVersionOf(upstream) ??
+      this.before?.formerVersionOf(upstream) ??
+      this.after?.formerVersionOf(upstream) ??
+      this.listenerFilters?.pipelines.formerVersionOf(upstream) ??
+      upstream
+    );
+  }
+
   refuse(code: ProxyErrorCode, headers: HeaderList = new HeaderList(), detail = ''): void {
     this.refusal = code;
     this.refusalDetail = detail;
@@ -259,19 +272,20 @@ export class RequestRun implements OpenRequest {
   startListenerFilters(request: PipelineRequest, filters: ListenerFilters): void {
     this.listenerFilters = filters;
     if (!filters.pipelines.isComplete) return this.refuse('RouteUnavailable');
-    if (request.body !== null && this.isGrpcCall) startGrpcDeadline(this, request);
+    if (request.body !== null && this.isGrpcCall && this.deadline === null) startGrpcDeadline(this, request);
     this.ctx = this.contextOf(request);
     this.ctx.shared.trace = this.trace ?? null;
     this.runListenerFilters(filters);
   }
 
-  private runListenerFilters({ name, pipelines, route }: ListenerFilters): void {
+  private runListenerFilters({ name, pipelines, restartIfEdited, route }: ListenerFilters): void {
     const request = this.filteredRequest;
     if (request === null) return this.finish();
     // The host has selected the listener, so filters must not change it (GEP-5224).
     request.authority = this.authority;
     const next = pipelines.nextThrough();
     if (next !== null) return this.runStage('listener', next);
+    if (restartIfEdited()) return;
     // A parallel branch of the route that uses the same namespace must not inherit a copy from before the login and the route.
     this.ctx?.dropNamedRequests();
     const { method, target, headers } = request;
@@ -302,6 +316,7 @@ export class RequestRun implements OpenRequest {
   private contextOf(request: PipelineRequest): Context {
     const shared = new SharedState(this.exchange, this.realIp, this);
     shared.requestId = this.requestId;
+    shared.route = this;
     this.shareRoute(shared);
     const ctx = new Context(request, shared);
     this.rerouting?.resume(ctx, request);

@@ -148,8 +148,8 @@ function mayReroute({ attached }: RequestRun, { slot }: Match): boolean {
   return slot?.current?.reroutes === true || attached?.through.some(({ reroutes }) => reroutes) === true;
 }
 
-function prepareRerouting(run: RequestRun): void {
-  run.rerouting ??= new Rerouting(run.head.headers, () => routeAgain(run, false, run.head));
+function prepareRerouting(run: RequestRun, sent = run.head): Rerouting {
+  return (run.rerouting ??= new Rerouting(sent.headers, () => routeAgain(run, false, run.head)));
 }
 
 function routeAgain(run: RequestRun, isChallenge: boolean, head: RequestHead): void {
@@ -262,7 +262,30 @@ function startListenerFilters(
   const request = forwardedRequest(exchange, run, listener.port.trustedPeers);
   request.target = normalisedTarget ?? request.target;
   const pipelines = new AttachedPipelines({ through, after: null });
-  run.startListenerFilters(request, { name, pipelines, sent, route: () => guarded(serveRoute, run, match) });
+  run.startListenerFilters(request, {
+    name,
+    pipelines,
+    sent,
+    restartIfEdited: () => restartIfEdited(run),
+    route: () => guarded(serveRoute, run, match),
+  });
+}
+
+/**
+ * The current routes rely on the current filters of their listener, for example after a login has moved from a route to
+ * the listener. A request that has passed former filters therefore begins again, as the client sent it.
+ */
+function restartIfEdited(run: RequestRun): boolean {
+  const { listener, listenerFilters: filters, ctx, filteredRequest: request } = run;
+  if (filters === null || ctx === null || request === null) return false;
+  const passed = filters.pipelines.through;
+  const names = listener.hosts.named(filters.name)?.content.listenerFilters?.pipelines;
+  const isCurrent = (pipeline: PipelineInstance, index: number): boolean =>
+    pipeline.retirement === null && pipeline.name === names?.[index];
+  if (names?.length === passed.length && passed.every(isCurrent)) return false;
+  request.target = filters.sent.target;
+  prepareRerouting(run, filters.sent).leave(run, ctx);
+  return true;
 }
 
 /** Sends the router's refusal, if any, for a request whose host has an owner. */

@@ -27,7 +27,7 @@ export const maxReroutes = 10;
 /** These headers go with the body, which a filter of the former route may have decompressed, replaced or dropped. */
 const bodyHeaders = ['Content-Encoding', 'Content-Length'];
 
-/** Only exists for requests on a route whose filters may hand them over. */
+/** Only exists for requests on a route whose filters may hand them over, or whose listener's filters were edited. */
 export class Rerouting {
   private readonly headers: HeaderList;
   private readonly route: () => void;
@@ -88,6 +88,8 @@ export class Rerouting {
     ctx.loggedTarget = former.loggedTarget;
     ctx.sentTarget = isSameRule ? former.sentTarget : request.target;
     request.deadline = this.former.request.deadline;
+    // The request has only passed the filters of a listener, so no rule has rewritten it.
+    if (rule === '') return;
     if (isSameRule && former.variables instanceof Variables) ctx.variables = former.variables.continuedIn(ctx, request);
     variablesOf(ctx, request).set('easegress_rerouted', isSameRule ? 'same' : 'other');
   }

@@ -4,11 +4,19 @@ import { type ConsumersContent, directoryPrefix } from '#proxy/common/contract/u
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
+import { withdrawnCallsMs } from './retired-upstreams.ts';
 import type { Staged } from './staged.ts';
 
 export class Consumers {
   private readonly units = new Map<string, ConsumersContent>();
   private readonly directories = new Map<string, ConsumerDirectory>();
+  /** For each directory that only running requests still need: a function that removes its units at once. */
+  private readonly retired = new Map<string, () => void>();
+  private readonly timer: (ms: number, run: () => void) => () => void;
+
+  constructor(timer: (ms: number, run: () => void) => () => void) {
+    this.timer = timer;
+  }
 
   /** It is empty, and so admits nobody, while its units are missing. */
   directory(name: string): ConsumerDirectory {
@@ -18,6 +26,7 @@ export class Consumers {
   prepare({ name, content }: Unit<'consumers'>): Staged {
     return {
       commit: () => {
+        this.retired.get(content.directory)?.();
         this.remove(name);
         this.units.set(name, content);
         this.directory(content.directory).add(content);
@@ -26,7 +35,25 @@ export class Consumers {
     };
   }
 
-  remove(name: string): void {
+  /**
+   * A withdrawn key stops working at once. But a whole directory is only removed because no route uses it any more, so
+   * it stays for a bounded time if running requests `mayAuthenticate` by it.
+   */
+  removeAll(names: readonly string[], mayAuthenticate: () => boolean): void {
+    for (const [directory, units] of Map.groupBy(names, (name) => this.units.get(name)?.directory)) {
+      if (directory === undefined) continue;
+      const removeUnits = (): void => {
+        cancel?.();
+        this.retired.delete(directory);
+        for (const name of units) this.remove(name);
+      };
+      const cancel = units.includes(directory) && mayAuthenticate() ? this.timer(withdrawnCallsMs, removeUnits) : null;
+      if (cancel === null) removeUnits();
+      else this.retired.set(directory, removeUnits);
+    }
+  }
+
+  private remove(name: string): void {
     const content = this.units.get(name);
     if (content !== undefined) this.directory(content.directory).remove(content);
     this.units.delete(name);

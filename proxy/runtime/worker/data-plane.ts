@@ -7,7 +7,7 @@
 //   commit:   the same order, less what some thread rejected, then what was removed
 //
 // Units refer to each other through slots, so a change does not rebuild the units that refer to it. An empty slot answers
-// 503.
+// 503. Running requests keep the pipelines and upstreams that they began with (pipelines.ts).
 
 import { mostUrgent, type UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { LiveChange, Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
@@ -82,7 +82,7 @@ class ThreadPlane implements ServingPlane {
   private readonly parts: readonly ThreadPart[];
   private readonly upstreams: Upstreams;
   private readonly values = new Values();
-  private readonly consumers = new Consumers();
+  private readonly consumers: Consumers;
   private readonly challenges = new Challenges();
   private readonly pipelines: Pipelines;
   private readonly routes: Routes;
@@ -97,12 +97,17 @@ class ThreadPlane implements ServingPlane {
     resolveLazyGlobals();
     this.deps = deps;
     this.upstreams = new Upstreams(deps.upstream);
-    this.pipelines = new Pipelines({
+    this.consumers = new Consumers(deps.port.timer);
+    const pipelineDeps: Omit<PipelineDeps, 'previous'> = {
       ...deps.pipeline,
       upstream: (name) => this.upstreams.slots.slot(name),
       consumers: (name) => this.consumers.directory(name),
       value: (name) => this.values.find(name),
       forwarder: (name, settings, outside) => this.upstreams.forwarder(name, settings, outside),
+    };
+    this.pipelines = new Pipelines(pipelineDeps, (count) => {
+      const { cells, base } = deps.series.thread;
+      cells[base + threadCell.retiredPipelines] = count;
     });
     const { log, group, features = [], stateDir = '' } = deps;
     const { outbound, shared, thread } = deps.pipeline;
@@ -163,6 +168,7 @@ class ThreadPlane implements ServingPlane {
     this.preparing = null;
     const rejected = new Set(rejections.map((rejection) => rejection.unit));
     const { removes } = change.step.change;
+    this.keepUpstreams([...change.staged.keys(), ...removes].filter((name) => !rejected.has(name)));
     for (const unit of change.units) {
       if (isLive(unit)) this.setLive(unit);
     }
@@ -182,11 +188,21 @@ class ThreadPlane implements ServingPlane {
     }
     this.refer(change, rejected);
     for (const name of removes) this.remove(name);
+    this.consumers.removeAll(removes, () => [...this.pipelines.retired].some(({ identifies }) => identifies));
+    this.upstreams.retired.review();
     if (removes.length > 0 || change.units.some(({ kind }) => kind === 'owner' || kind === 'rule')) {
       this.tunnels.routesChanged();
       this.ports.routesChanged();
     }
     change.mark('');
+  }
+
+  /** Preserves the upstreams among the `changing` units for the requests that are running. */
+  private keepUpstreams(changing: readonly string[]): void {
+    const { slots, retired } = this.upstreams;
+    this.pipelines.keepUpstreams(new Set(changing.flatMap((name) => slots.find(name) ?? [])), (slot) =>
+      retired.keep(slot),
+    );
   }
 
   abort(): void {
@@ -357,7 +373,6 @@ class ThreadPlane implements ServingPlane {
     this.pipelines.remove(name);
     this.upstreams.remove(name);
     this.values.remove(name);
-    this.consumers.remove(name);
     this.challenges.remove(name);
     this.removeLive(name);
     this.certificates.removeOwner(name);

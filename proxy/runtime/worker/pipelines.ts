@@ -1,13 +1,18 @@
 // The pipelines of a data thread and their slots. Instances are reference-counted: the slot holds the current one, and each
 // running request holds its own. The last release disposes of the filters that no newer instance has taken over.
+//
+// An instance that is replaced while it has requests is retired. It keeps the versions of its upstreams that those requests
+// began with, so that no request meets a mixture of two configurations.
 
 import { ParallelNode } from '#proxy/pipeline/parallel.ts';
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
+import type { KeptUpstream } from '#proxy/pipeline/instance.ts';
 import { preparePipeline, type PipelineInstance, type PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 import { AbandonedWorkflows } from '#proxy/pipeline/workflow.ts';
 import { StepNode } from '#proxy/toolkit/steps/step.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
+import type { Upstream } from '#proxy/upstream/upstream.ts';
 import { References } from './references.ts';
 import type { Staged } from './staged.ts';
 
@@ -17,8 +22,12 @@ export class Pipelines {
   readonly slots = new References<Slot>((name) => ({ name, current: null }));
   private readonly deps: Omit<PipelineDeps, 'previous'>;
   private readonly abandoned: AbandonedWorkflows;
+  /** The replaced and removed instances that still have requests. */
+  readonly retired = new Set<PipelineInstance>();
+  private readonly onRetiredCount: (count: number) => void;
 
-  constructor(deps: Omit<PipelineDeps, 'previous'>) {
+  constructor(deps: Omit<PipelineDeps, 'previous'>, onRetiredCount: (count: number) => void = () => {}) {
+    this.onRetiredCount = onRetiredCount;
     this.abandoned = new AbandonedWorkflows(deps);
     const stepDeps = { now: deps.now, random: deps.random, abandoned: this.abandoned };
     this.deps = { ...deps, createStep: (parts) => new StepNode(parts, stepDeps) };
@@ -40,10 +49,28 @@ export class Pipelines {
         const former = slot.current;
         slot.current = instance;
         for (const filter of instance.filters) filter.activate();
-        if (former !== null) retire(former);
+        if (former !== null) this.retire(former);
       },
       discard: () => instance.release(),
     };
+  }
+
+  /** Must be called before the `changing` upstreams are replaced or removed. `keep` preserves the present version of one. */
+  keepUpstreams<U extends Upstream>(changing: ReadonlySet<U>, keep: (upstream: U) => KeptUpstream | null): void {
+    if (changing.size === 0) return;
+    const isChanging = (upstream: Upstream): upstream is U => (changing as ReadonlySet<Upstream>).has(upstream);
+    const changingOf = ({ filters }: PipelineInstance): U[] =>
+      filters.flatMap(({ upstreams }) => Object.values(upstreams).filter(isChanging));
+    for (const { name, current } of this.slots.values()) {
+      // Later requests get a copy, because the pipeline itself may not change.
+      if (current?.hasRequests === true && changingOf(current).length > 0) this.staged(name, current.copy()).commit();
+    }
+    for (const pipeline of this.retired) {
+      for (const upstream of changingOf(pipeline)) {
+        const kept = pipeline.formerVersionOf(upstream) === undefined ? keep(upstream) : null;
+        if (kept !== null) pipeline.retirement?.upstreams.set(upstream, kept);
+      }
+    }
   }
 
   *states(): Generator<UnitState> {
@@ -82,12 +109,23 @@ export class Pipelines {
   remove(name: string): void {
     const slot = this.slots.find(name);
     if (slot === null || slot.current === null) return;
-    retire(slot.current);
+    this.retire(slot.current);
     slot.current = null;
   }
-}
 
-function retire(pipeline: PipelineInstance): void {
-  for (const filter of pipeline.filters) filter.retire();
-  pipeline.release();
+  private retire(pipeline: PipelineInstance): void {
+    for (const filter of pipeline.filters) filter.retire();
+    if (pipeline.hasRequests) {
+      const upstreams = new Map<Upstream, KeptUpstream>();
+      const end = (): void => {
+        for (const kept of upstreams.values()) kept.release();
+        upstreams.clear();
+        this.retired.delete(pipeline);
+        this.onRetiredCount(this.retired.size);
+      };
+      pipeline.retirement = { upstreams, end };
+      this.onRetiredCount(this.retired.add(pipeline).size);
+    }
+    pipeline.release();
+  }
 }

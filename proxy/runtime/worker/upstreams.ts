@@ -1,7 +1,6 @@
 // The upstreams of a data thread, their slots and their addresses. Addresses come from DNS names, which the main thread
 // resolves, and from endpoints units. They are updated in place, and only in the upstreams that use them.
 
-import { isIP } from 'node:net';
 import type { HasStates, UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
@@ -17,6 +16,7 @@ import type { Forwarder, ForwarderSettings } from '#proxy/upstream/upstream.ts';
 import { createQueues, disposeQueues, type UpstreamDeps, type UpstreamQueues } from '#proxy/upstream/deps.ts';
 import { createUpstream, type UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
 import { References } from './references.ts';
+import { RetiredUpstreams } from './retired-upstreams.ts';
 import type { Staged } from './staged.ts';
 import type { ResolvedNames, ServerNews } from '#proxy/runtime/threads/thread-messages.ts';
 
@@ -24,11 +24,12 @@ export class Upstreams {
   readonly slots = new References((name) => new UpstreamSlot(name));
   private readonly deps: UpstreamDeps;
   readonly queues: UpstreamQueues;
-  private readonly endpoints = new Map<string, EndpointsContent>();
+  readonly retired = new RetiredUpstreams(this);
+  readonly endpoints = new Map<string, EndpointsContent>();
   /** The connections of TCP and TLS routes, by endpoints unit. */
   private readonly streams = new Map<string, AwaitedCalls>();
   private readonly contents = new Map<string, UpstreamContent>();
-  /** Upstreams by host name or endpoints unit. */
+  /** Upstreams by the host of a server, or by endpoints unit. */
   private readonly users = new ManyMap();
   /** Key: the upstream. A starting thread receives this data before it has built the upstream. */
   private readonly unhealthy = new Map<string, readonly string[]>();
@@ -102,6 +103,15 @@ export class Upstreams {
     this.forgetUses(name);
   }
 
+  slotFor(copy: UpstreamInstance, { name, bodyBuffer }: UpstreamSlot): UpstreamSlot {
+    const slot = new UpstreamSlot(name);
+    slot.current = copy;
+    slot.bodyBuffer = bodyBuffer;
+    this.setRate(slot, copy.content.rate);
+    copy.selector?.setUnhealthy(this.unhealthy.get(name) ?? []);
+    return slot;
+  }
+
   /** Null if the unit was removed. */
   setEndpoints(name: string, all: EndpointsContent | null): void {
     const content = all === null ? null : preferNear(all, this.deps.locality ?? {});
@@ -110,7 +120,8 @@ export class Upstreams {
     if (content === null) this.endpoints.delete(name);
     else this.endpoints.set(name, content);
     this.updateStreams(name, before, content);
-    for (const user of this.instancesOf(name)) {
+    if (content !== null) this.retired.setEndpoints(name, content);
+    for (const user of this.usersOf(name)) {
       user.setEndpoints(content);
       this.slots.find(user.name)?.changed();
     }
@@ -118,8 +129,9 @@ export class Upstreams {
 
   setResolved(names: ResolvedNames): void {
     Object.assign(this.news, names);
+    this.retired.setResolved(names);
     const touched = new Set<UpstreamInstance>();
-    for (const name of Object.keys(names)) for (const user of this.instancesOf(`name ${name}`)) touched.add(user);
+    for (const name of Object.keys(names)) for (const user of this.usersOfHost(name)) touched.add(user);
     for (const user of touched) {
       user.setResolved(names);
       this.slots.find(user.name)?.changed();
@@ -169,7 +181,11 @@ export class Upstreams {
     });
   }
 
-  private *instancesOf(used: string): Generator<UpstreamInstance> {
+  usersOfHost(host: string): Generator<UpstreamInstance> {
+    return this.usersOf(`name ${host}`);
+  }
+
+  *usersOf(used: string): Generator<UpstreamInstance> {
     for (const name of this.users.of(used)) {
       const instance = this.slots.find(name)?.current;
       if (instance !== null && instance !== undefined) yield instance;
@@ -186,7 +202,7 @@ export class Upstreams {
 
 function uses(content: UpstreamContent): Set<string> {
   const names = new Set<string>();
-  for (const { host } of content.servers) if (isIP(host) === 0) names.add(`name ${host}`);
+  for (const { host } of content.servers) names.add(`name ${host}`);
   if (content.endpoints !== null) names.add(content.endpoints);
   return names;
 }

@@ -68,7 +68,7 @@ export class Fetch extends CacheForward {
     if (this.occasion.inBackground) this.continueUnattended();
     this.limitLease(cache.policy.maxWait);
     const waited = this.occasion.inBackground ? 0 : this.lookup.waited;
-    this.call = cache.upstream.send({ ...request, headers: this.headersToSend(), body: null }, this, waited);
+    this.call = this.lookup.upstream.send({ ...request, headers: this.headersToSend(), body: null }, this, waited);
   }
 
   head(head: ResponseHead, body: Body | null): void {

@@ -23,6 +23,8 @@ export interface CacheClient extends UpstreamCallbacks {
 
 export interface Requester {
   readonly cache: PoolCache;
+  /** The version of the cache's upstream with which the request was routed. */
+  readonly upstream: PoolCache['upstream'];
   readonly request: UpstreamRequest;
   readonly facts: CacheRequest;
   readonly client: CacheClient;
@@ -97,7 +99,7 @@ export class CacheBypass extends CacheForward {
   }
 
   start(): void {
-    this.call = this.lookup.cache.upstream.send(this.lookup.request, this, this.lookup.waited);
+    this.call = this.lookup.upstream.send(this.lookup.request, this, this.lookup.waited);
   }
 
   head(head: ResponseHead, body: Body | null): void {

@@ -48,7 +48,7 @@ export function sendCached(
 ): UpstreamCall {
   const { originalRequest } = ctx;
   // Without `originalRequest`, nothing is known about credentials that filters have removed.
-  if (originalRequest === null) return cache.upstream.send(request, client, ctx.waited);
+  if (originalRequest === null) return ctx.upstreamOf(cache.upstream).send(request, client, ctx.waited);
   const known = ctx.namespace === defaultNamespace ? originalRequest : request;
   const facts = new CacheRequest(request, known, originalRequest, cache.policy);
   if (ctx.consumer !== null) facts.separateByConsumer(ctx.consumer.content.name);
@@ -85,6 +85,10 @@ class Lookup implements Requester, UpstreamCall {
     this.directoryKey = cache.directoryKey(facts.url);
   }
 
+  get upstream(): PoolCache['upstream'] {
+    return this.ctx.upstreamOf(this.cache.upstream);
+  }
+
   get endpoint(): string {
     return this.forward?.endpoint ?? '';
   }
@@ -117,7 +121,7 @@ class Lookup implements Requester, UpstreamCall {
       reply.headers,
       `${parameters}; ttl=${Math.floor(left / 1000)}`,
     );
-    this.cache.upstream.keepSession?.(this.request, reply.headers, this.client.client);
+    this.upstream.keepSession?.(this.request, reply.headers, this.client.client);
     if (left <= 0 && this.isOutage(this.flight(), now)) this.ctx.addTag(cacheTags.failing);
     this.client.respond(reply, reply.body);
   }
@@ -232,7 +236,7 @@ class Lookup implements Requester, UpstreamCall {
   }
 
   private get timeLeft(): number {
-    return (this.cache.upstream.timeLimit || Number.POSITIVE_INFINITY) - this.waited;
+    return (this.upstream.timeLimit || Number.POSITIVE_INFINITY) - this.waited;
   }
 
   private send(forward: CacheForward): void {

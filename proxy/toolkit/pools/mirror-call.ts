@@ -48,7 +48,7 @@ export class Mirror {
     const { method, target, authority, scheme, version, deadline, body } = request;
     const headers = request.headers.clone();
     const copy = { method, target, authority, scheme, headers, version, deadline, body: null, tunnel: null };
-    const call = new MirrorCall(this, copy, relayedClientOf(ctx));
+    const call = new MirrorCall(this, copy, ctx);
     if (body === null || body instanceof BufferBody) call.begin(body?.copy() ?? null);
     else request.body = new MirroredBody(body, call);
   }
@@ -85,24 +85,29 @@ class MirrorCall implements UpstreamCallbacks {
   readonly client: RelayedClient;
   private readonly mirror: Mirror;
   private readonly request: UpstreamRequest;
+  /** Null once the copy has begun, so that a slow mirror does not keep the client's request in memory. */
+  private ctx: RequestContext | null;
   private call: UpstreamCall | null = null;
   private cancelTimer: (() => void) | null = null;
   private over = false;
 
-  constructor(mirror: Mirror, request: UpstreamRequest, client: RelayedClient) {
+  constructor(mirror: Mirror, request: UpstreamRequest, ctx: RequestContext) {
     this.mirror = mirror;
     this.request = request;
-    this.client = client;
+    this.ctx = ctx;
+    this.client = relayedClientOf(ctx);
   }
 
   begin(body: Body | null): void {
     const { mirror, request } = this;
+    const upstream = this.ctx?.upstreamOf(mirror.pool.upstream) ?? mirror.pool.upstream;
+    this.ctx = null;
     request.body = body;
     if (++mirror.active > mirrorLimits.requests || isMemoryLow()) return this.finish('mirror_dropped');
     this.cancelTimer = mirror.scope.timer(mirrorLimits.time, () => this.finish('mirror_dropped'));
     // The client's own request is sent first.
     queueMicrotask(() => {
-      if (!this.over) this.call = mirror.pool.upstream.send(request, this);
+      if (!this.over) this.call = upstream.send(request, this);
     });
   }
 

@@ -108,7 +108,7 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
     // The outcome, and with it the end of this node, may come before send() returns.
     this.call =
       cache === undefined
-        ? upstream.send(request, this, this.ctx.waited)
+        ? this.ctx.upstreamOf(upstream).send(request, this, this.ctx.waited)
         : sendCached(cache, { ctx: this.ctx, request }, this);
     return this.turn as Deferred<R>;
   }
@@ -143,7 +143,7 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
   respond(head: ResponseHead, body: Body | null): void {
     const { ctx } = this;
     const response = new UpstreamResponse(head, body, baseOf(ctx.response));
-    response.upstream = this.pool.upstream;
+    response.upstream = ctx.upstreamOf(this.pool.upstream);
     ctx.response = response;
     this.turn.complete(this.resultOf(head));
   }
@@ -188,7 +188,7 @@ export class PoolCall<R extends PoolResult = PoolResult> implements UpstreamCall
   }
 
   private note(status: number, error: ProxyError | null, endpoint = this.call?.endpoint ?? ''): void {
-    const { upstream } = this.pool;
+    const upstream = this.ctx.upstreamOf(this.pool.upstream);
     this.ctx.noteUpstream(
       {
         upstream: upstream.name,

@@ -50,6 +50,7 @@ export const threadCell = {
   shedOfAddress: 11,
   shedGreedy: 12,
   idleConnections: 13,
+  retiredPipelines: 14,
   // 16 to 29 count TLS (runtime/worker/tls-cells.ts).
   spans: 30,
   spansDropped: 31,

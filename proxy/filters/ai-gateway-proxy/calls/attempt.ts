@@ -105,7 +105,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
 
   send(request: UpstreamRequest): void {
     this.spanId = this.plan.ctx.trace?.passOn(request.headers) ?? '';
-    const call = this.plan.target.provider.upstream.send(request, this);
+    const call = this.plan.ctx.upstreamOf(this.plan.target.provider.upstream).send(request, this);
     if (this.status === 0) this.call = call;
   }
 
@@ -293,7 +293,7 @@ export class Attempt implements UpstreamCallbacks, BodySink {
     error: ProxyError | null,
     { endpoint = this.call?.endpoint ?? '', spanId = this.spanId } = {},
   ): void {
-    const { name: upstream, title } = this.plan.target.provider.upstream;
+    const { name: upstream, title } = this.plan.ctx.upstreamOf(this.plan.target.provider.upstream);
     const durationMs = Math.max(0, performance.now() - this.startedAt);
     this.plan.ctx.noteUpstream(
       { upstream, title, endpoint, status, durationMs, error: error?.code ?? null },

@@ -1,7 +1,7 @@
 // The HTTP calls of a proxy-wasm module. They go to the pools of its filter and nowhere else, and their responses are buffered.
 
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
-import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
 import { BufferBody, readWhole } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
@@ -31,7 +31,7 @@ interface Caller {
     readonly pools: ReadonlyMap<string, Upstream>;
     readonly activation: Promise<void> | null;
   };
-  readonly stream: object | null;
+  readonly stream: { readonly ctx: RequestContext } | null;
   readonly exports: Callbacks;
   call(stream: null, callbacks: () => void): void;
   later(step: () => void): void;
@@ -66,10 +66,11 @@ export class HttpCalls {
     const token = (this.lastToken = (this.lastToken % (2 ** 31 - 1)) + 1);
     this.open.set(token, () => {});
     // While the filter is being built, its pools do not exist yet, or are those of the previous version.
-    const activation = this.instance.stream === null ? this.instance.plugin.activation : null;
+    const { stream, plugin } = this.instance;
+    const activation = stream === null ? plugin.activation : null;
     const options = { timeoutMs: call.timeoutMs || usualTimeoutMs, awaitsServers: activation !== null };
     const send = (): void => {
-      if (this.open.has(token)) this.send(token, upstream, request, options);
+      if (this.open.has(token)) this.send(token, stream?.ctx.upstreamOf(upstream) ?? upstream, request, options);
     };
     if (activation === null) this.instance.later(send);
     else void activation.then(send);

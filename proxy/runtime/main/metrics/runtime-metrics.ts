@@ -61,6 +61,13 @@ export function registerMetrics(metrics: Metrics, { runtime, series, repaired, b
     },
     () => series.threadTotal(threadCell.statsDropped),
   );
+  metrics.gauge(
+    {
+      name: 'easegress_proxy_retired_pipelines',
+      help: 'Former versions of pipelines that data threads keep, with their pools, for requests that are still running.',
+    },
+    () => series.threadTotal(threadCell.retiredPipelines),
+  );
   metrics.gauge({ name: 'easegress_upstream_idle_connections', help: 'Idle connections to upstream servers.' }, () =>
     series.threadTotal(threadCell.idleConnections),
   );
