@@ -16,6 +16,10 @@ const longTimeouts = { ...timeouts, testTimeout: 120_000, hookTimeout: 120_000 }
 // startup time.
 process.env['NODE_COMPILE_CACHE'] ??= path.join(import.meta.dirname, 'node_modules', '.cache', 'compile');
 
+// Gateways in tests behave as if they had been running for seven weeks.
+const preload = `--require ${JSON.stringify(path.join(import.meta.dirname, 'test/support/clocks.cjs'))}`;
+process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} ${preload}`;
+
 // A warm-up costs each gateway a second of CPU. Proxies in the Pods of a cluster do not inherit this.
 process.env['EASEGRESS_WARM_UP'] ??= 'false';
 

@@ -103,6 +103,7 @@ describe('the boundaries', () => {
     ['proxy/protocols/x.ts', "const y = await import('pino');\n", 'may not import the package pino'],
     ['operator/compile/x.ts', "import { readFileSync } from 'node:fs';\n", 'is pure'],
     ['operator/features/mesh/compile/x.ts', 'export const now = Date.now();\n', 'a clock'],
+    ['proxy/filters/mock/x.ts', 'export const until = Date.now() + 5000;\n', 'reads the wall clock'],
     ['operator/resources/x.ts', 'export const x = Math.random();\n', 'randomness'],
     ['operator/control/status/conditions.ts', 'export const x = process.env;\n', 'the process'],
     ['operator/control/store.ts', "import { y } from './store.test.ts';\n", 'imports a test'],

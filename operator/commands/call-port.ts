@@ -4,6 +4,7 @@ import { request } from 'node:http';
 import { messageOf, rootCause } from '#proxy/common/primitives/errors.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { responseTo } from '#proxy/common/process/outbound.ts';
+import { timeoutSignal } from '#proxy/common/process/timers.ts';
 
 interface PortCall {
   /** The flag that gave the address, with an example. Default: `--debug`. */
@@ -31,7 +32,7 @@ export async function callPort(
     const origin = base.startsWith(socketScheme) ? base : new URL(base).origin;
     return {
       host,
-      response: await fetchFrom(origin, target, { method, body, signal: AbortSignal.timeout(timeoutMs) }),
+      response: await fetchFrom(origin, target, { method, body, signal: timeoutSignal(timeoutMs) }),
     };
   } catch (cause) {
     throw new Error(`${host} did not answer (${messageOf(rootCause(cause))}); ${call.remedy}`, { cause });

@@ -3,7 +3,6 @@
 // process ends. Routes and pipelines are behind the handler.
 
 import type { Socket } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
 import type { ListenerContent, TlsContent } from '#proxy/common/contract/units/units.ts';
 import { nothingCut, type Cut } from '#proxy/protocols/exchange/cut.ts';
@@ -13,6 +12,7 @@ import { maxHandshakesUnderPressure, pressure } from '#proxy/protocols/exchange/
 import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/clock.ts';
 import { copyClientAddress, type ServedConnection, type ServerContext } from '#proxy/protocols/http/server-context.ts';
 import { readCheaply } from '#proxy/protocols/http/socket-events.ts';
+import { startTimer, sleep } from '#proxy/common/process/timers.ts';
 import { Admission, type AdmissionOwner, type ListenerCounters } from './admission.ts';
 import { PendingConnection } from './pending-connection.ts';
 import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
@@ -185,16 +185,16 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     this.context.handler = answerNotFound;
     this.context.closing = true;
     this.closeIdle();
-    await delay(graceMs);
+    await sleep(graceMs);
     this.stopAccepting();
   }
 
   async drain(graceMs: number, deadlineMs: number): Promise<Cut> {
     let cut = nothingCut();
-    await delay(graceMs);
+    await sleep(graceMs);
     const disconnectMs = Math.min(maxDisconnectMs, deadlineMs / 4);
-    const disconnect = setTimeout(() => this.leaveTunnels(), deadlineMs - disconnectMs);
-    const deadline = setTimeout(() => (cut = this.destroyAll()), deadlineMs);
+    const disconnect = startTimer(() => this.leaveTunnels(), deadlineMs - disconnectMs);
+    const deadline = startTimer(() => (cut = this.destroyAll()), deadlineMs);
     this.context.closing = true;
     // Runs right after the loop has polled, so that connections already in the kernel's queue are accepted and not reset.
     await new Promise((resolve) => setImmediate(resolve));

@@ -224,22 +224,6 @@ describe('a replaced pipeline', () => {
 });
 
 describe('the scope of a filter', () => {
-  it('never sets a timer so long that it would overflow and fire at once', () => {
-    const deps = new TestDeps({
-      ...scriptedFilter({}),
-      create(_, scope) {
-        scope.timer(1e15, () => {
-          throw new Error('ran');
-        });
-        return { handle: () => '' };
-      },
-    });
-    buildPipeline(pipelineText({ filters: [{ name: 'a' }] }), deps);
-    deps.clock.advance(2 ** 31 - 2);
-    expect(deps.clock.pending).toBe(1);
-    expect(() => deps.clock.advance(1)).toThrow('ran');
-  });
-
   it('keys shared counters by pipeline, filter and key', () => {
     const deps = new TestDeps({
       ...scriptedFilter({}),

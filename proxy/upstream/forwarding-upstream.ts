@@ -8,7 +8,6 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { serverOf } from '#proxy/common/primitives/net/address.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { connect } from './connections/connect.ts';
-import { maxTimerMs } from './resilience/deadlines.ts';
 import { TcpTunnel } from './tcp-tunnel.ts';
 import type { Forwarder, ForwarderSettings, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 import type { UpstreamDeps, UpstreamQueues } from './deps.ts';
@@ -60,7 +59,7 @@ export class ForwardingUpstream implements Forwarder {
       };
       const { timeout } = this.settings;
       const late = (): void => fail(new ProxyError('UpstreamTimeout', `${host} was not resolved within ${timeout} ms`));
-      const stopTimer = timeout > 0 ? this.deps.timer(Math.min(timeout, maxTimerMs), late) : undefined;
+      const stopTimer = timeout > 0 ? this.deps.timer(timeout, late) : undefined;
       this.resolve(host)
         .finally(stopTimer)
         .then(go, (error: unknown) => {

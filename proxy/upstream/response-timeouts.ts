@@ -1,7 +1,8 @@
 // The two timeouts of a call after its response head: for the whole body, and for a body that makes no progress.
 
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { type Deadline, maxTimerMs } from './resilience/deadlines.ts';
+import { maxTimerMs } from '#proxy/common/process/timers.ts';
+import type { Deadline } from './resilience/deadlines.ts';
 import type { CallOwner } from './call-owner.ts';
 import type { OriginExchange } from './connections/pool.ts';
 import type { UpstreamCallbacks } from './upstream.ts';

@@ -16,6 +16,7 @@ import {
   sharedDialect,
   sharedWithOperator,
 } from './table.ts';
+import { readsWallClock, wallClockReaders } from './wall-clock.ts';
 
 const importPattern = /^(?:import|export)\b[^'";]*?from '([^']+)'|^import '([^']+)'|\bimport\('([^']+)'\)/gms;
 
@@ -32,6 +33,8 @@ export function checkFile(file: string, text: string): string[] {
   if (/^import (?!type)[^;]*'@kubernetes\/client-node'/m.test(text) && file !== clientNodeLoader) {
     findings.push(`${file}: may import only types of @kubernetes/client-node`);
   }
+  if (readsWallClock(text) && !isIn(file, wallClockReaders))
+    findings.push(`${file}: reads the wall clock; see hack/check/boundaries/wall-clock.ts for what to use instead`);
   if (pure.test(file)) {
     const code = text.replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '').replaceAll(/'(?:[^'\\\n]|\\.)*'/g, "''");
     for (const [pattern, why] of impure) {

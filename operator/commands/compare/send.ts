@@ -7,6 +7,7 @@ import { isIP } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
+import { timeoutSignal } from '#proxy/common/process/timers.ts';
 
 export interface Probe {
   readonly method: string;
@@ -40,7 +41,7 @@ export async function send(
   { headers, timeoutMs }: Sending,
 ): Promise<Result> {
   const name = host.replace(/:\d+$/, '');
-  const signal = AbortSignal.timeout(timeoutMs);
+  const signal = timeoutSignal(timeoutMs);
   const request = new Outbound(allowAll).open(gateway, {
     method,
     path: target.toWellFormed().replaceAll(/[^!-~]+/g, (text) => encodeURIComponent(text)),

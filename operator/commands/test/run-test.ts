@@ -6,6 +6,7 @@ import { isMapping, tryJson } from '#proxy/common/primitives/mapping.ts';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { abridged, counted, someOf } from '#proxy/common/primitives/text/wording.ts';
 import type { Redacted } from '#proxy/telemetry/samples/redact.ts';
+import { timeoutSignal } from '#proxy/common/process/timers.ts';
 import type { Expectation, Script, Test } from './format.ts';
 import { type TestGateway, until } from './gateway.ts';
 import { type Jars, type Reply, send } from './send.ts';
@@ -37,7 +38,7 @@ export async function runTest(
   standIns.begin([...gateway.documents, ...test.scripts, ...shared]);
   records.clear();
   gateway.verdicts.length = 0;
-  const signal = AbortSignal.timeout(timeoutMs);
+  const signal = timeoutSignal(timeoutMs);
   let client = 0;
   let reply: Reply | string;
   try {

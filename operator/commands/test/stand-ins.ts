@@ -6,11 +6,11 @@ import { once } from 'node:events';
 import { createServer as createHttp, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createSecureServer, createServer as createHttp2 } from 'node:http2';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { readAtMost } from '#proxy/common/process/outbound.ts';
+import { sleep } from '#proxy/common/process/timers.ts';
 import { maxBodyBytes } from './curl.ts';
 import type { Answer, Script, Selector } from './format.ts';
 import { loopback } from './network.ts';
@@ -127,7 +127,7 @@ export class StandIns implements Disposable {
       response.writeHead(101, { connection: 'Upgrade', upgrade: 'websocket', 'sec-websocket-accept': accept }).end();
       return;
     }
-    if (answer.delayMs > 0) await sleep(answer.delayMs, undefined, { ref: false });
+    if (answer.delayMs > 0) await sleep(answer.delayMs, { ref: false });
     response.statusCode = answer.status;
     for (const [name, value] of answer.headers) response.appendHeader(name, Buffer.from(value).toString('latin1'));
     if (!response.hasHeader('content-type'))

@@ -3,6 +3,7 @@
 
 import { sortNames, viewNames, type TopPage, type TopQuery } from '#operator/admin/traffic/page.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 import { frameOf, type FrameState } from './frame.ts';
 import type { Line } from './report.ts';
 
@@ -127,6 +128,6 @@ class InteractiveTop implements Disposable {
   }
 
   private schedule(): void {
-    if (!this.isOver) this.timer = setTimeout(() => void this.refresh(), this.deps.intervalMs);
+    if (!this.isOver) this.timer = startTimer(() => void this.refresh(), this.deps.intervalMs);
   }
 }

@@ -126,9 +126,9 @@ export class LedgerService implements AsyncDisposable {
 
   private async load([first, ...others]: readonly Storage[]): Promise<Ledger> {
     const { topic, cluster, consumerOf } = this.deps;
-    const now = (): number => Math.floor(cluster?.client.serverClock.now() ?? Date.now());
+    const wallClock = (): number => Math.floor(cluster?.client.serverClock.now() ?? Date.now());
     // Read page 0 first. It records which batches are saved, so the other pages must be at least as new.
     const texts = [(await first?.read()) ?? '', ...(await Promise.all(others.map((page) => page.read())))];
-    return new Ledger(topic, texts, { now, consumerOf });
+    return new Ledger(topic, texts, { now: () => performance.now(), wallClock, consumerOf });
   }
 }

@@ -34,6 +34,8 @@ function startProxy(topic: LedgerTopic, now: () => number) {
 class Fleet {
   time = Date.parse('2028-02-28T23:58:30Z');
   readonly now = () => this.time;
+  clockError = 0;
+  readonly wallClock = () => this.time + this.clockError;
   readonly removed = new Set<string>();
   readonly consumerOf = (id: string) =>
     this.removed.has(id) ? undefined : this.topic === 'usage' ? `${'n'.repeat(63)}/${'c'.repeat(63)}` : '';
@@ -87,6 +89,47 @@ class Fleet {
     return this;
   }
 }
+
+const dayMs = 86_400_000;
+
+it.each(['tokens', 'usage'] as const)('loses no total of %s while the clock is wrong for a moment', async (topic) => {
+  const errors = fc.array(fc.constantFrom(-400, -30, -1, 0, 1, 2, 30, 400), { minLength: 1, maxLength: 3 });
+  const property = fc.property(errors, (days) => {
+    const fleet = new Fleet(topic);
+    fleet.time -= 30 * dayMs;
+    fleet.crash().rounds().a.spend(7);
+    fleet.rounds().time += 30 * dayMs - 3_600_000;
+    fleet.rounds().a.spend(50);
+    for (const error of days) {
+      fleet.rounds().clockError = error * dayMs;
+      fleet.rounds().b.spend(1);
+    }
+    fleet.rounds().save().clockError = 0;
+    const total = 50 + days.length;
+    for (const { spend } of [fleet.rounds(4).a, fleet.b])
+      expect([total, total + 1].map((day) => spend(0, { day }))).toEqual(['day 3690000', 'ok']);
+    const { use, lastMonth } = fleet.save().crash().ledger.useOf(shop);
+    expect([use[1], use[2], lastMonth]).toEqual([total, total, 7]);
+  });
+  await fc.assert(property, { numRuns: 20 });
+});
+
+it('loses no total if the leader starts with a wrong clock', () => {
+  const fleet = new Fleet().rounds();
+  fleet.a.spend(50);
+  fleet.rounds().save().clockError = 400 * dayMs;
+  fleet.crash().rounds().a.spend(1);
+  fleet.rounds().clockError = 0;
+  expect(fleet.ledger.useOf(shop).use[1]).toBe(51);
+});
+
+it('begins a new day at once when the machine wakes from sleep', () => {
+  const fleet = new Fleet().rounds();
+  for (let day = 0; day < 3; day++) {
+    expect([100, 1].map((amount) => fleet.rounds().a.spend(amount, daily))).toEqual(['ok', 'day 90000']);
+    fleet.rounds().clockError += dayMs;
+  }
+});
 
 it("ends each period by the leader's clock", () => {
   const fleet = new Fleet().rounds();

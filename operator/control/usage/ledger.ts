@@ -22,6 +22,7 @@ import {
   useAt,
 } from '#proxy/common/contract/reports/budgets.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { closedDayMs, ClosedDays } from './closed-days.ts';
 
 /** The ledger remembers the proxies that have reported most recently. */
 const maxSenders = 2_000;
@@ -59,8 +60,10 @@ interface Budget {
 }
 
 export interface LedgerDeps {
-  /** Unix milliseconds. */
+  /** Monotonic milliseconds. */
   readonly now: () => number;
+  /** Unix milliseconds. */
+  readonly wallClock: () => number;
   /** Returns the value for the field `consumer` of a budget. Returns undefined if no object configures this budget. */
   readonly consumerOf: (id: string) => string | undefined;
 }
@@ -84,10 +87,16 @@ export class Ledger {
   private readonly deps: LedgerDeps;
   private term = randomUUID();
   private round = 1;
+  private readonly closedDays: ClosedDays;
+  /** The wall clock minus the monotonic clock, and the monotonic time at which that difference last jumped. */
+  private clockOffset: number;
+  private clockSetAt = -Infinity;
 
   /** `texts` are the stored pages, of which any may be empty. Throws if one is damaged. */
   constructor(topic: LedgerTopic, texts: readonly string[], deps: LedgerDeps) {
     this.deps = deps;
+    this.closedDays = new ClosedDays(deps.now);
+    this.clockOffset = deps.wallClock() - deps.now();
     this.pageSize = ledgers[topic].pageSize;
     this.pages = Array.from({ length: ledgers[topic].pages }, (_, index) => this.readPage(texts[index] ?? '', index));
     for (const [name, counted] of this.pages[0]?.counted ?? []) this.senders.set(name, newSender(counted));
@@ -95,12 +104,15 @@ export class Ledger {
 
   /** The use in the current periods, and in the last month. */
   useOf(id: string): { readonly use: BudgetUse; readonly lastMonth: number } {
+    const time = this.readClock();
     const { use = noUse, previous = 0 } = this.budgets.get(id) ?? {};
-    const time = this.deps.now();
     return { use: useAt(time, use), lastMonth: lastMonthAt(time, use, previous) };
   }
 
   take({ sender: name, term, round, page, batches }: LedgerReport): void {
+    const time = this.readClock();
+    // Proxies follow this clock, so their first batches after a jump still have the former time.
+    const hasFormerTime = this.deps.now() - this.clockSetAt < ledgerSilenceMs;
     const sender = this.senders.get(name) ?? newSender();
     this.senders.delete(name);
     this.senders.set(name, sender);
@@ -116,7 +128,8 @@ export class Ledger {
       for (const [id, [use, reserved]] of Object.entries(entries)) {
         const budget = this.budgets.get(id);
         const isIncluded = budget?.wasStored === true && number <= (budget.page.counted.get(name) ?? 0);
-        this.add(id, isIncluded ? noUse : use, reserved);
+        if (isIncluded) this.add(id, noUse, reserved);
+        else this.add(id, hasFormerTime ? [time, use[1], use[2], use[3]] : use, reserved);
       }
       sender.counted = number;
       sender.last = entries;
@@ -124,14 +137,15 @@ export class Ledger {
   }
 
   result(): LedgerResult {
-    const time = this.deps.now();
+    const time = this.readClock();
+    const now = this.deps.now();
     const isPaged = this.pages.length > 1;
     const senders: LedgerResult['senders'] = {};
     const wanted = new Set<number>();
     let since = this.round;
     for (const [name, sender] of this.senders) {
-      if (time - sender.lastReportAt > reservationGraceMs) this.release(sender);
-      if (time - sender.lastReportAt > ledgerSilenceMs) continue;
+      if (now - sender.lastReportAt > reservationGraceMs) this.release(sender);
+      if (now - sender.lastReportAt > ledgerSilenceMs) continue;
       senders[name] = { counted: sender.counted, saved: sender.saved };
       since = Math.min(since, sender.round);
       if (isPaged && sender.page !== undefined) wanted.add(sender.page);
@@ -165,6 +179,7 @@ export class Ledger {
    * Until then a deleted consumer keeps its totals, so that a faulty edit resets nothing.
    */
   makeRoom(): void {
+    this.closedDays.forgetOld();
     const { size } = this.budgets;
     if (size < 0.9 * this.pages.length * this.pageSize) return;
     const idle = [...this.budgets].filter(([, { reserved }]) => reserved === 0);
@@ -173,6 +188,8 @@ export class Ledger {
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
     const unused = idle.filter(([id, { consumer }]) => {
       const { use, lastMonth } = this.useOf(id);
+      // By a wrong clock, every budget looks unused.
+      if (this.deps.now() - this.clockSetAt < closedDayMs) return false;
       return use[1] === 0 && (lastMonth === 0 || consumer === '');
     });
     for (const [id, { page }] of [...largest, ...unused]) {
@@ -189,7 +206,8 @@ export class Ledger {
     readonly texts: readonly (readonly [page: number, text: string])[];
     readonly saved: () => void;
   } | null {
-    if ([...this.senders.values()].every(({ counted, saved }) => counted === saved)) return null;
+    const hasNewBatches = [...this.senders.values()].some(({ counted, saved }) => counted !== saved);
+    if (!hasNewBatches && this.pages.every(({ changes, savedChanges }) => changes === savedChanges)) return null;
     const counted = new Map(Array.from(this.senders, ([name, sender]) => [name, sender.counted]));
     const changes = this.pages.map((page) => page.changes);
     const changed = [...this.pages.entries()].filter(
@@ -202,6 +220,28 @@ export class Ledger {
         for (const [index, page] of changed) page.savedChanges = changes[index] ?? 0;
       },
     };
+  }
+
+  /** Returns the time of day. If the clock was set, first restores the totals that a wrong time has cleared. */
+  private readClock(): number {
+    const [time, now] = [this.deps.wallClock(), this.deps.now()];
+    const step = time - now - this.clockOffset;
+    this.clockOffset += step;
+    if (Math.abs(step) < reservationGraceMs) return time;
+    this.clockSetAt = now;
+    // Proxies have cleared their copies too. A new term makes them fetch all totals again.
+    this.term = randomUUID();
+    this.closedDays.forgetOld();
+    for (const [id, budget] of this.budgets) {
+      const day = this.closedDays.toReopen(id, budget, time);
+      if (day === undefined) continue;
+      // The new time may be the wrong one.
+      this.closedDays.record(id, budget, time, 0);
+      budget.previous = lastMonthAt(time, day.use, day.previous);
+      budget.use = useAt(time, day.use, [time, day.usedSince, day.usedSince, 0]);
+      budget.page.changes++;
+    }
+    return time;
   }
 
   private readPage(text: string, index: number): Page {
@@ -248,8 +288,10 @@ export class Ledger {
         changedIn: 0,
       });
     }
+    const wallTime = this.deps.wallClock();
     // A new leader's clock may be behind, and must not move this month's use into the last.
-    const time = Math.max(this.deps.now(), Math.min(budget.use[0], this.deps.now() + reservationGraceMs));
+    const time = Math.max(wallTime, Math.min(budget.use[0], wallTime + reservationGraceMs));
+    this.closedDays.record(id, budget, time, use[1]);
     budget.consumer ||= this.deps.consumerOf(id) ?? '';
     budget.previous = lastMonthAt(time, budget.use, budget.previous) + lastMonthAt(time, use, 0);
     budget.use = useAt(time, budget.use, use);

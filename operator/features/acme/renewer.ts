@@ -52,7 +52,7 @@ export class Renewer implements AsyncDisposable {
   /** The Gateways that have a plain HTTP port; `` stands for the shared ports. Cached until the next `reconcile()`. */
   private plainGateways: Set<string> | null = null;
   private timer: NodeJS.Timeout | undefined;
-  private sweepAt = Date.now() + sweepMs;
+  private sweepAt = performance.now() + sweepMs;
   /** From this time on, the connected proxies count as the whole fleet. */
   private readonly fleetKnownAt: number;
   private isDisposed = false;
@@ -88,8 +88,8 @@ export class Renewer implements AsyncDisposable {
     }
     this.plainGateways = null;
     for (const [manager, own] of Map.groupBy(due, (each) => each.manager)) this.startDueJobs(manager, own);
-    if (now > this.sweepAt && leadership.mayWrite()) {
-      this.sweepAt = now + sweepMs;
+    if (performance.now() > this.sweepAt && leadership.mayWrite()) {
+      this.sweepAt = performance.now() + sweepMs;
       // What cannot be deleted now is deleted by the next sweep.
       for (const id of inventory.obsoleteIds(now)) storage.write(id, null).catch(() => undefined);
     }
@@ -214,13 +214,13 @@ export class Renewer implements AsyncDisposable {
   private async waitForProxies(name: string, { order }: CertificateRecord, signal: AbortSignal): Promise<void> {
     // A CA may use one token for all types of challenge.
     const { type, token } = order?.challenge ?? {};
-    for (const until = Date.now() + maxAckMs; ; await sleep(50, undefined, { signal })) {
+    for (const until = performance.now() + maxAckMs; ; await sleep(50, undefined, { signal })) {
       const { unit, inputs } = this.deps.compiler.units().get(name) ?? {};
       const sessions = this.deps.acks().sessions.filter((each) => !each.quarantined && each.holds(name));
       const ready = sessions.filter((each) => each.applied(name) === inputs).length;
       const isCompiled = unit?.kind === 'challenge' && unit.content.token === token && unit.content.type === type;
       if (isCompiled && ready > 0 && ready === sessions.length && performance.now() > this.fleetKnownAt) return;
-      if (Date.now() > until)
+      if (performance.now() > until)
         throw new Error(
           `only ${ready} of ${sessions.length} proxies have the challenge; check that they run, and have the operator's version`,
         );

@@ -3,6 +3,7 @@
 
 import { spawn } from 'node:child_process';
 import { tryJson, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import { ClusterError, type Access } from './cluster.ts';
 
 export interface ExecPlugin {
@@ -28,16 +29,16 @@ export function execCredential(
   plugin: ExecPlugin,
   now: () => number,
 ): { credential(): Promise<Credential>; forget(): void } {
-  let kept: { credential: Credential; until: number } | null = null;
+  let kept: { credential: Credential; until: Expiry } | null = null;
   let running: Promise<Credential> | null = null;
   const ask = async (): Promise<Credential> => {
     const { credential, expires } = readAnswer(plugin, await run(plugin));
-    kept = { credential, until: expires - marginMs };
+    kept = { credential, until: expiryIn(expires - marginMs - now(), performance.now(), now()) };
     return credential;
   };
   return {
     credential() {
-      if (kept !== null && now() < kept.until) return Promise.resolve(kept.credential);
+      if (kept !== null && !hasExpired(kept.until, performance.now(), now())) return Promise.resolve(kept.credential);
       running ??= ask().finally(() => (running = null));
       return running;
     },

@@ -4,6 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import { ClusterError, type Access, type Cluster } from './cluster.ts';
 
 const folder = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -28,11 +29,14 @@ export async function inCluster(env: Environment, now: () => number, mounted: st
       });
     }
   };
-  let kept: { access: Access; until: number } | null = null;
+  let kept: { access: Access; until: Expiry } | null = null;
   const access = async (): Promise<Access> => {
-    if (kept !== null && now() < kept.until) return kept.access;
+    if (kept !== null && !hasExpired(kept.until, performance.now(), now())) return kept.access;
     const [ca, token] = await Promise.all([read('ca.crt'), read('token')]);
-    kept = { access: { ca, token: token.trim(), certificate: '', key: '' }, until: now() + keptMs };
+    kept = {
+      access: { ca, token: token.trim(), certificate: '', key: '' },
+      until: expiryIn(keptMs, performance.now(), now()),
+    };
     return kept.access;
   };
   await access();

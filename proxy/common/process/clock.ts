@@ -1,6 +1,7 @@
 // Time and timers, injected so that tests can control them.
 
 import { contain } from './contain.ts';
+import { startTimer } from './timers.ts';
 
 export interface Clock {
   /** Monotonic milliseconds. */
@@ -26,7 +27,7 @@ export function repeatContained(ms: number, run: () => void): NodeJS.Timeout {
 
 /** An exception in `run` ends the thread. That suits work without which the thread is of no use. */
 export function runLater(ms: number, run: () => void): () => void {
-  const timer = setTimeout(run, ms);
+  const timer = startTimer(run, ms);
   return () => clearTimeout(timer);
 }
 

@@ -12,6 +12,7 @@ import {
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { Body, Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList, sameName } from '#proxy/protocols/exchange/headers.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 import type { WorkerBody } from './bodies.ts';
 import type { Answer, CallMessage } from './worker/messages.ts';
 
@@ -57,7 +58,7 @@ export class Call {
     this.count = count;
     this.limits = limits;
     this.deadline = Date.now() + limits.timeout;
-    this.timer = setTimeout(expire, limits.timeout, this);
+    this.timer = startTimer(expire, limits.timeout, this);
     exchange.onAbort = this.onAbort;
   }
 
@@ -130,11 +131,11 @@ export class Call {
     if (streamIdleTimeout === undefined) return;
     clearTimeout(this.timer);
     // A slow reader is not the function's fault.
-    this.timer = setTimeout(() => (stream.paused ? this.timer.refresh() : expire(this)), streamIdleTimeout * idleSlack);
+    this.timer = startTimer(() => (stream.paused ? this.timer.refresh() : expire(this)), streamIdleTimeout * idleSlack);
     stream.onProgress = (isOver) => {
       if (!isOver) return void this.timer.refresh();
       clearTimeout(this.timer);
-      if (this.holder !== null) this.timer = setTimeout(expire, timeout, this);
+      if (this.holder !== null) this.timer = startTimer(expire, timeout, this);
     };
   }
 }

@@ -4,6 +4,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 import type { WorkerBodies } from './bodies.ts';
 import { idleSlack, type TimeLimits } from './call.ts';
 import { type FunctionNetwork, describeFailure } from './network.ts';
@@ -71,7 +72,7 @@ export class FetchBroker implements Disposable {
     const { timeout, streamIdleTimeout } = limits();
     this.open.set(id, request);
     const expire = (): void => void request.destroy(new Error('the time limit of the function is over'));
-    let timer = setTimeout(expire, timeout);
+    let timer = startTimer(expire, timeout);
     let answered = false;
     request.on('error', (error) => {
       if (!answered) this.fail(id, error);
@@ -96,7 +97,7 @@ export class FetchBroker implements Disposable {
       else bodies.push(id, bodyOf(response));
       if (empty || streamIdleTimeout === undefined) return;
       clearTimeout(timer);
-      timer = setTimeout(expire, Math.max(timeout, streamIdleTimeout * idleSlack));
+      timer = startTimer(expire, Math.max(timeout, streamIdleTimeout * idleSlack));
       response.on('data', () => timer.refresh());
     });
     if (source === null || source instanceof Uint8Array) request.end(source);

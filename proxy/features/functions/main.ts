@@ -4,7 +4,6 @@
 //   proxies  ═ HTTP ═══════════▶ listener ─┘                 └─ fetch, net, tls ─▶ connect policy
 
 import { readFile } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { operatorName } from '#proxy/common/contract/messages.ts';
 import { connectionLimits, requestHeadLimits } from '#proxy/protocols/http/limits.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
@@ -22,6 +21,7 @@ import type { UnitSource } from '#proxy/runtime/sources/source.ts';
 import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
 import { logBugsTo } from '#proxy/common/process/contain.ts';
+import { sleep } from '#proxy/common/process/timers.ts';
 import { Functions } from './functions.ts';
 import { parentLog, parentSource } from './parent-source.ts';
 import { workerModules } from './program.ts';
@@ -74,11 +74,11 @@ export async function startRunner(settings: RunnerSettings, options: RunnerOptio
     port: listener.port,
     adminPort: admin.port,
     async drain(graceMs, deadlineMs) {
-      await delay(graceMs);
+      await sleep(graceMs);
       closed = true;
       const until = performance.now() + deadlineMs;
       await listener.drain(0, deadlineMs);
-      while (workers.busy && performance.now() < until) await delay(50);
+      while (workers.busy && performance.now() < until) await sleep(50);
     },
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };

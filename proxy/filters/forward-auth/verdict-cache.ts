@@ -14,11 +14,12 @@ import type { UpstreamRequest } from '#proxy/upstream/upstream.ts';
 import type { Getter } from '#proxy/toolkit/variables/built-in.ts';
 import { compileText } from '#proxy/toolkit/variables/text.ts';
 import type { Variables } from '#proxy/toolkit/variables/variables.ts';
+import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import type { ForwardAuthSpec } from './schema.ts';
 
 interface Entry {
   readonly head: ResponseHead;
-  readonly until: number;
+  readonly until: Expiry;
   /** Digest of the request headers that `Vary` names. */
   readonly variant: string;
 }
@@ -80,12 +81,12 @@ export class VerdictCache {
     const [names, values] = structuredClone([headers.names, headers.values] as const);
     const head = { status, reason: '', headers: new HeaderList(names, values) };
     const size = [...names, ...values].reduce((sum, text) => sum + text.length + 32, 0);
-    const entry = { head, until: this.clock.now() + lifetime, variant: variantOf(head, request) };
+    const entry = { head, until: expiryIn(lifetime, this.clock.now()), variant: variantOf(head, request) };
     (status < 300 ? admissions : refusals).set(key, entry, size);
   }
 
   private usable(entry: Entry | undefined, request: UpstreamRequest): ResponseHead | null {
-    if (entry === undefined || entry.until <= this.clock.now()) return null;
+    if (entry === undefined || hasExpired(entry.until, this.clock.now())) return null;
     return entry.variant === variantOf(entry.head, request) ? entry.head : null;
   }
 }

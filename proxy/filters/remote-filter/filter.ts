@@ -16,6 +16,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { applyReply, remoteMessage, readReply } from './messages.ts';
 import { remoteFilterSchema } from './schema.ts';
 import type { ResultOf } from '#proxy/common/contract/filter-schema.ts';
+import { timeoutSignal } from '#proxy/common/process/timers.ts';
 
 type Result = ResultOf<typeof remoteFilterSchema>;
 
@@ -87,7 +88,7 @@ class Remote {
       body: remoteMessage(ctx, message),
       headers: { 'Content-Type': 'application/json' },
       insecure: options.insecure,
-      signal: AbortSignal.any([left, AbortSignal.timeout(options.timeoutMs)]),
+      signal: AbortSignal.any([left, timeoutSignal(options.timeoutMs)]),
     });
     if (status < 200 || status >= 300) throw new Error(`the server responds with ${status}`);
     if (body.length > maxReplyBytes) throw new Error(`the reply is longer than ${maxReplyBytes} bytes`);

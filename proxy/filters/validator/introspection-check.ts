@@ -7,6 +7,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { statusError } from '#proxy/common/primitives/net/outbound-errors.ts';
 import type { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { type OAuthAnswer, OAuthClient, postForm } from '#proxy/toolkit/credentials/oauth-client.ts';
+import { expiryIn } from '#proxy/common/process/expiry.ts';
 import { credentialsOf } from './credentials.ts';
 import type { IntrospectionSpec } from './oauth2-schema.ts';
 import { type Check, type Refusal, tokenRefusal, unavailable } from './refusals.ts';
@@ -109,6 +110,6 @@ function readAnswer({ status, text, json, error }: OAuthAnswer, cacheMs: number)
     size: encoded.length,
     subject: typeof sub === 'string' ? sub : '',
     scope: scopeOf(json),
-    until: isGood ? Math.min(end, now + cacheMs) : now + cacheMs,
+    until: expiryIn(isGood ? Math.min(end - now, cacheMs) : cacheMs),
   };
 }

@@ -8,6 +8,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { CustomDataError } from '#proxy/toolkit/shared-data/custom-data.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { expiryIn } from '#proxy/common/process/expiry.ts';
 import { type BasicAuthSpec, sourceOfFile, sourceOfPrefix } from './basic-auth-schema.ts';
 import { LdapDirectory } from './ldap/directory.ts';
 import { usersInData } from './user-lists.ts';
@@ -31,7 +32,7 @@ export function passwordSource(spec: BasicAuthSpec, scope: FilterScope): Passwor
   return (user, password) => async () => {
     const name = await directory.logIn(user, password);
     if (name === null) return null;
-    const until = Date.now() + cacheMs;
+    const until = expiryIn(cacheMs);
     return name === false ? { isGood: false, until } : { isGood: true, until, name };
   };
 }
@@ -44,7 +45,7 @@ function inFile(users: Users): PasswordSource {
     return async () => {
       const isGood = await slowHashes.isPassword(users, password, stored);
       // The result never expires, because a change of users rebuilds the filter.
-      return isGood === null ? null : { isGood, until: Number.POSITIVE_INFINITY };
+      return isGood === null ? null : { isGood, until: expiryIn(Infinity) };
     };
   };
 }

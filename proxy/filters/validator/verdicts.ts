@@ -2,11 +2,11 @@
 // same credentials share one check. Each filter instance has its own cache.
 
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
+import { type Expiry, hasExpired } from '#proxy/common/process/expiry.ts';
 
 export interface Verdict {
   readonly isGood: boolean;
-  /** Milliseconds since 1970. */
-  readonly until: number;
+  readonly until: Expiry;
   /** The characters in a verdict that may be large. */
   readonly size?: number;
 }
@@ -46,5 +46,5 @@ export class Verdicts<V extends Verdict> {
 }
 
 function unexpired<V extends Verdict>(verdict: V | undefined): V | undefined {
-  return verdict !== undefined && Date.now() < verdict.until ? verdict : undefined;
+  return verdict !== undefined && !hasExpired(verdict.until) ? verdict : undefined;
 }

@@ -78,8 +78,17 @@ function shareOf(rest: number, counter: Readonly<FleetCounter>, { proxies, stale
 
 /** Moves on to the period that contains `time`. Periods count from 1970, so they start together on all proxies. */
 export function advance(counter: FleetCounter, time: number): void {
-  if (time >= counter.end && counter.period > 0)
-    startPeriod(counter, (Math.floor(time / counter.period) + 1) * counter.period);
+  const { end, period } = counter;
+  if (period === 0 || (time < end && !isFuturePeriod(end, period, time))) return;
+  const currentEnd = (Math.floor(time / period) + 1) * period;
+  if (time >= end) startPeriod(counter, currentEnd);
+  // The use is kept, so that setting the clock back gives nobody a second allowance.
+  else counter.end = currentEnd;
+}
+
+/** Whether a period has not begun, because the clock was set back, or the period comes from a proxy whose clock is ahead. */
+export function isFuturePeriod(end: number, period: number, time: number): boolean {
+  return end - period > time + settleMs;
 }
 
 export function startPeriod(counter: FleetCounter, end: number): void {

@@ -7,7 +7,7 @@
 // crowd them out. A slot is only reused after its period has ended, so nobody gets a second allowance.
 
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
-import { advance, allowanceOf, type FleetCounter } from './allowance.ts';
+import { advance, allowanceOf, type FleetCounter, isFuturePeriod } from './allowance.ts';
 
 const sets = 6144;
 const routeSets = 512;
@@ -25,6 +25,8 @@ export const fleetCounterTableWords = word.slots + sets * slots * slotWords + 1;
 const staleMs = 3000;
 /** Preserves the demand of a client between short periods. */
 const keepMs = 2000;
+/** The period that is assumed for a counter that only other proxies have used. */
+const unknownPeriodMs = 31 * 86_400_000;
 
 export function isRoute(id: number): boolean {
   return id % 2 === 0;
@@ -57,10 +59,14 @@ export class FleetCounterTable {
     this.doubles = new Float64Array(buffer, start, this.words.length / 2);
   }
 
-  /** `epoch` is the wall clock minus the monotonic one. It is taken once, so that setting the clock changes no limit. */
   initialize(epoch: number, seed: number): void {
-    this.doubles[header.epoch] = epoch;
+    this.setEpoch(epoch);
     this.words[word.seed] = seed;
+  }
+
+  /** `epoch` is the wall clock minus the monotonic one. The main thread renews it, so that periods follow the calendar. */
+  setEpoch(epoch: number): void {
+    this.doubles[header.epoch] = epoch;
   }
 
   /** Converts monotonic milliseconds to milliseconds since 1970. */
@@ -180,7 +186,8 @@ export class FleetCounterTable {
     let oldest = Math.max(1, time - keepMs);
     for (let at = firstOf(set); at < firstOf(set + 1); at += slotWords) {
       if (doubles[at / 2] === id) return at;
-      const end = doubles[at / 2 + 1] ?? 0;
+      let end = doubles[at / 2 + 1] ?? 0;
+      if (isFuturePeriod(end, doubles[at / 2 + 2] || unknownPeriodMs, time)) end = 0;
       if (end >= oldest) continue;
       oldest = end;
       free = at;

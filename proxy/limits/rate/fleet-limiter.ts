@@ -51,8 +51,6 @@ export class FleetLimiter implements RateCounters {
     const time = table.timeAt(now);
     counter.limit = this.policy.perCycle;
     counter.period = Math.round(this.policy.period);
-    // The period was taken over from a proxy whose clock is ahead.
-    if (counter.end > time + 2 * counter.period + redistributionMs) counter.end = 0;
     advance(counter, time);
     counter.asked++;
     const admitted = counter.used < table.allowance(now);

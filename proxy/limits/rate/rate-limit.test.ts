@@ -5,6 +5,7 @@ import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { fc } from '#test/support/property.ts';
 import { refused } from './rate-algorithm.ts';
 import { type LimitSettings, RateLimit } from './rate-limit.ts';
+import { FleetCounterTable, fleetCounterTableKey, fleetCounterTableWords } from './fleet-counter-table.ts';
 
 function limitOf(
   settings: Partial<LimitSettings>,
@@ -77,6 +78,16 @@ it.each([{}, { burst: 3 }, { fleet: true }])('treats equal clients equally with 
   const counts = [...admitted.values()].map(({ length }) => length);
   const [sum, squares] = [counts.reduce((a, b) => a + b), counts.reduce((a, b) => a + b * b, 0)];
   expect(sum ** 2 / (20 * squares)).toBeGreaterThanOrEqual(0.99);
+});
+
+it('returns to the current period of a fleet-wide limit after a wrong clock, without a second allowance', () => {
+  const deps = new TestDeps();
+  const table = new FleetCounterTable(deps.shared(fleetCounterTableKey, fleetCounterTableWords));
+  const limit = limitOf({ fleet: true, perCycle: 1, period: 60_000 }, deps);
+  table.setEpoch(60_000);
+  expect(limit.take('', 1000)).toBe(0);
+  table.setEpoch(0);
+  expect([limit.take('', 1000), limit.retryAfter(1000), limit.take('', 60_000)]).toEqual([refused, 59_000, 0]);
 });
 
 describe('a leaky bucket', () => {

@@ -8,10 +8,9 @@ import type { TLSSocket } from 'node:tls';
 import type { MeshCredentials } from '#proxy/common/contract/mesh-identity.ts';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
 import { addressOf, setMeshCaller, type ServedConnection } from '#proxy/protocols/http/server-context.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 import type { PendingConnection } from '../pending-connection.ts';
 import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
-
-const maxTimerMs = 2 ** 31 - 1;
 
 export class MeshAcceptor {
   mode: ListenerContent['meshTls'] = undefined;
@@ -92,6 +91,6 @@ export function closeAtExpiry(connection: ServedConnection, socket: TLSSocket): 
   const tls = connection.peer?.tls;
   if (tls?.meshId === undefined || tls.certificate === null) return;
   const leftMs = tls.certificate.x509.validToDate.getTime() - Date.now();
-  const timer = setTimeout(() => connection.close(), Math.min(Math.max(0, leftMs), maxTimerMs)).unref();
+  const timer = startTimer(() => connection.close(), Math.max(0, leftMs)).unref();
   socket.once('close', () => clearTimeout(timer));
 }

@@ -35,6 +35,7 @@ import {
 import { alertFor, fatalAlert, serverSecret } from '#proxy/common/primitives/crypto/tls-alert.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { contain } from '#proxy/common/process/contain.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 import { ClientVerifier } from './client-verifier.ts';
 import { failureOf, type HandshakeFailure } from './handshake-failure.ts';
 import { alpnNames } from '../protocols.ts';
@@ -225,7 +226,7 @@ export class TlsAcceptor {
       raw.destroy();
     };
     const onClose = (): void => fail('closed');
-    const timer = setTimeout(() => fail('timeout'), this.owner.handshakeTimeout);
+    const timer = startTimer(() => fail('timeout'), this.owner.handshakeTimeout);
     raw.on('close', onClose);
     this.addPending(key, raw);
     return leave;
@@ -313,7 +314,7 @@ export class TlsAcceptor {
     socket.resume();
     if (record === null) socket.end();
     else raw.end(record);
-    const late = setTimeout(() => raw.destroy(), lingerMs);
+    const late = startTimer(() => raw.destroy(), lingerMs);
     raw.once('close', () => clearTimeout(late));
   }
 

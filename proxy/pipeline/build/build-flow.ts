@@ -6,7 +6,6 @@ import { type NodeContent, nodeName, stepResults } from '#proxy/common/contract/
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { PipelineBuildError } from './build-error.ts';
-import { maxTimerMs } from './built-scope.ts';
 import { compileBranchPath } from '../branch-path.ts';
 import { defaultNamespace } from '../context.ts';
 import type { FilterDefinition, FilterScope } from '../filter.ts';
@@ -172,7 +171,7 @@ function buildParallel(node: NodeContent, deps: FlowDeps): ParallelNode {
         namespaces: [...new Set(nodes.map(namespaceOf))],
       };
     }),
-    timeoutMs: Math.min(timeout, maxTimerMs),
+    timeoutMs: timeout,
     timer: deps.timer,
     failures: new RecentStates('branch', 60_000, deps.pipeline.now),
   });

@@ -45,9 +45,6 @@ export interface ScopeDeps extends BackgroundDeps {
   readonly forwarder?: (name: string, settings: ForwarderSettings, outside: boolean) => Forwarder;
 }
 
-/** setTimeout takes 31 bits; a longer timer would fire immediately. */
-export const maxTimerMs = 2 ** 31 - 1;
-
 interface ScopeContext {
   readonly unit: Unit<'pipeline'>;
   readonly deps: ScopeDeps;
@@ -170,7 +167,7 @@ export class BuiltScope implements FilterScope {
   }
 
   timer(ms: number, fn: () => void): () => void {
-    return this.startTimer(Math.min(ms, maxTimerMs), fn);
+    return this.startTimer(ms, fn);
   }
 
   shared(key: string, slots: number): Int32Array {

@@ -7,9 +7,7 @@ import { BodyRelay, noBody } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import { grpcTrailers } from '#proxy/protocols/exchange/grpc.ts';
-
-/** The longest possible timer. Longer gRPC deadlines are ignored. */
-export const maxTimerMs = 2 ** 31 - 1;
+import { maxTimerMs } from '#proxy/common/process/timers.ts';
 
 export class GrpcDeadline extends BodyRelay {
   private readonly passed: (cause: ProxyError) => void;

@@ -8,7 +8,8 @@ import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { readTimeout } from '#proxy/protocols/exchange/grpc.ts';
-import { GrpcDeadline, maxTimerMs } from './grpc-deadline.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
+import { GrpcDeadline } from './grpc-deadline.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
 /** The part of a RequestRun that the limits need. The fields are explained there. */
@@ -53,7 +54,7 @@ export function startGrpcDeadline(run: LimitedRequest, request: PipelineRequest)
 export function startRouteTimeout(run: LimitedRequest, ms: number): NodeJS.Timeout | undefined {
   if (ms === 0) return undefined;
   const expire = (): void => endEarly(run, new ProxyError('UpstreamTimeout', `no response within ${ms} ms`));
-  return setTimeout(() => contain({ work: 'request' }, expire), Math.min(ms, maxTimerMs));
+  return startTimer(() => contain({ work: 'request' }, expire), ms);
 }
 
 function endEarly(run: LimitedRequest, error: ProxyError): void {

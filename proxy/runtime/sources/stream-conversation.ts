@@ -21,6 +21,7 @@ import {
 import { addAll } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { timeoutSignal } from '#proxy/common/process/timers.ts';
 import { LargeContents, type ContentDeps } from './large-contents.ts';
 import type { ApplyResult, FleetMember, UnitSink } from './source.ts';
 
@@ -356,7 +357,7 @@ class Answers {
     if (this.working >= maxQuestions) return refuse(`the proxy is busy with ${maxQuestions} other questions`);
     this.working++;
     try {
-      const value = (await this.member.answer(question, input, AbortSignal.timeout(ms))) ?? null;
+      const value = (await this.member.answer(question, input, timeoutSignal(ms))) ?? null;
       const bytes = Buffer.byteLength(JSON.stringify(value));
       if (bytes > maxAnswerBytes) refuse(`the answer has ${bytes} bytes; at most ${maxAnswerBytes} can be sent`);
       else send({ type: 'answer', id, value, error: '' });

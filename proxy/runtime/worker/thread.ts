@@ -47,6 +47,7 @@ import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
 import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
 import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 import { collectAfterBursts } from './burst-watch.ts';
 import { createDataPlane } from './data-plane.ts';
 import { openAccessLog } from './open-access-log.ts';
@@ -322,7 +323,7 @@ function monotonicNow(): number {
 
 /** Does not keep the process alive. */
 function runInBackground(ms: number, fn: () => void): () => void {
-  const timer = setTimeout(() => contain({ work: 'feature' }, fn), ms).unref();
+  const timer = startTimer(() => contain({ work: 'feature' }, fn), ms).unref();
   return () => clearTimeout(timer);
 }
 

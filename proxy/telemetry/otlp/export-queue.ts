@@ -6,6 +6,7 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { contain } from '#proxy/common/process/contain.ts';
+import { startTimer, timeoutSignal } from '#proxy/common/process/timers.ts';
 import type { CollectorClient } from './collector-client.ts';
 import { ExportError } from './export-error.ts';
 
@@ -82,7 +83,7 @@ export class ExportQueue<T> {
 
   /** Sends what is queued, without retries and for `withinMs` at most. */
   async close(withinMs: number): Promise<void> {
-    const deadline = setTimeout(() => this.closed.abort(), withinMs);
+    const deadline = startTimer(() => this.closed.abort(), withinMs);
     this.closing.abort();
     this.schedule();
     while (this.sending !== null) await this.sending;
@@ -94,7 +95,7 @@ export class ExportQueue<T> {
     if (this.sending !== null || this.items.length === 0) return;
     if (this.items.length >= this.batchSize || this.closing.signal.aborted) this.start();
     else
-      this.timer ??= setTimeout(
+      this.timer ??= startTimer(
         () => contain({ work: 'feature', feature: 'OTLP' }, () => this.start()),
         this.parts.limits.batchTimeout,
       ).unref();
@@ -147,7 +148,7 @@ export class ExportQueue<T> {
   private async deliver(body: Uint8Array): Promise<number> {
     const { client, limits } = this.parts;
     const end = performance.now() + limits.exportTimeout;
-    const timeout = AbortSignal.timeout(limits.exportTimeout);
+    const timeout = timeoutSignal(limits.exportTimeout);
     const signal = AbortSignal.any([timeout, this.closed.signal]);
     for (let backOff = firstWaitMs; ; backOff = Math.min(backOff * 2, maxWaitMs)) {
       try {

@@ -28,6 +28,7 @@ interface Rate {
 /** The current day or month of a quota. */
 interface Window {
   readonly headers: LimitHeaders;
+  readonly start: number;
   readonly end: number;
 }
 
@@ -163,10 +164,11 @@ function takeRate({ limiter, periodMs }: Rate, consumer: Consumer, now: number):
 
 function windowOf({ windows, quota }: Plan, { name, endOf }: Period, time: number): Window {
   const known = windows[name];
-  if (known !== undefined && time < known.end) return known;
+  if (known !== undefined && time >= known.start && time < known.end) return known;
   const end = endOf(time);
   const period = dayMs * (name === 'month' ? new Date(end - 1).getUTCDate() : 1);
-  return (windows[name] = { end, headers: new LimitHeaders({ name, period, perCycle: quota[name] ?? 0, timeout: 0 }) });
+  const headers = new LimitHeaders({ name, period, perCycle: quota[name] ?? 0, timeout: 0 });
+  return (windows[name] = { start: end - period, end, headers });
 }
 
 /** Whether the gateway itself answered with an error. A gRPC deadline is the client's own choice, and must not make a call free. */

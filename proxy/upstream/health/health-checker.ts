@@ -15,8 +15,6 @@ import { createUpstream } from '../upstream-instance.ts';
 
 /** Per checker. Further checks wait for their turn. */
 export const concurrentChecks = 32;
-/** Longer timers would fire at once. */
-const maxTimerMs = 2 ** 31 - 1;
 
 const protocolTitles = [
   ['http2', 'HTTP/2'],
@@ -87,7 +85,7 @@ export class HealthChecker implements Disposable {
   }
 
   private schedule(member: Member, ms: number): void {
-    member.cancelTimer = this.deps.timer(Math.min(ms, maxTimerMs), () => {
+    member.cancelTimer = this.deps.timer(ms, () => {
       this.due.add(member);
       if (this.running < concurrentChecks) void this.work();
     });
@@ -167,7 +165,7 @@ export class HealthChecker implements Disposable {
     );
     try {
       upstream.setResolved({ [server.host]: [address] });
-      const timeout = Math.min(health.timeout, maxTimerMs);
+      const timeout = health.timeout;
       return await runProbe(upstream, probe, { timeout, path: server.path, clock: this.deps, signal: stopped.signal });
     } finally {
       upstream.dispose();

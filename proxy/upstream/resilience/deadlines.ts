@@ -18,9 +18,6 @@ export interface Clock {
   timer(ms: number, fn: () => void): () => void;
 }
 
-/** Node fires a longer timer immediately. */
-export const maxTimerMs = 2 ** 31 - 1;
-
 export class DeadlineQueue {
   readonly ms: number;
   private readonly clock: Clock;
@@ -68,7 +65,7 @@ export class DeadlineQueue {
   }
 
   private arm(ms: number): void {
-    this.cancelTimer = this.clock.timer(Math.min(ms, maxTimerMs), () => {
+    this.cancelTimer = this.clock.timer(ms, () => {
       this.cancelTimer = null;
       this.sweep();
     });

@@ -11,7 +11,7 @@ import { breakerState } from './breaker-state.ts';
 import { endByError, establishedStreamMs, isExempt } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import { type CircuitBreaker, notPermitted, sharedBreaker } from './circuit-breaker.ts';
-import { type Deadline, type DeadlineQueue, maxTimerMs } from './deadlines.ts';
+import type { Deadline, DeadlineQueue } from './deadlines.ts';
 import { Redirects } from './redirects.ts';
 import { RetriedCall, type RetryOwner } from './retry.ts';
 import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
@@ -152,7 +152,7 @@ class GuardedCall extends CallbackRelay implements UpstreamCall, Deadline {
     this.startedAt = now;
     if (limits !== null && waited > 0) {
       const ms = limits.ms - waited;
-      const cancel = owner.clock.timer(Math.min(Math.ceil(ms), maxTimerMs), () => this.expire());
+      const cancel = owner.clock.timer(Math.ceil(ms), () => this.expire());
       this.rest = { due: limits.now() + ms, isShort: ms < waited, cancel };
     } else limits?.add(this);
     this.call = this.policies.sendInside(this.request, this);

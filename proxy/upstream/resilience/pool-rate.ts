@@ -8,7 +8,6 @@ import { refused } from '#proxy/limits/rate/rate-algorithm.ts';
 import { type LimitDeps, RateLimit } from '#proxy/limits/rate/rate-limit.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
-import { maxTimerMs } from './deadlines.ts';
 
 export interface PoolRateDeps extends LimitDeps {
   count(event: 'refused' | 'delayed' | 'crowded'): void;
@@ -60,7 +59,7 @@ export class PoolRate {
   private delay(ms: number, send: () => UpstreamCall): UpstreamCall {
     this.deps.count('delayed');
     let call = noCall;
-    const cancelTimer = this.deps.timer(Math.min(Math.ceil(ms), maxTimerMs), () => (call = send()));
+    const cancelTimer = this.deps.timer(Math.ceil(ms), () => (call = send()));
     return {
       get endpoint() {
         return call.endpoint;

@@ -23,12 +23,14 @@ export class GatewayProcess implements AsyncDisposable {
   static async start(
     manifests: Readonly<Record<string, string>>,
     flags: readonly string[] = [],
+    env: Readonly<Record<string, string>> = {},
   ): Promise<GatewayProcess> {
     const dir = await mkdtemp(join(tmpdir(), 'easegress-gateway-'));
     for (const [name, text] of Object.entries(manifests)) await writeFile(join(dir, name), text);
     const own = ['--admin', '127.0.0.1:0', '--debug-port', '0', '--grace', '0s', '--access-log', 'off'];
     const child = spawn(process.execPath, [cli, 'run', '-f', dir, '--threads', '1', ...own, ...flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
+      env: { ...process.env, ...env },
     });
     const gateway = new GatewayProcess(child, dir);
     await gateway.started();

@@ -9,6 +9,7 @@ import { ApiError, createApiClient, type ApiClient } from '#operator/kubernetes/
 import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
+import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import { ClusterRights, type Review } from './cluster-rights.ts';
 import { consoleLimits } from '../limits.ts';
 import { TaskQueue } from '../task-queue.ts';
@@ -28,7 +29,11 @@ export class TokenSignIn implements SignIn, Disposable {
   private readonly client: ApiClient;
   private readonly proxyNamespace: string;
   private readonly kinds: Kinds;
-  private readonly viewers = new LRUCache<string, Caller>({ max: maxViewers, ttl: rememberMs, ttlAutopurge: true });
+  private readonly viewers = new LRUCache<string, { caller: Caller; until: Expiry }>({
+    max: maxViewers,
+    ttl: rememberMs,
+    ttlAutopurge: true,
+  });
   private readonly checking = new Map<string, Promise<Caller | null>>();
   // Unknown tokens have their own queue, so that they cannot delay the reviews of known tokens.
   private readonly signIns = new TaskQueue(4, consoleLimits.waitingTokens);
@@ -56,7 +61,7 @@ export class TokenSignIn implements SignIn, Disposable {
   viewerOf(token: string): Promise<Caller | null> {
     const key = sha256Hex(token);
     const known = this.viewers.get(key);
-    if (known !== undefined) return Promise.resolve(known);
+    if (known !== undefined && !hasExpired(known.until)) return Promise.resolve(known.caller);
     const check = this.checking.get(key) ?? this.check(token, key).finally(() => this.checking.delete(key));
     this.checking.set(key, check);
     return check;
@@ -78,7 +83,7 @@ export class TokenSignIn implements SignIn, Disposable {
         rights: (scopes) => rights.of(scopes),
         mayUpdate: (object) => rights.mayUpdate(object),
       };
-      this.viewers.set(key, viewer);
+      this.viewers.set(key, { caller: viewer, until: expiryIn(rememberMs) });
       return viewer;
     } catch (error) {
       if (error instanceof Refusal && error.status === 401) return null;

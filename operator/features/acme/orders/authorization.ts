@@ -38,12 +38,12 @@ export async function authorize(url: string, solver: Solver): Promise<void> {
   await solver.present(chosen.type, chosen.token);
   const isRetry = chosen.error !== undefined;
   if (chosen.status === 'pending' || isRetry) await post(chosen.url, {});
-  const trustErrorAt = isRetry ? Date.now() + revalidationMs : 0;
+  const trustErrorAt = isRetry ? performance.now() + revalidationMs : 0;
   for await (const state of poll(() => post(url), authorizationSchema, signal)) {
     if (isValid(state)) return;
     // step-ca notes a failed connection, and leaves the challenge pending until it is asked again (RFC 8555 8.2).
     const error = state.challenges.find(({ type }) => type === chosen.type)?.error;
-    if (error !== undefined && Date.now() >= trustErrorAt) throw new AcmeError(error);
+    if (error !== undefined && performance.now() >= trustErrorAt) throw new AcmeError(error);
   }
 }
 

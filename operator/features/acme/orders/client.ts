@@ -67,9 +67,9 @@ export class AcmeClient {
   }
 
   async directory(signal: AbortSignal): Promise<Directory> {
-    if (this.known === null || this.known.until < Date.now()) {
+    if (this.known === null || this.known.until < performance.now()) {
       const directory = parseResponse(directorySchema, await this.send(this.resolved.spec.directoryURL, signal));
-      this.known = { directory, until: Date.now() + directoryMs };
+      this.known = { directory, until: performance.now() + directoryMs };
     }
     return this.known.directory;
   }

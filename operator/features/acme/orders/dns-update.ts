@@ -41,7 +41,7 @@ export async function publishTxtRecord(record: TxtRecord, signal: AbortSignal): 
   const { zone, value } = record;
   const { name, address, primary } = await update(record, true, signal);
   const servers = await primary.resolveNs(zone.zone).catch(() => []);
-  const until = Date.now() + propagationMs;
+  const until = performance.now() + propagationMs;
   const waitForPropagation = async (server: string): Promise<void> => {
     const [known = server] = await primary.resolve4(server).catch(() => []);
     signal.throwIfAborted();
@@ -52,7 +52,8 @@ export async function publishTxtRecord(record: TxtRecord, signal: AbortSignal): 
       resolver
         .resolveTxt(name)
         .catch((error: unknown) => (/NOTFOUND|NODATA/.test(codeOf(error)) ? [] : Promise.reject(error)));
-    while (Date.now() < until && !(await texts()).flat().includes(value)) await sleep(1000, undefined, { signal });
+    while (performance.now() < until && !(await texts()).flat().includes(value))
+      await sleep(1000, undefined, { signal });
   };
   await Promise.allSettled(servers.slice(0, 16).map(waitForPropagation));
 }

@@ -10,6 +10,7 @@ import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { Outbound, responseTo } from '#proxy/common/process/outbound.ts';
+import { timeoutSignal } from '#proxy/common/process/timers.ts';
 import { callTargetOf, type Gateway } from './addresses.ts';
 import type { CronCall } from './cron.ts';
 
@@ -28,10 +29,7 @@ export async function callFunction(call: CronCall, gateway: Gateway, signal: Abo
     method: route.methods.includes('POST') ? 'POST' : first,
     headers: { Host: target.host, ...headersOf(call) },
     agent: false,
-    signal: AbortSignal.any([
-      signal,
-      AbortSignal.timeout(durationMs(timeout) + durationMs(coldStart.timeout) + marginMs),
-    ]),
+    signal: AbortSignal.any([signal, timeoutSignal(durationMs(timeout) + durationMs(coldStart.timeout) + marginMs)]),
   };
   // The certificate is the tenant's and may come from any CA. The address is our own, as it is for plain HTTP.
   const tls = { servername: isIP(target.host) === 0 ? target.host : '', rejectUnauthorized: false };

@@ -66,6 +66,15 @@ describe('a cron trigger', () => {
     expect(minutes).toEqual([1]);
   });
 
+  it('goes on after a clock that was a month ahead has been corrected', () => {
+    const { clock, state, minutes } = running();
+    state.skew = 30 * 86_400_000;
+    clock.advance(30_000);
+    state.skew = 0;
+    clock.advance(150_000);
+    expect(minutes).toEqual([1, 2, 3]);
+  });
+
   it('skips calls while the route is not its own, and while too many are unanswered', () => {
     const { clock, state, minutes, counts } = running(() => new Promise(() => undefined));
     state.obstacle = 'the route is taken';

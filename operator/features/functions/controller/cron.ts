@@ -42,6 +42,8 @@ interface Job {
 const maxRunning = 16;
 /** Timers do not follow the wall clock when it is set or the machine sleeps. */
 const maxWaitMs = 30_000;
+/** As in Debian's cron, a larger step back corrects a wrong clock. After a smaller step, no scheduled time is repeated. */
+const correctionMs = 3 * 3_600_000;
 
 export class CronTriggers implements Disposable {
   private readonly deps: CronDeps;
@@ -90,9 +92,12 @@ export class CronTriggers implements Disposable {
   private follow(schedule: Schedule, due: (scheduled: number) => void): () => void {
     const { clock, wallClock } = this.deps;
     let cancel = (): void => undefined;
-    let next = schedule(wallClock());
+    let lookedAt = wallClock();
+    let next = schedule(lookedAt);
     const look = (): void => {
       const now = wallClock();
+      if (lookedAt - now > correctionMs) next = schedule(now);
+      lookedAt = now;
       if (next !== null && now >= next) {
         due(next);
         next = schedule(now);

@@ -83,7 +83,8 @@ export class Socket extends Duplex {
   setTimeout(ms: number, listener?: () => void): this {
     clearTimeout(this.#timer);
     this.timeout = ms;
-    this.#timer = ms > 0 && !this.destroyed ? setTimeout(() => this.emit('timeout'), ms) : undefined;
+    // Node would fire a longer timer at once. The sandbox cannot import the gateway's own timers.
+    this.#timer = ms > 0 && ms < 2 ** 31 && !this.destroyed ? setTimeout(() => this.emit('timeout'), ms) : undefined;
     return listener === undefined ? this : ms > 0 ? this.once('timeout', listener) : this.off('timeout', listener);
   }
 

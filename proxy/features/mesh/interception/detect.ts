@@ -6,6 +6,7 @@ import type { PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
 import { guarded } from '#proxy/protocols/http/socket-events.ts';
 import type { PendingConnection } from '#proxy/listeners/pending-connection.ts';
 import { serverNameIn } from '#proxy/listeners/tls/client-hello.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 
 export type Detected = 'http1' | 'http2' | 'meshHttp' | 'meshTcp' | 'opaque';
 
@@ -39,7 +40,7 @@ export function detect(
     then(found, first);
   };
   // After a stall of this process, the client's data may already be waiting. setImmediate lets Node read it first.
-  const timer = setTimeout(() => setImmediate(guarded(socket, finish), 'opaque'), timeoutMs);
+  const timer = startTimer(() => setImmediate(guarded(socket, finish), 'opaque'), timeoutMs);
   socket.on('close', stop);
   // A client that has half-closed still expects the server's data. Ports with a longer timeout have no server that speaks
   // first, so an empty connection to them is only a port check or a spare connection of a pool.

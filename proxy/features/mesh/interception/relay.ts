@@ -55,6 +55,7 @@ export class Relay implements StreamRoute, AwaitingCall {
   private readonly deps: InterceptionDeps;
   private readonly plan: RelayPlan;
   private readonly time = Date.now();
+  private readonly startedAt = performance.now();
   private connection: StreamConnection | null = null;
   private untried: RelayTarget[] = [];
   private awaited: AwaitedCalls | null = null;
@@ -97,7 +98,7 @@ export class Relay implements StreamRoute, AwaitingCall {
       target: authority,
       authority,
       time,
-      durationMs: Date.now() - time,
+      durationMs: performance.now() - this.startedAt,
       tags,
     });
   }

@@ -5,10 +5,10 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { connect, isIP } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import { lookupAll } from '#proxy/common/process/dns/lookup.ts';
 import type { InstanceReport } from '#proxy/common/contract/sidecar.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import { timeoutSignal, sleep } from '#proxy/common/process/timers.ts';
 import type { SidecarSettings } from './settings.ts';
 
 export interface AnnouncerDeps {
@@ -76,15 +76,12 @@ export class Announcer implements Disposable {
     while (!signal.aborted) {
       const begun = performance.now();
       this.ip ??= await ownAddress(this.settings);
-      const fault = await probe(
-        this.settings,
-        AbortSignal.any([signal, AbortSignal.timeout(Math.max(heartbeat, 1000))]),
-      );
+      const fault = await probe(this.settings, AbortSignal.any([signal, timeoutSignal(Math.max(heartbeat, 1000))]));
       if (signal.aborted) return;
       this.take(fault);
       const wait = fault === null ? heartbeat : Math.min(heartbeat, failingIntervalMs);
       // It only rejects when the loop is over.
-      await delay(Math.max(0, begun + wait - performance.now()), null, { signal }).catch(() => {});
+      await sleep(Math.max(0, begun + wait - performance.now()), { signal }).catch(() => {});
     }
   }
 

@@ -6,6 +6,7 @@
 // so TCP slows the client down and nothing piles up. An idle connection has no timer, parser or buffer of its own.
 
 import type { Duplex } from 'node:stream';
+import { startTimer } from '#proxy/common/process/timers.ts';
 
 import { fixedLimits } from '../broker-settings.ts';
 import type { BrokerSettings, CloseReason, Peer } from '../broker-types.ts';
@@ -306,7 +307,7 @@ export class Connection implements Receiver {
     if (waitMs === 0) return false;
     counters.throttled++;
     this.#waiting = true;
-    setTimeout(() => this.takeTurn(), waitMs).unref();
+    startTimer(() => this.takeTurn(), waitMs).unref();
     return true;
   }
 

@@ -2,6 +2,7 @@
 // synchronous. This file handles the session lifecycle: client id, will and expiry. Messages are in routing.ts.
 // The SQLite store (../sqlite) observes a memory store to save it, and fills a new one through the `restore` methods.
 
+import { maxTimerMs } from '#proxy/common/process/timers.ts';
 import { MemoryAccount, bytesOf, copyOf, type SharedMessage } from './kept.ts';
 import {
   MemorySession,
@@ -38,8 +39,6 @@ export interface Clock {
   readonly timer: (ms: number, run: () => void) => () => void;
 }
 
-/** Node fires longer timers immediately. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 /** Expired messages are never delivered. Their memory is freed at this interval. */
 const SWEEP_MS = 1000;
 
@@ -232,7 +231,7 @@ export class MemoryStore implements Store {
     const now = this.#clock.now();
     const expiresAt = expiryOf(state);
     if (expiresAt <= now) return this.#discard(state, undefined);
-    const next = Math.min(expiresAt, state.will && willAt > now ? willAt : Infinity, now + MAX_TIMER_MS);
+    const next = Math.min(expiresAt, state.will && willAt > now ? willAt : Infinity, now + maxTimerMs);
     state.cancelTimer = this.#clock.timer(next - now, () => this.#await(state, willAt));
     if (willAt <= now) this.#publishWill(state);
   }

@@ -6,7 +6,6 @@
 
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
 import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
@@ -17,6 +16,7 @@ import type { ThreadLink } from '../websocket/thread-link.ts';
 import type { RunningBroker } from './running-broker.ts';
 import type { Staged } from '#proxy/runtime/worker/staged.ts';
 import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
+import { sleep } from '#proxy/common/process/timers.ts';
 
 const unitPrefix = 'broker/';
 /** At shutdown, clients are disconnected over this time at most, so that they do not all reconnect at once. */
@@ -78,7 +78,7 @@ export class Brokers {
   async drain(graceMs: number, deadlineMs: number): Promise<void> {
     this.isDraining = true;
     if (this.links === null) return;
-    await delay(graceMs);
+    await sleep(graceMs);
     const withinMs = Math.min(maxDisconnectMs, deadlineMs / 4);
     await Promise.all([...this.running.values()].map(({ broker }) => broker.drain(withinMs)));
   }

@@ -8,6 +8,7 @@ import { type ConnectionOptions, connect as connectTls, createSecureContext } fr
 import type { Client, Entry } from 'ldapts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { startTimer } from '#proxy/common/process/timers.ts';
 import { baseProblem, explainedLdap, isUserError, resultCode } from './ldap-errors.ts';
 import { certificateFault, type LdapSpec } from './ldap-schema.ts';
 
@@ -84,7 +85,7 @@ export class LdapDirectory {
     const { lookup } = this.outbound;
     const tcp = connectTcp({ host, port, lookup });
     let isLate = false;
-    const deadline = setTimeout(() => {
+    const deadline = startTimer(() => {
       isLate = true;
       // While it is connecting, the client only notices a socket that is destroyed with an error.
       tcp.destroy(new Error('late'));
@@ -191,7 +192,7 @@ export class LdapDirectory {
     if (performance.now() < this.nextBaseCheck || !client.isConnected) return;
     this.nextBaseCheck = performance.now() + baseCheckIntervalMs;
     const { baseDN } = this.spec;
-    const deadline = setTimeout(() => tcp.destroy(new Error('late')), baseCheckTimeoutMs);
+    const deadline = startTimer(() => tcp.destroy(new Error('late')), baseCheckTimeoutMs);
     try {
       await client.search(baseDN, { scope: 'base', attributes: noAttributes });
       this.nextBaseCheck = Number.POSITIVE_INFINITY;
