@@ -13,6 +13,7 @@ import { tryJson, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
+import { parseObjects } from '#operator/resources/pipeline/long-numbers.ts';
 import type { Access, Cluster } from './cluster.ts';
 import { PendingApiCalls, type PendingApiCall } from './flights.ts';
 import { createReach, type Reach } from './reach.ts';
@@ -321,7 +322,7 @@ async function refusal(status: number, response: IncomingMessage): Promise<ApiEr
 
 function parse(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseObjects(text);
   } catch (error) {
     throw new AnswerError('the response is not JSON', { cause: error });
   }

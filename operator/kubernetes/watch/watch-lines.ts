@@ -1,6 +1,7 @@
 // Parses the lines of a watch: one JSON object each, `{type, object}`. It splits the bytes and checks the envelope; the
 // caller validates the object. An unreadable line throws: its event is lost, so the caller must relist.
 
+import { parseObjects } from '#operator/resources/pipeline/long-numbers.ts';
 import { AnswerError, ApiError } from '../client/client.ts';
 
 /** The data could not be parsed, so a relist is needed. */
@@ -52,7 +53,7 @@ export class WatchLines {
 function readLine(text: string): WatchLine {
   let line: { type?: unknown; object?: unknown };
   try {
-    line = JSON.parse(text) as typeof line;
+    line = parseObjects(text) as typeof line;
   } catch (error) {
     throw new MalformedError('a line of the watch is not JSON', { cause: error });
   }

@@ -7,6 +7,7 @@ import {
   constructFromEvents,
   CORE_SCHEMA,
   dump,
+  FAILSAFE_SCHEMA,
   loadAll,
   mergeTag,
   parseEvents,
@@ -15,8 +16,10 @@ import {
   SCALAR_STYLE,
   type ScalarStyleRule,
 } from 'js-yaml';
+import { listOf } from '#proxy/common/primitives/mapping.ts';
 import { escapeControlsInLines } from '#proxy/common/primitives/text/control-characters.ts';
 import { quoted, sizeText, someOf } from '#proxy/common/primitives/text/wording.ts';
+import { keepLongNumbers } from '../pipeline/long-numbers.ts';
 import { withoutMembers } from './egctl-export.ts';
 import { withoutRepeatedKeys } from './repeated-keys.ts';
 import { jsonComment, pastedInto, type YamlMistake, explainParseError } from './yaml-reasons.ts';
@@ -147,7 +150,7 @@ export function contentOffset(source: string): number {
   return 0;
 }
 
-const schema = CORE_SCHEMA.withTags(mergeTag);
+const coreSchema = CORE_SCHEMA.withTags(mergeTag);
 
 function parsePart(source: string): YamlPart {
   const comment = jsonComment(source);
@@ -165,10 +168,21 @@ function parsePart(source: string): YamlPart {
   const { wrong, doubtful } = pastedInto(found, source);
   if (wrong !== null) return { values: null, problem: { code: 'InvalidYaml', ...wrong } };
   const doubt: YamlProblem | null = doubtful === null ? repetition : { code: 'PastedCharacter', ...doubtful };
-  return { values, offset: contentOffset(source), problem, doubt };
+  const exact = listOf(keepLongNumbers(values, source, () => loadAsText(source)));
+  return { values: exact, offset: contentOffset(source), problem, doubt };
 }
 
-function load(source: string): { values: unknown[]; repetition: YamlProblem | null } {
+/** Reads every scalar as a string. Null if the source has a tag such as `!!int`, which asks for another type. */
+function loadAsText(source: string): unknown {
+  try {
+    return load(source, FAILSAFE_SCHEMA.withTags(mergeTag)).values;
+  } catch (error) {
+    if (error instanceof YAMLException) return null;
+    throw error;
+  }
+}
+
+function load(source: string, schema = coreSchema): { values: unknown[]; repetition: YamlProblem | null } {
   const [parsing, constructing] = [{ maxDepth: 100 }, { schema, maxAliases: 10_000 }];
   try {
     return { values: loadAll(source, { ...parsing, ...constructing }), repetition: null };

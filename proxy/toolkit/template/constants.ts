@@ -1,8 +1,10 @@
 // Constants in templates, read as Go's strconv does.
 
+import { parseDecimal } from '#proxy/common/primitives/decimal.ts';
 import { Fault } from './errors.ts';
 import { textOfBytes } from './bytes.ts';
 import type { NumberConstant } from './tree.ts';
+import { JsonNumber } from './values.ts';
 
 /** Content of a string in double quotes or backquotes. */
 export function unquote(quoted: string): string {
@@ -54,11 +56,13 @@ function characterOf(whole: string, code: string | undefined, other: string | un
 const minInt = -(2n ** 63n);
 const maxInt = 2n ** 63n - 1n;
 
-export function numberConstant(text: string, at: number): NumberConstant {
+/** `allowsLong` accepts a decimal integer of more than 64 bits, which Go refuses. */
+export function numberConstant(text: string, at: number, allowsLong = false): NumberConstant {
   const int = readInt(text);
   if (int !== null) {
-    if (int < minInt || int > maxInt) throw new Fault(`\`${text}\` does not fit into 64 bits`);
-    return { kind: 'number', text, int, float: Number(int), ideal: int, at };
+    if (int >= minInt && int <= maxInt) return { kind: 'number', text, int, float: Number(int), ideal: int, at };
+    if (!allowsLong || parseDecimal(text) === null) throw new Fault(`\`${text}\` does not fit into 64 bits`);
+    return { kind: 'number', text, int: null, float: Number(int), ideal: new JsonNumber(text), at };
   }
   const float = /[.eEpP]/.test(text) ? readFloat(text) : null;
   if (float === null) throw new Fault(`\`${text}\` is not a number`);

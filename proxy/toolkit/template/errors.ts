@@ -5,6 +5,8 @@ export class TemplateError extends Error {
   readonly line: number;
   /** One-based, in characters. */
   readonly column: number;
+  /** Zero-based, in the whole template. */
+  readonly offset: number;
   /** The message without the position. */
   readonly reason: string;
 
@@ -13,6 +15,7 @@ export class TemplateError extends Error {
     super(`line ${line}, column ${column}: ${reason}`, options);
     this.name = 'TemplateError';
     this.reason = reason;
+    this.offset = offset;
     this.line = line;
     this.column = column;
   }
@@ -34,3 +37,6 @@ export class Fault extends Error {
 
 /** A limit was exceeded. Functions that ignore faults must not ignore this one. */
 export class LimitFault extends Fault {}
+
+/** A template has read a field of a value that has no such field, such as null or a string. */
+export class FieldFault extends Fault {}

@@ -1,12 +1,23 @@
 // Compiles pipelines to closures. Functions are looked up, arguments counted and constants converted only once, so mistakes
 // in them are reported when the template is compiled.
 
+import { isRoundedByDouble } from '#proxy/common/primitives/decimal.ts';
 import { TemplateError, Fault } from './errors.ts';
 import type { Func, Functions } from './functions/define.ts';
 import { spend, spendText } from './limits.ts';
 import type { Inserted } from './formats/yaml-places.ts';
 import type { Command, NumberConstant, Operand, Pipeline } from './tree.ts';
-import { type Param, fieldOf, isTrue, methodOf, noField, toParam, typeNames, wrongCount } from './values.ts';
+import {
+  JsonNumber,
+  type Param,
+  fieldOf,
+  isTrue,
+  methodOf,
+  noField,
+  toParam,
+  typeNames,
+  wrongCount,
+} from './values.ts';
 
 export interface Run {
   dot: unknown;
@@ -104,7 +115,7 @@ export class Evaluator {
   /** Converts an operand to the type of a parameter. */
   private argument(called: string, operand: Operand, param: Param): Eval {
     if (operand.kind === 'constant' || operand.kind === 'number' || operand.kind === 'nil') {
-      const value = constantFor(operand, param);
+      const value = exactOperand(called, operand) ?? constantFor(operand, param);
       if (value === undefined) {
         const found = operand.kind === 'constant' ? JSON.stringify(operand.value) : describeConstant(operand);
         this.fail(`expected ${typeNames[param]}, found ${found}`, operand.at);
@@ -214,6 +225,13 @@ function scanned(value: unknown): unknown {
 }
 
 type Constant = NumberConstant | Extract<Operand, { kind: 'constant' | 'nil' }>;
+
+/** A comparison gets all digits of a long fraction. Undefined for any other operand or function. */
+function exactOperand(called: string, operand: Constant): JsonNumber | undefined {
+  const isCompared =
+    operand.kind === 'number' && typeof operand.ideal === 'number' && /^(?:eq|ne|[lg][te])$/.test(called);
+  return isCompared && isRoundedByDouble(operand.text) ? new JsonNumber(operand.text) : undefined;
+}
 
 /** Undefined if the constant does not fit the parameter. */
 function constantFor(operand: Constant, param: Param): unknown {

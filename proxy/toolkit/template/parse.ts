@@ -11,6 +11,8 @@ import type { Body, Command, Node, Operand, Pipeline, Tree } from './tree.ts';
 export interface ParseOptions extends Delimiters {
   /** Explains why a function is not available; null if it is. */
   readonly functionProblem: (name: string) => string | null;
+  /** Integers may have more than 64 bits. */
+  readonly allowsLongIntegers?: boolean;
 }
 
 /** Throws TemplateError. */
@@ -372,7 +374,7 @@ class Parser {
       case 'string':
         return { kind: 'constant', value: this.reading(at, () => unquote(text)), at };
       case 'number':
-        return this.reading(at, () => numberConstant(text, at));
+        return this.reading(at, () => numberConstant(text, at, this.options.allowsLongIntegers));
       case 'character':
         return this.reading(at, () => characterConstant(text, at));
       case 'field':

@@ -2,15 +2,17 @@
 // wherever it would be printed or passed on, null stays apart from a missing value, and the caller escapes each printed
 // value. Several strict templates share one run and its limits, so the caller calls beginRun() before it evaluates them.
 
+import { parseDecimal } from '#proxy/common/primitives/decimal.ts';
+import { readFloat } from './constants.ts';
 import { Fault } from './errors.ts';
 import { type Eval, Evaluator } from './evaluate.ts';
 import { sprint } from './formats/format.ts';
-import { func, variadic } from './functions/define.ts';
+import { func, type Func, variadic } from './functions/define.ts';
 import { functionProblem, functions } from './functions/index.ts';
 import { parse } from './parse.ts';
 import { compileTree, runOn } from './template.ts';
 import type { Command, Operand, Pipeline, Tree } from './tree.ts';
-import { isDict, kindOf, memberOf } from './values.ts';
+import { isDict, isTrue, JsonNumber, kindOf, memberOf, stringOf } from './values.ts';
 
 /** A value is missing, or does not fit its place. The message only quotes the template, so a console may show it. */
 export class ValueFault extends Fault {
@@ -27,7 +29,7 @@ export type Convert<From, To> = (value: From, name: string) => To;
 
 /** Throws TemplateError. */
 export function parseStrict(source: string): Tree {
-  return parse(source, { left: '{{', right: '}}', functionProblem });
+  return parse(source, { left: '{{', right: '}}', functionProblem, allowsLongIntegers: true });
 }
 
 /** The returned function throws TemplateError. `escape` gets the text of each printed value. */
@@ -69,7 +71,8 @@ export function isCollection(value: unknown): boolean {
   return kind === 'map' || kind === 'slice';
 }
 
-function scalarText(value: unknown, name: string): string {
+/** The text of a value. Throws ValueFault for null, a list or an object. */
+export function scalarText(value: unknown, name: string): string {
   if (typeof value === 'string') return value;
   if (value === null) throw new ValueFault(`${name} is null; use \`default\` to allow that`, true);
   if (isCollection(value)) throw new ValueFault(`${name} is a list or an object; use \`join\` or \`toJson\``);
@@ -91,6 +94,11 @@ const { index = func([], () => null) } = functions;
 
 const strictFunctions = {
   ...functions,
+  ...Object.fromEntries(['add', 'add1', 'sub', 'mul'].map((name) => [name, refusingFractions(name)])),
+  // Sprig's `default` would turn a client's `false` into the default `true`.
+  default: variadic(['any'], 'any', (fallback, ...[given = null]) =>
+    given === false || isTrue(given) ? given : fallback,
+  ),
   // Go's `index` returns null for a key that is missing.
   index: variadic(['any'], 'any', (value, ...keys) =>
     keys.reduce((holder, key) => {
@@ -100,6 +108,40 @@ const strictFunctions = {
   ),
 };
 
+/** Sprig cuts a fraction off, so `mul 19.99 100` would be 1900. */
+function refusingFractions(name: string): Func {
+  const definition = functions[name] as Func;
+  const whole = (value: unknown): unknown => {
+    const text = typeof value === 'number' ? String(value) : stringOf(value);
+    const number = text === null ? null : (parseDecimal(text) ?? parseDecimal(String(readFloat(text))));
+    if (number === null) return value;
+    if (number.digits.length > number.exponent)
+      throw new ValueFault(`\`${name}\` is for whole numbers, but got a fraction; use \`${name.slice(0, 3)}f\``);
+    // Sprig reads the text `2.0` as 0.
+    return typeof value === 'string' && /[.e]/i.test(value) ? Number(value) : value;
+  };
+  return { ...definition, call: (...values) => definition.call(...values.map(whole)) };
+}
+
+/** These functions, and a plain value (``), hand their operands on without computing with them. */
+const passesOn = /^(?:default|ternary|list|dict|\w*Json|)$/;
+
+/** Makes a literal such as `1.10` keep its digits, if the rest of the pipeline only hands it on. */
+function withExactLiterals(pipeline: Pipeline): Pipeline {
+  const exact = (operand: Operand): Operand => {
+    if (operand.kind === 'pipeline') return { ...operand, pipeline: withExactLiterals(operand.pipeline) };
+    const isFloat = operand.kind === 'number' && typeof operand.ideal === 'number';
+    return isFloat && parseDecimal(operand.text) !== null
+      ? { ...operand, ideal: new JsonNumber(operand.text) }
+      : operand;
+  };
+  const computing = pipeline.commands.findLastIndex((command) => !passesOn.test(functionOf(command)));
+  const commands = pipeline.commands.map((command, place) =>
+    place > computing ? { ...command, operands: command.operands.map(exact) } : command,
+  );
+  return { ...pipeline, commands };
+}
+
 class StrictEvaluator extends Evaluator {
   constructor(source: string) {
     super(source, strictFunctions);
@@ -107,7 +149,8 @@ class StrictEvaluator extends Evaluator {
 
   /** The value of a pipeline, which may be null but not missing. */
   required(pipeline: Pipeline): Eval {
-    return present(this.pipeline(pipeline), this.nameOf(pipeline), { at: pipeline.at, mayBeNull: true });
+    const value = this.pipeline(withExactLiterals(pipeline));
+    return present(value, this.nameOf(pipeline), { at: pipeline.at, mayBeNull: true });
   }
 
   /** Names a pipeline by the first field that it reads, because the functions around the field only pass its value on. */

@@ -1,5 +1,7 @@
 // The syntax tree of a template.
 
+import type { JsonNumber } from './values.ts';
+
 /** `at` is always the offset in the source. */
 export type Node =
   | { readonly kind: 'text'; readonly text: string; readonly at: number }
@@ -47,8 +49,8 @@ export interface NumberConstant {
   readonly text: string;
   readonly int: bigint | null;
   readonly float: number;
-  /** Value for parameters of any type. */
-  readonly ideal: bigint | number;
+  /** Value for parameters of any type. It is a JsonNumber where the digits must be kept. */
+  readonly ideal: bigint | number | JsonNumber;
   readonly at: number;
 }
 

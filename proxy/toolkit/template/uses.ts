@@ -28,6 +28,27 @@ export function requiredParams(tree: Tree): string[] {
   return paramsOf(tree).filter((name) => !optional.includes(name));
 }
 
+/**
+ * The commands that read a header or parameter, and print empty text if it is absent. A name does not count if the
+ * template gives it a fallback or tests it, or if `condition` tests it.
+ */
+export function uncheckedLookups(tree: Tree, condition: Tree | undefined): Command[] {
+  const nameIn = ({ operands }: Command): string | null => {
+    const name = operands.at(-1);
+    return name?.kind === 'constant' ? String(name.value).toLowerCase() : null;
+  };
+  const isLookup = ({ operands: [first, ...given] }: Command): boolean => {
+    if (first === undefined || given.length === 0) return false;
+    if (first.kind === 'function') return first.name === 'header';
+    return 'names' in first && /^(?:Get|Has|FormValue)$/.test(first.names.at(-1) ?? '');
+  };
+  const tests = [...tree.root.flatMap(testsIn), ...(condition?.root ?? [])];
+  const tested = new Set(tests.flatMap(commandsInNode).filter(isLookup).map(nameIn));
+  const printsText = ({ operands: [first] }: Command): boolean =>
+    first?.kind !== 'field' || first.names.at(-1) !== 'Has';
+  return commandsOf(tree).filter((command) => isLookup(command) && printsText(command) && !tested.has(nameIn(command)));
+}
+
 /** The conditions and the actions with a fallback in a node, each as an action. */
 function testsIn(node: Node): Node[] {
   if ('body' in node) {
@@ -35,7 +56,8 @@ function testsIn(node: Node): Node[] {
     return [condition, ...[...node.body.nodes, ...node.body.otherwise].flatMap(testsIn)];
   }
   const hasFallback = commandsInNode(node).some(
-    ({ operands: [first] }) => first?.kind === 'function' && ['default', 'coalesce', 'or'].includes(first.name),
+    ({ operands: [first] }) =>
+      first?.kind === 'function' && /^(?:default|coalesce|or|compact|eq|ne|not|empty)$/.test(first.name),
   );
   return hasFallback ? [node] : [];
 }

@@ -11,7 +11,8 @@
 //
 // Objects may come from untrusted JSON. Only own properties count, so `constructor` and `__proto__` are ordinary keys.
 
-import { Fault } from './errors.ts';
+import { compareDecimals, parseDecimal } from '#proxy/common/primitives/decimal.ts';
+import { Fault, FieldFault } from './errors.ts';
 import { spend } from './limits.ts';
 
 export type IntType = 'int64' | 'int32' | 'uint8' | 'uint32';
@@ -171,6 +172,26 @@ export function stringOf(value: unknown): string | null {
   return value instanceof JsonNumber ? value.text : null;
 }
 
+/**
+ * Orders two numbers of any types, as a sort function does. Null unless both values are numbers. Go would compare the
+ * numbers of a JSON body as text, where 900 is more than 1000.
+ */
+export function compareNumbers(a: unknown, b: unknown): number | null {
+  const [first, second] = [digitsOf(a), digitsOf(b)];
+  if (first === null || second === null) return null;
+  spend((first.length + second.length) >> 6);
+  const [x, y] = [Number(first), Number(second)];
+  if (x !== y) return x - y;
+  if (first === second) return 0;
+  const [left, right] = [parseDecimal(first), parseDecimal(second)];
+  return left === null || right === null ? 0 : compareDecimals(left, right);
+}
+
+function digitsOf(value: unknown): string | null {
+  if (value instanceof JsonNumber) return value.text;
+  return typeof value === 'number' ? String(value) : (integerOf(value)?.toString() ?? null);
+}
+
 /** Truthiness for `if`: missing, zero and empty values are false. */
 export function isTrue(value: unknown): boolean {
   switch (typeof value) {
@@ -264,8 +285,8 @@ export function methodOf(receiver: unknown, name: string): Member | undefined {
 }
 
 export function noField(receiver: unknown, name: string): Fault {
-  if (receiver === null) return new Fault(`cannot read \`.${name}\` of null`);
-  return new Fault(`a value of type ${typeOf(receiver)} has no field \`${name}\``);
+  if (receiver === null) return new FieldFault(`cannot read \`.${name}\` of null`);
+  return new FieldFault(`a value of type ${typeOf(receiver)} has no field \`${name}\``);
 }
 
 export function wrongCount(name: string, expected: number | string, found: number): Fault {

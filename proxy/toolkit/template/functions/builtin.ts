@@ -9,6 +9,7 @@ import {
   GoObject,
   Int,
   JsonNumber,
+  compareNumbers,
   compareTexts,
   integerOf,
   isTrue,
@@ -108,12 +109,13 @@ function incomparable(a: unknown, b: unknown): Fault {
 }
 
 function isEqual(a: unknown, b: unknown): boolean {
+  const order = compareNumbers(a, b);
+  if (order !== null) return order === 0;
   const kind = basicOf(a);
   if (kind !== basicOf(b)) {
     if (a === null || b === null) return false;
     throw incomparable(a, b);
   }
-  if (kind === 'int') return integerOf(a) === integerOf(b);
   if (kind === 'string') return stringOf(a) === stringOf(b);
   if (kind !== null || a === null || b === null) return a === b;
   if (kindOf(a) !== kindOf(b) || kindOf(b) === 'map' || kindOf(b) === 'slice') throw incomparable(a, b);
@@ -121,11 +123,11 @@ function isEqual(a: unknown, b: unknown): boolean {
 }
 
 function isLess(a: unknown, b: unknown): boolean {
-  const kind = basicOf(a);
-  if (kind === null || kind !== basicOf(b) || kind === 'bool') throw incomparable(a, b);
-  if (kind === 'int') return (integerOf(a) as bigint) < (integerOf(b) as bigint);
-  if (kind === 'string') return compareTexts(stringOf(a) as string, stringOf(b) as string) < 0;
-  return (a as number) < (b as number);
+  const order = compareNumbers(a, b);
+  if (order !== null) return order < 0;
+  const [first, second] = [stringOf(a), stringOf(b)];
+  if (first === null || second === null) throw incomparable(a, b);
+  return compareTexts(first, second) < 0;
 }
 
 function printArguments(values: readonly unknown[]): string {

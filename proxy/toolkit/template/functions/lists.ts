@@ -2,7 +2,7 @@
 
 import { Fault } from '../errors.ts';
 import { spend } from '../limits.ts';
-import { GoMap, GoObject, Int, JsonNumber, isTrue, sortedEntries, typeOf, typedList } from '../values.ts';
+import { GoMap, GoObject, Int, compareNumbers, isTrue, sortedEntries, typeOf, typedList } from '../values.ts';
 import { func, variadic, type Func, type Functions } from './define.ts';
 import { toInt64 } from './numbers.ts';
 
@@ -90,11 +90,11 @@ function includes(list: readonly unknown[], wanted: unknown): boolean {
 function isDeepEqual(a: unknown, b: unknown): boolean {
   spend(1);
   if (a === b) return true;
+  const order = compareNumbers(a, b);
+  if (order !== null) return order === 0;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null || typeOf(a) !== typeOf(b)) {
     return false;
   }
-  if (a instanceof Int) return a.value === (b as Int).value;
-  if (a instanceof JsonNumber) return a.text === (b as JsonNumber).text;
   if (a instanceof GoObject) return a.toString() === (b as GoObject).toString();
   if (Array.isArray(a) || a instanceof Uint8Array) {
     const other = b as unknown[];

@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { templateHost } from '#test/support/harness/template-host.ts';
+import { fc } from '#test/support/property.ts';
+import { parseJsonBody } from './formats/json.ts';
+import { compileTemplate } from './template.ts';
+
+const render = (source: string, json: string): string =>
+  compileTemplate(source).render(parseJsonBody(json), templateHost).text;
+
+it.each([
+  ['lt .a .b', '900', '1000', 'true'],
+  ['lt .a 1000', '900', '0', 'true'],
+  ['eq .a 19.99', '19.990', '0', 'true'],
+  ['eq .a .b', '-0.0', '0', 'true'],
+  ['gt .a 9007199254740992', '9007199254740993', '0', 'true'],
+  ['lt .a 0.10000000000000000001', '0.1', '0', 'true'],
+  ['lt .a .b', '1e999999998', '1e999999999', 'true'],
+  ['has 7 .a', '[7.0]', '0', 'true'],
+  // A number and a text compare as text, the 0 of a body is true, and only steps have stricter functions.
+  ['lt .a .b', '900', '"1000"', 'false'],
+  ['eq .a "7"', '7', '0', 'true'],
+  ['not .a', '0', '0', 'false'],
+  ['.a | default true', 'false', '0', 'true'],
+  ['mul .a 100', '19.99', '0', '1900'],
+])('%s with %s and %s is %s', (action, a, b, expected) => {
+  expect(render(`{{ ${action} }}`, `{"a": ${a}, "b": ${b}}`)).toBe(expected);
+});
+
+it('orders numbers as exact arithmetic does, however they are written', async () => {
+  const distances = fc.oneof(fc.bigInt(-2n, 2n), fc.bigInt());
+  await fc.assert(
+    fc.property(fc.bigInt(), distances, fc.integer({ min: -400, max: 400 }), (a, distance, power) => {
+      const b = a + distance;
+      const json = `{"a": ${a}.00e${power}, "b": ${b * 1000n}E${power - 3}}`;
+      const source = ['lt', 'le', 'eq', 'ne', 'ge', 'gt'].map((name) => `{{ ${name} .a .b }}`).join();
+      expect(render(source, json)).toBe([a < b, a <= b, a === b, a !== b, a >= b, a > b].join());
+    }),
+    { numRuns: 500 },
+  );
+});
