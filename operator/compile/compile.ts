@@ -30,6 +30,7 @@ import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 import { awaitsRecord, hostRecordKind, recordInputs, type RecordShard } from './tenancy/record.ts';
 import { FileReaders } from './engine/file-readers.ts';
 import { changedKey, type CompileChange, bugHandlers, HeldChanges } from './bugs.ts';
+import type { WaitingEdits } from './emptied-endpoints.ts';
 import { createOutputs } from './outputs.ts';
 import { Overtaking } from './overtaking.ts';
 
@@ -38,13 +39,13 @@ export type { CompileChange };
 /** From prepare() until update(), everything that a caller can read still has the state of the previous update. */
 export interface Compiler {
   /** `waiting`: live changes for a later update. Their endpoints go ahead, as with overtake(). */
-  update(changes: readonly CompileChange[], waiting?: readonly CompileChange[]): CompileDelta;
+  update(changes: readonly CompileChange[], waiting?: readonly CompileChange[], edits?: WaitingEdits): CompileDelta;
   /** Reads changes ahead of the next update, which must get them again and returns their results. */
   prepare(changes: readonly CompileChange[]): void;
   /** Runs up to `steps` steps of the next update. Returns false if none are left. */
   advance(steps: number): boolean;
   /** Returns the endpoints units that change if these live changes go ahead of the running compile. */
-  overtake(changes: readonly CompileChange[]): CompileDelta;
+  overtake(changes: readonly CompileChange[], edits: WaitingEdits): CompileDelta;
   /** Findings about hosts that a new object would not get, because other namespaces hold them. */
   lostHosts(object: RawObject): readonly Diagnostic[];
   /** The findings that an object would have if it were stored now. Null if that takes more than `maxSteps` steps. */
@@ -164,14 +165,14 @@ export function createCompiler(options: CompilerOptions): Compiler {
       for (const change of changes) ahead(() => (held === null ? take(change) : held.prepare(change)));
     },
     advance: (steps) => ahead(() => graph.advance(steps)),
-    overtake: (changes) => outputs.overtake(overtaking.take(changes)),
-    update(changes, waiting = []) {
+    overtake: (changes, edits) => outputs.overtake(overtaking.take(changes), edits),
+    update(changes, waiting = [], edits = () => []) {
       if (held === null) for (const change of changes) take(change);
       // Live changes are frequent and must stay cheap, so they do not retry the changes that are held back.
       const retry = changes.some((change) => !isLive(kindIn(changedKey(change))));
       held?.apply(changes, retry);
       const changed = graph.settle();
-      const delta = outputs.take(changed, overtaking.restart(waiting));
+      const delta = outputs.take(changed, overtaking.restart(waiting), edits);
       return held?.report(delta, outputs.diagnostics) ?? delta;
     },
     lostHosts(object) {

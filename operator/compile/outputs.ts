@@ -2,6 +2,7 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { emptiedTooEarly, type WaitingEdits } from './emptied-endpoints.ts';
 import { type Output, sameUnit } from './engine/emit.ts';
 import type { CellChange } from './engine/graph.ts';
 import type { CompiledUnit, CompileDelta } from './result.ts';
@@ -17,7 +18,7 @@ export function createOutputs() {
    * after an update that started without units, such as the first.
    */
   let replaced: Map<string, CompiledUnit | undefined> | null = null;
-  /** For each unit that the table has in a newer version than the graph (overtaking.ts), the version of the graph. */
+  /** For each unit that the table has in a newer or older version than the graph, the version of the graph. */
   const overtaken = new Map<string, CompiledUnit>();
 
   /** Writes to the table, and returns the units that differ from their previous versions, sorted by name. */
@@ -48,6 +49,14 @@ export function createOutputs() {
       upserts.set(name, unit);
     }
   };
+  /** Takes the endpoints that must wait for an edit out of `upserts`. The next update offers them again. */
+  const withhold = (upserts: Map<string, CompiledUnit>, edits: WaitingEdits): void => {
+    for (const emptied of emptiedTooEarly(upserts.values(), units, edits)) {
+      const { name } = emptied.unit;
+      if (!overtaken.has(name)) overtaken.set(name, emptied);
+      upserts.delete(name);
+    }
+  };
 
   return {
     units,
@@ -56,13 +65,14 @@ export function createOutputs() {
       return replaced.has(name) ? replaced.get(name) : units.get(name);
     },
     diagnostics,
-    overtake(newer: readonly CompiledUnit[]): CompileDelta {
+    overtake(newer: readonly CompiledUnit[], edits: WaitingEdits): CompileDelta {
       const upserts = new Map<string, CompiledUnit>();
       replaceWith(newer, upserts);
+      withhold(upserts, edits);
       return { upserts: write(upserts.values(), []), removes: [], diagnostics: new Map() };
     },
     /** `newer`: the endpoints with the EndpointSlices that the graph does not have yet. */
-    take(changes: readonly CellChange[], newer: readonly CompiledUnit[]): CompileDelta {
+    take(changes: readonly CellChange[], newer: readonly CompiledUnit[], edits: WaitingEdits): CompileDelta {
       const upserts = new Map<string, CompiledUnit>();
       const removes = new Set<string>();
       const found = new Map<string, readonly Diagnostic[]>();
@@ -78,11 +88,12 @@ export function createOutputs() {
         if (!sameValue(factsOf(before), factsOf(after))) facts.set(key, factsOf(after));
       }
       for (const name of removes) if (upserts.has(name)) removes.delete(name);
-      // The graph has not changed a unit whose EndpointSlice was held back after a bug, but the table must go back.
+      // The graph reports no change for a withheld unit, or for one whose EndpointSlice was held back after a bug.
       for (const [name, unit] of overtaken) if (!upserts.has(name) && !removes.has(name)) upserts.set(name, unit);
       overtaken.clear();
       const remaining = newer.filter(({ unit }) => !removes.has(unit.name));
       replaceWith(remaining, upserts);
+      withhold(upserts, edits);
       for (const [key, now] of found) {
         if (now.length === 0) diagnostics.delete(key);
         else diagnostics.set(key, now);

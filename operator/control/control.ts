@@ -153,13 +153,13 @@ export async function startControl(options: ControlOptions): Promise<Control> {
     startLoop({
       source,
       store,
-      compile(changes, waiting) {
+      compile(changes, waiting, edits) {
         contain(verdicts, () => history.compiling(changes));
-        const delta = compiler.update(changes, waiting);
+        const delta = compiler.update(changes, waiting, edits);
         if (delta.hostClaims !== undefined) onHostClaims?.(delta.hostClaims);
         return announce(delta);
       },
-      overtake: (changes) => announce(compiler.overtake(changes)),
+      overtake: (changes, edits) => announce(compiler.overtake(changes, edits)),
       isLive: (kind) => compiler.isLive(kind),
       slices: compiler,
       observer,

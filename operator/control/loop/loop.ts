@@ -5,13 +5,14 @@
 //   EndpointSlice ──▶ compile that alone at once: live units have no hold-off
 //
 // One compile runs at a time, in slices. Changes that arrive meanwhile wait for the next compile, except that changed
-// endpoints are published between the slices.
+// endpoints are published between the slices. Only the loss of a Service's last endpoint waits for related edits.
 //
 // Nothing is compiled before the initial sync completes, so that no proxy gets half a folder. This file only schedules
 // the stages.
 
 import type { Log } from '#proxy/common/process/log.ts';
 import type { CompileChange } from '#operator/compile/compile.ts';
+import type { WaitingEdits } from '#operator/compile/emptied-endpoints.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import type { ChangeObserver } from './change-observer.ts';
 import { SlicedCompile, type Slices } from './sliced-compile.ts';
@@ -27,13 +28,17 @@ export interface LoopParts {
   readonly source: ObjectSource;
   readonly store: Store;
   /** `waiting`: the live changes that have arrived during this compile. */
-  readonly compile: (changes: readonly CompileChange[], waiting: readonly CompileChange[]) => CompileDelta;
+  readonly compile: (
+    changes: readonly CompileChange[],
+    waiting: readonly CompileChange[],
+    edits: WaitingEdits,
+  ) => CompileDelta;
   /** Changes of these kinds skip the hold-off. */
   readonly isLive: (kind: string) => boolean;
   /** Absent = each compile runs in one go. */
   readonly slices?: Slices;
   /** Returns the endpoints that these live changes alter, without the running compile. `compile` gets them again later. */
-  readonly overtake?: (changes: readonly CompileChange[]) => CompileDelta;
+  readonly overtake?: (changes: readonly CompileChange[], edits: WaitingEdits) => CompileDelta;
   readonly publish: (delta: CompileDelta) => void;
   readonly status: (change: StatusChange) => void;
   readonly clock: Clock;
@@ -88,6 +93,8 @@ class ReconcileLoop implements Loop {
   /** The live changes that wait for the running compile, by key. */
   private readonly live = new Map<string, ObjectChange>();
   private running: SlicedCompile | null = null;
+  /** The changes of the running compile, apart from live ones. */
+  private runningEdits: readonly ObjectChange[] = [];
   /** The running compile has paused at least once, and is not being published yet. */
   private isPaused = false;
   private cancel: (() => void) | null = null;
@@ -242,7 +249,8 @@ class ReconcileLoop implements Loop {
     const begun = this.parts.clock.now();
     if (this.isDue && (isAfterLive || this.live.size === 0)) {
       this.isDue = false;
-      this.start([...drain(this.live), ...drain(this.pending)], { received: this.firstPending, begun }, false);
+      this.runningEdits = drain(this.pending);
+      this.start([...drain(this.live), ...this.runningEdits], { received: this.firstPending, begun }, false);
     } else if (this.live.size > 0 || (this.pending.size === 0 && this.sequence < this.taken)) {
       this.start(drain(this.live), { received: begun, begun }, true);
     }
@@ -264,6 +272,7 @@ class ReconcileLoop implements Loop {
       },
       done: () => {
         this.isPaused = false;
+        this.runningEdits = [];
         this.compile(changes, start);
         this.running = null;
         this.sequence = reached;
@@ -274,14 +283,18 @@ class ReconcileLoop implements Loop {
     this.running.run(changes);
   }
 
+  private waitingEdits(): ObjectChange[] {
+    return [...this.runningEdits, ...this.pending.values()];
+  }
+
   private overtake(changes: readonly ObjectChange[]): void {
     const begun = this.parts.clock.now();
-    const delta = this.parts.overtake?.(changes);
+    const delta = this.parts.overtake?.(changes, () => this.waitingEdits());
     if (delta !== undefined && delta.upserts.length > 0) this.publish(changes, { delta }, { received: begun, begun });
   }
 
   private compile(changes: readonly ObjectChange[], start: Start): void {
-    const delta = this.parts.compile(changes, [...this.live.values()]);
+    const delta = this.parts.compile(changes, [...this.live.values()], () => this.waitingEdits());
     this.publish(changes, { objects: changes, delta }, start);
   }
 

@@ -9,6 +9,7 @@ import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { silent } from '#test/support/gateway/push-operator.ts';
 import { fc } from '#test/support/property.ts';
+import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { createCompiler } from '#operator/compile/compile.ts';
 import type { Graph } from '#operator/compile/engine/graph.ts';
 import { changedKey, type CompileChange } from '#operator/compile/bugs.ts';
@@ -67,7 +68,7 @@ function apply(objects: Map<string, RawObject>, changes: readonly CompileChange[
   return objects;
 }
 
-async function start() {
+async function start(onPublished: (units: ReadonlyMap<string, CompiledUnit>) => void = () => {}) {
   let now = 0;
   const timers = new Set<{ at: number; run: () => void }>();
   const timer = (ms: number, run: () => void) => {
@@ -104,14 +105,14 @@ async function start() {
         emit([...base.map((one) => ({ type: 'upsert', object: one }) as const), { type: 'synced' }]),
       [Symbol.asyncDispose]: async () => {},
     },
-    compile(changes, waiting) {
+    compile(changes, waiting, edits) {
       apply(
         compiled,
         changes.filter((change) => change.type === 'delete' || !faulty.includes(change.object)),
       );
-      return compiler.update(changes, waiting);
+      return compiler.update(changes, waiting, edits);
     },
-    overtake: (changes) => compiler.overtake(changes),
+    overtake: (changes, edits) => compiler.overtake(changes, edits),
     slices: {
       prepare: (changes) => compiler.prepare(changes),
       advance() {
@@ -123,6 +124,7 @@ async function start() {
     publish({ upserts, removes }) {
       for (const name of removes) expect(published.delete(name)).toBe(true);
       for (const unit of upserts) published.set(unit.unit.name, unit);
+      onPublished(published);
     },
     status: () => {},
     clock: { now: () => now, timer },
@@ -137,6 +139,17 @@ async function start() {
 const isEndpoints = ({ unit }: CompiledUnit) => unit.kind === 'endpoints';
 const only = (units: ReadonlyMap<string, CompiledUnit>, wanted: (unit: CompiledUnit) => boolean) =>
   new Map([...units].filter(([, unit]) => wanted(unit)));
+
+const hasAddresses = (compiled?: CompiledUnit) =>
+  compiled?.unit.kind === 'endpoints' && compiled.unit.content.addresses.length > 0;
+
+/** Whether the Ingress leads to an endpoint. */
+function isServed(units: ReadonlyMap<string, CompiledUnit>, name: string): boolean {
+  const leadsToEndpoint = (compiled?: CompiledUnit): boolean =>
+    compiled !== undefined &&
+    (hasAddresses(compiled) || unitReferences(compiled.unit).some((next) => leadsToEndpoint(units.get(next))));
+  return leadsToEndpoint(units.get(`rule/Ingress/default/${name}/${name}`));
+}
 
 function events(objects: readonly RawObject[]): fc.Arbitrary<ObjectEvent> {
   return fc
@@ -159,6 +172,10 @@ describe('a compile in slices', () => {
         const whole = fresh(compiled.values());
         const rest = [...compiled.values()].filter(({ kind }) => kind !== 'EndpointSlice');
         const newest = only(fresh([...rest, ...store.list('EndpointSlice')]).units(), isEndpoints);
+        for (const [name, unit] of newest) {
+          const kept = published.get(name);
+          if (!loop.quiet && !hasAddresses(unit) && hasAddresses(kept)) newest.set(name, kept as CompiledUnit);
+        }
         expect(published).toEqual(new Map([...whole.units(), ...newest]));
         expect(compiler.units()).toEqual(published);
         expect(compiler.diagnostics()).toEqual(whole.diagnostics());
@@ -179,6 +196,41 @@ describe('a compile in slices', () => {
     });
     await fc.assert(property, { numRuns: 15 });
     expect(overtaken).toBeGreaterThan(0);
+  });
+
+  it('never leaves a route without endpoints if the route has some before and after each change', async () => {
+    const policies = others.filter(({ kind }) => kind === 'BackendPolicy');
+    const between = fc.tuple(fc.array(events(policies), { maxLength: 1 }), fc.nat(12));
+    const move = fc.tuple(fc.boolean(), fc.array(between, { minLength: 5, maxLength: 5 }));
+    const property = fc.property(fc.array(move, { minLength: 1, maxLength: 3 }), async (moves) => {
+      const served: boolean[] = [];
+      const { store, published, tick } = await start((units) => served.push(isServed(units, 'a')));
+      let former = 'app';
+      for (const [index, [isSliceFirst, pauses]] of moves.entries()) {
+        const next = `app-${index}`;
+        const deleted = service(former, 1).map(raw);
+        const steps = [
+          ...[...service(next, 1).map(raw), web('a', next)].map((one) => ({ type: 'upsert', object: one }) as const),
+          ...(isSliceFirst ? deleted.toReversed() : deleted).map((key) => ({ type: 'delete', key }) as const),
+        ];
+        for (const [position, [unrelated, ticks]] of pauses.entries()) {
+          store.apply([...unrelated, ...steps.slice(position, position + 1)]);
+          for (let left = ticks; left > 0; left--) tick();
+        }
+        former = next;
+      }
+      while (tick());
+      expect(served).not.toContain(false);
+      expect(published).toEqual(fresh(structuredClone(store.list())).units());
+    });
+    await fc.assert(property, { numRuns: 40 });
+  });
+
+  it('empties a Service at once while only edits of other namespaces wait', async () => {
+    const { loop, store, published, put } = await start();
+    put(web('far', 'app', { namespace: 'other' }));
+    store.apply([{ type: 'delete', key: slice('app', 1) }]);
+    expect([loop.quiet, isServed(published, 'a'), isServed(published, 'b')]).toEqual([false, false, true]);
   });
 
   it('undoes a change that throws, and publishes nothing of it but endpoints', async () => {
