@@ -3,17 +3,24 @@
 
 import { backOff, jittered } from '#proxy/common/primitives/back-off.ts';
 import { type Clock, pause } from '#proxy/common/process/clock.ts';
+import { ApiError } from './client/client.ts';
 import type { Reach } from './client/reach.ts';
 
 const firstMs = 200;
 const maxBackOffMs = 30_000;
+const maxRetryAfterMs = 60_000;
 /** Retries after an outage are spread over this interval. */
 const spreadMs = 500;
 
 /** `failures` from 1; `random` in [0, 1). */
-export function backOffMs(failures: number, random: () => number): number {
-  const full = backOff(firstMs, maxBackOffMs, failures - 1);
+export function backOffMs(failures: number, random: () => number, maxMs = maxBackOffMs): number {
+  const full = backOff(firstMs, maxMs, failures - 1);
   return Math.round(jittered(full, random));
+}
+
+/** The pause that the API server has asked for with `Retry-After`, within a bound; 0 if it has not asked. */
+export function askedDelayMs(error: unknown): number {
+  return error instanceof ApiError ? Math.min(error.retryAfterMs, maxRetryAfterMs) : 0;
 }
 
 export interface Waiting {

@@ -12,7 +12,7 @@
 import { isBefore, latest } from '#proxy/common/primitives/resource-versions.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain, containBug, containEach } from '#proxy/common/process/contain.ts';
-import { backOffMs, pauseUntilBack } from '../back-off.ts';
+import { askedDelayMs, backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
 import { FailingTime, steadyMs, type WatchFailure } from './failing-time.ts';
 import { firstServed } from './first-served.ts';
@@ -91,7 +91,6 @@ const tombstones = 1_000;
 const watchesUntilList = 3;
 /** The polling interval for a kind that does not exist. */
 const absentMs = 5_000;
-const maxRetryAfterMs = 60_000;
 /**
  * Consecutive failures of each type before they are reported. A watch that resumes immediately is not a problem, and
  * the API server's reachability is probed meanwhile. A refusal is reported the first time.
@@ -459,7 +458,7 @@ export class ListWatch<T> implements Disposable {
     this.failing.ended(error instanceof QuietError ? null : trouble);
     if (this.alike >= failuresBeforeReport[trouble.kind]) this.reportTrouble(trouble);
     if (trouble.kind === 'absent' || trouble.kind === 'forbidden') this.options.refused?.(trouble);
-    const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, maxRetryAfterMs) : 0;
+    const asked = askedDelayMs(error);
     const wait = backOffMs(this.failures, this.options.random);
     return Math.max(asked, trouble.kind === 'absent' && this.options.isRare !== true ? Math.min(wait, absentMs) : wait);
   }

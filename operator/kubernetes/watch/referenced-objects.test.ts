@@ -74,13 +74,59 @@ describe('referenced objects', () => {
     ]);
   });
 
-  it('are reported as deleted when they are removed, even during a fetch', async () => {
-    const { objects, reported, answer, refuse } = world();
+  it('are reported as deleted at once, even during a fetch', async () => {
+    const { objects, reported, answer } = world();
     objects.refer('owner', ['a/x']);
-    objects.changed('a/x', null);
     await answer(0, '1');
-    await refuse(1, new ApiError(404, {}));
-    expect(reported).toEqual(['a/x=1', 'a/x settled', 'a/x=null', 'a/x settled']);
+    objects.changed('a/x', '2');
+    objects.changed('a/x', null);
+    expect(reported.splice(0)).toEqual(['a/x=1', 'a/x settled', 'a/x=null', 'a/x settled']);
+    await answer(1, '2');
+    expect(reported).toEqual([]);
+  });
+
+  it('are retried ahead of the queue, with at most half of the concurrent fetches', async () => {
+    const { objects, fetches, clock, answer, refuse } = world();
+    const keys = Array.from({ length: 100 }, (_, n) => String(n));
+    objects.refer('owner', keys);
+    for (let n = 0; n < 16; n++) await refuse(n, new ApiError(429, {}));
+    clock.advance(100);
+    for (let n = 16; n < 32; n++) await answer(n, '1');
+    expect(fetches.slice(32).map(({ key }) => key)).toEqual([...keys.slice(0, 8), ...keys.slice(32, 40)]);
+  });
+
+  it('obey Retry-After, even after another change, without delaying the objects that refer to them', async () => {
+    const { objects, fetches, clock, refuse } = world({ version: '1' });
+    objects.refer('owner', ['a/x']);
+    await refuse(0, new ApiError(429, {}, 10_000));
+    objects.changed('a/x', '2');
+    clock.advance(3_000);
+    expect(objects.isSettled('owner')).toBe(true);
+    clock.advance(6_999);
+    expect(fetches).toHaveLength(1);
+    clock.advance(1);
+    expect(fetches).toHaveLength(2);
+  });
+
+  it('are retried every few seconds, however long they have been failing', async () => {
+    const { objects, fetches, refuseFor } = world({ version: '1' });
+    objects.refer('owner', ['a/x']);
+    await refuseFor(60_000);
+    const before = fetches.length;
+    await refuseFor(8_000);
+    expect(fetches.length - before).toBeGreaterThanOrEqual(2);
+  });
+
+  it('keep an outdated value for at most two minutes, even if no fetch has failed yet', async () => {
+    const { objects, clock, answer } = world({ version: '2' });
+    objects.refer('owner', ['a/x', 'a/y']);
+    for (const index of [0, 1]) await answer(index, '1');
+    for (const key of ['a/x', 'a/y']) objects.changed(key, '2');
+    clock.advance(119_999);
+    await answer(3, '2');
+    expect(objects.unread.size).toBe(0);
+    clock.advance(1);
+    expect([...objects.unread.keys()]).toEqual(['a/x']);
   });
 
   it('are retried with back-off while they cannot be read', async () => {
@@ -125,13 +171,13 @@ describe('referenced objects', () => {
     expect([reported, objects.unread.size]).toEqual([['a/x=1', 'a/x settled'], 0]);
   });
 
-  it('lose their value once it is known to be outdated, and not for a single failed fetch', async () => {
+  it('lose their value once it is outdated and fetches have failed for 30 s', async () => {
     const { objects, reported, refuseFor, clock, answer } = world({ version: '2' });
     objects.refer('owner', ['a/x']);
     await answer(0, '1');
     clock.advance(60_000);
     objects.changed('a/x', '2');
-    await refuseFor(2_000);
+    await refuseFor(29_000);
     expect(reported).toEqual(['a/x=1', 'a/x settled']);
     await refuseFor(2_000);
     expect(reported.slice(2)).toEqual(['a/x=unread 2', 'a/x settled']);

@@ -3,10 +3,10 @@
 // allowed is checked elsewhere.
 //
 // Only a 404, a deletion or the watch's list shows that an object is absent. One that exists but cannot be fetched is
-// reported as unread.
+// reported as unread, after a time in which its previous content stays in effect.
 
 import type { Clock } from '#proxy/common/process/clock.ts';
-import { backOffMs, onceBack } from '../back-off.ts';
+import { askedDelayMs, backOffMs, onceBack } from '../back-off.ts';
 import { ApiError } from '../client/client.ts';
 import type { Reach } from '../client/reach.ts';
 
@@ -34,33 +34,45 @@ interface Entry<T> {
   /** Version of `value`; `` when there is none. */
   version: string;
   state: 'waiting' | 'fetching' | 'settled';
-  /** What the watch reported during the fetch: a version, `` = deleted, null = nothing. */
+  /** The version that the watch reported during the fetch, or null. */
   versionDuringFetch: string | null;
   failures: number;
-  /** When the first of `failures` happened. */
-  failingSince: number;
+  /** When the object counts as unread unless a fetch succeeds. Infinite while no such time is set. */
+  deadline: number;
+  cancelDeadline: (() => void) | null;
   /** The wait for the object has timed out at least once, so the objects that refer to it no longer wait. */
   givenUp: boolean;
   cancelRetry: (() => void) | null;
 }
 
 const atOnce = 16;
-/**
- * Milliseconds from the first failed fetch until an object counts as unread. A busy API server refuses one request in
- * a thousand, and a retry then succeeds.
- */
-const timeoutMs = 3_000;
+/** Objects that keep failing must leave room for the others. */
+const retriesAtOnce = atOnce / 2;
+/** The longest pause between two fetches, unless the API server asks for more, so that closed routes soon open again. */
+const maxPauseMs = 4_000;
+/** Milliseconds until an object that cannot be fetched counts as unread. */
+const deadlineMs = {
+  /** From the first failure, for an object without previous content. Edits that refer to the object wait this long. */
+  neverRead: 3_000,
+  /** From the first failure. Even a new label causes a fetch, and a busy API server must not close routes for that. */
+  failing: 30_000,
+  /** From the change, however long the queue is, because the change may have revoked a credential. */
+  changed: 120_000,
+} as const;
 
 export class ReferencedObjects<T> implements Disposable {
   private readonly options: ReferencedOptions<T>;
   private readonly entries = new Map<string, Entry<T>>();
   private readonly byOwner = new Map<string, readonly string[]>();
   private readonly queue = new Set<string>();
+  /** Failed fetches whose pause has ended. They go first, so that their deadlines do not pass in the queue. */
+  private readonly retries = new Set<string>();
   private readonly ended = new AbortController();
   private readonly stop: () => void;
   /** The objects that are reported as unread, with their versions. */
   readonly unread = new Map<string, string>();
   private running = 0;
+  private runningRetries = 0;
   /** The key of an entry whose first fetch was pending at the last look, or ``. */
   private lastPending = '';
   fetches = 0;
@@ -103,12 +115,15 @@ export class ReferencedObjects<T> implements Disposable {
   changed(key: string, version: string | null): void {
     const entry = this.entries.get(key);
     if (entry === undefined) return;
-    if (entry.state === 'fetching') {
-      entry.versionDuringFetch = version ?? '';
-    } else if (version === null) {
-      this.queue.delete(key);
-      this.settle(key, entry, null);
-    } else if (version !== entry.version) {
+    if (version === null) {
+      // A new entry makes the result of a running fetch obsolete.
+      const deleted = { ...entry, versionDuringFetch: null };
+      this.entries.set(key, deleted);
+      this.settle(key, deleted, null);
+    } else if (entry.state === 'fetching') {
+      entry.versionDuringFetch = version;
+    } else if (version !== entry.version && entry.failures === 0) {
+      this.giveUpWithin(deadlineMs.changed, key, entry);
       this.want(key, entry);
     }
   }
@@ -116,8 +131,7 @@ export class ReferencedObjects<T> implements Disposable {
   [Symbol.dispose](): void {
     this.ended.abort();
     this.stop();
-    this.queue.clear();
-    for (const entry of this.entries.values()) entry.cancelRetry?.();
+    for (const [key, entry] of this.entries) this.stopWaiting(key, entry);
   }
 
   private add(key: string, owner: string): void {
@@ -130,7 +144,8 @@ export class ReferencedObjects<T> implements Disposable {
         state: 'waiting',
         versionDuringFetch: null,
         failures: 0,
-        failingSince: 0,
+        deadline: Infinity,
+        cancelDeadline: null,
         givenUp: false,
         cancelRetry: null,
       };
@@ -145,8 +160,7 @@ export class ReferencedObjects<T> implements Disposable {
     if (entry === undefined) return;
     entry.owners.delete(owner);
     if (entry.owners.size > 0) return;
-    entry.cancelRetry?.();
-    this.queue.delete(key);
+    this.stopWaiting(key, entry);
     this.entries.delete(key);
     this.unread.delete(key);
     if (entry.value !== null) this.options.onChange(key, null);
@@ -155,14 +169,16 @@ export class ReferencedObjects<T> implements Disposable {
   private want(key: string, entry: Entry<T>): void {
     entry.cancelRetry?.();
     entry.cancelRetry = null;
-    this.queue.add(key);
+    (entry.failures === 0 ? this.queue : this.retries).add(key);
     this.next();
   }
 
   private next(): void {
-    for (const key of this.queue) {
-      if (this.running >= atOnce || this.ended.signal.aborted) return;
-      this.queue.delete(key);
+    while (this.running < atOnce && !this.ended.signal.aborted) {
+      const queue = this.retries.size > 0 && this.runningRetries < retriesAtOnce ? this.retries : this.queue;
+      const [key] = queue;
+      if (key === undefined) return;
+      queue.delete(key);
       const entry = this.entries.get(key);
       if (entry !== undefined) void this.fetch(key, entry);
     }
@@ -170,7 +186,9 @@ export class ReferencedObjects<T> implements Disposable {
 
   private async fetch(key: string, entry: Entry<T>): Promise<void> {
     const { signal } = this.ended;
+    const isRetry = entry.failures > 0;
     this.running++;
+    if (isRetry) this.runningRetries++;
     this.fetches++;
     entry.state = 'fetching';
     entry.versionDuringFetch = null;
@@ -179,19 +197,17 @@ export class ReferencedObjects<T> implements Disposable {
       if (this.isCurrent(key, entry)) this.settle(key, entry, { version, value });
     } catch (error) {
       if (!this.isCurrent(key, entry)) return;
-      // The watch reports a deletion only once, and later fetches may keep failing.
-      const isAbsent = this.wasDeleted(entry) || (error instanceof ApiError && error.status === 404);
-      if (isAbsent) this.settle(key, entry, null);
+      if (error instanceof ApiError && error.status === 404) this.settle(key, entry, null);
       else this.retry(key, entry, error);
     } finally {
       this.running--;
+      if (isRetry) this.runningRetries--;
       this.next();
     }
   }
 
   private settle(key: string, entry: Entry<T>, found: { version: string; value: T } | null): void {
-    entry.cancelRetry?.();
-    entry.cancelRetry = null;
+    this.stopWaiting(key, entry);
     entry.state = 'settled';
     entry.failures = 0;
     this.unread.delete(key);
@@ -200,9 +216,10 @@ export class ReferencedObjects<T> implements Disposable {
     entry.value = found?.value ?? null;
     if (found !== null || wasReported) this.options.onChange(key, entry.value);
     this.options.settled(key);
-    // The object changed during the fetch, and the result does not include that change.
-    if (entry.versionDuringFetch !== null && entry.versionDuringFetch !== entry.version) this.want(key, entry);
+    // The result may not include a change that happened during the fetch.
+    const { versionDuringFetch } = entry;
     entry.versionDuringFetch = null;
+    if (versionDuringFetch !== null) this.changed(key, versionDuringFetch);
   }
 
   /** For a short time the previous value stays in effect, and referring objects wait. */
@@ -211,11 +228,31 @@ export class ReferencedObjects<T> implements Disposable {
     entry.state = 'waiting';
     entry.failures++;
     if (entry.failures === 1) {
-      entry.failingSince = clock.now();
+      this.giveUpWithin(entry.version === '' ? deadlineMs.neverRead : deadlineMs.failing, key, entry);
       failed(key, error);
     }
-    entry.cancelRetry = clock.timer(backOffMs(entry.failures, random), () => this.want(key, entry));
-    if (clock.now() - entry.failingSince >= timeoutMs) this.giveUp(key, entry);
+    const pauseMs = Math.max(backOffMs(entry.failures, random, maxPauseMs), askedDelayMs(error));
+    entry.cancelRetry = clock.timer(pauseMs, () => this.want(key, entry));
+    // The watch may have listed the object, or another version of it, only after the deadline.
+    if (clock.now() >= entry.deadline) this.giveUp(key, entry);
+  }
+
+  /** An earlier deadline stays. */
+  private giveUpWithin(ms: number, key: string, entry: Entry<T>): void {
+    const { clock } = this.options;
+    if (entry.deadline <= clock.now() + ms) return;
+    entry.deadline = clock.now() + ms;
+    entry.cancelDeadline?.();
+    entry.cancelDeadline = clock.timer(ms, () => this.giveUp(key, entry));
+  }
+
+  private stopWaiting(key: string, entry: Entry<T>): void {
+    entry.cancelRetry?.();
+    entry.cancelDeadline?.();
+    entry.cancelRetry = entry.cancelDeadline = null;
+    entry.deadline = Infinity;
+    this.queue.delete(key);
+    this.retries.delete(key);
   }
 
   /**
@@ -240,11 +277,6 @@ export class ReferencedObjects<T> implements Disposable {
   /** Retries the fetches that failed during an outage, without waiting for their backoff. */
   private retryAll(): void {
     for (const [key, entry] of this.entries) if (entry.cancelRetry !== null) this.want(key, entry);
-  }
-
-  /** Whether the watch has reported a deletion during the fetch. */
-  private wasDeleted(entry: Entry<T>): boolean {
-    return entry.versionDuringFetch === '';
   }
 
   private isCurrent(key: string, entry: Entry<T>): boolean {

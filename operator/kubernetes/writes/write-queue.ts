@@ -9,6 +9,7 @@
 //                                                                              └─ no connection: all of them do
 
 import { backOffMs } from '#operator/kubernetes/back-off.ts';
+import { askedDelayMs } from '../back-off.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
@@ -58,7 +59,6 @@ interface Entry {
 const atOnce = 4;
 /** Slots for kinds that are failing somewhere. Each request may take 30 s and must not block other kinds. */
 const ofFailing = 2;
-const maxRetryAfterMs = 60_000;
 /** Consecutive 404s that a lagging watch can still explain. */
 const maxConsecutiveNotFound = 3;
 
@@ -270,7 +270,7 @@ export class WriteQueue implements Disposable {
     const { random } = this.options;
     const status = error instanceof ApiError ? error.status : 0;
     const refused = status === 403 || status === 404;
-    const asked = error instanceof ApiError ? Math.min(error.retryAfterMs, maxRetryAfterMs) : 0;
+    const asked = askedDelayMs(error);
     const { ms, first } = this.holds.begin(key, {
       passing: !refused,
       // A refusal will repeat until its cause is fixed.
