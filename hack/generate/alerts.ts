@@ -409,7 +409,11 @@ const alerts: readonly Alert[] = [
   },
   {
     alert: 'EasegressWatchFailing',
-    expr: `max by (${pod}, kind, reason) (easegress_operator_watch_failing_seconds{}) > ${staleAfterMs / 1000}`,
+    // A restart of a single API server takes minutes and needs nobody, whereas a refused token stays refused.
+    expr:
+      `max by (${pod}, kind, reason) (easegress_operator_watch_failing_seconds{} > 600 or ` +
+      `easegress_operator_watch_failing_seconds{reason="unauthorized"} > ${staleAfterMs / 1000} and ` +
+      'easegress_operator_watch_failing_seconds{reason="unauthorized"} offset 1m)',
     for: '0m',
     severity: 'critical',
     summary: 'An operator misses changes, so proxies may send requests to Pods that are gone.',

@@ -135,6 +135,7 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   EasegressInputUnread: { 'easegress_operator_unread_inputs{kind="Secret"}': ['1+0', '1 stale'] },
   EasegressWatchFailing: {
     'easegress_operator_watch_failing_seconds{kind="EndpointSlice",reason="unauthorized"}': ['31+0', '29+0'],
+    'easegress_operator_watch_failing_seconds{kind="Service",reason="unreachable"}': '300+0',
   },
   EasegressNoLeader: {
     'easegress_operator_leader{pod="a"}': '0+0',

@@ -290,7 +290,7 @@ groups:
           summary: "An operator cannot read a Secret, a ConfigMap or a kind of policy, so routes may be closed or unprotected."
           description: "{{ or $labels.pod $labels.instance }} cannot read {{ $labels.kind }}. Its log has the names and the error."
       - alert: EasegressWatchFailing
-        expr: max by (namespace, pod, instance, kind, reason) (easegress_operator_watch_failing_seconds{namespace="NAMESPACE"}) > 30
+        expr: max by (namespace, pod, instance, kind, reason) (easegress_operator_watch_failing_seconds{namespace="NAMESPACE"} > 600 or easegress_operator_watch_failing_seconds{namespace="NAMESPACE",reason="unauthorized"} > 30 and easegress_operator_watch_failing_seconds{namespace="NAMESPACE",reason="unauthorized"} offset 1m)
         for: 0m
         labels: { severity: critical }
         annotations:
