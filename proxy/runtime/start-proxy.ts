@@ -49,6 +49,7 @@ import { proxyTracingOf } from '#proxy/telemetry/tracing/settings.ts';
 import { registerSpanMetrics } from '#proxy/telemetry/tracing/span-metrics.ts';
 import type { MainPart, ProxyFeature } from './feature.ts';
 import { warmUpBeforeReady } from './warm-up/gate.ts';
+import { compareClosedUnits } from './sources/unread/closed-in-fleet.ts';
 import { waitBeforeReady } from './main/bounded-wait.ts';
 import { registerStaleMetrics } from './main/metrics/stale-metrics.ts';
 
@@ -147,7 +148,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   waitBeforeReady(runtime, log, {
     reason: 'waiting for units whose inputs the operator cannot read',
     maxMs: maxUnreadWaitMs,
-    isLacking: () => runtime.unread.counts.closed > 0,
+    isLacking: compareClosedUnits(runtime.unread, runtime.fleet),
   });
   const addedNotReady = (): string | null => added.flatMap((part) => part.notReady?.() ?? [])[0] ?? null;
   taken = () => runtime.notReady() ?? options.notReady?.(runtime) ?? addedNotReady();

@@ -6,8 +6,10 @@ import { endpointsUnit, upstreamUnit } from '#test/support/fixtures/units.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { tlsContext } from '#proxy/upstream/connections/connect.ts';
 import type { EndpointPool } from '#proxy/upstream/connections/pool.ts';
+import { makeRequest } from '#test/support/harness/upstream-call.ts';
 import { Upstreams } from './upstreams.ts';
 
+const clock = new FakeClock();
 let upstreams = create();
 afterEach(() => {
   upstreams.dispose();
@@ -15,7 +17,7 @@ afterEach(() => {
 });
 
 function create(): Upstreams {
-  const { now, timer } = new FakeClock();
+  const { now, timer } = clock;
   return new Upstreams({ now, timer, random: () => 0, connectPolicy: allowAll });
 }
 
@@ -75,6 +77,66 @@ describe('addresses of upstreams', () => {
     expect(targets()).toBe(0);
     upstreams.setEndpoints('endpoints/b', endpoints('192.0.2.1'));
     expect(targets()).toBe(1);
+  });
+});
+
+describe('a removed upstream that a request still holds', () => {
+  const [http, web] = ['endpoints/shop/app/http', 'endpoints/shop/app/web'];
+  const add = (name: string, unit: Unit<'upstream'>, namespace = 'shop') =>
+    upstreams.prepare({ ...unit, name, origins: [{ kind: 'Ingress', namespace, name }] }, {}).commit();
+
+  function retire(unit: Unit<'upstream'>, next: Unit<'upstream'>, namespace?: string) {
+    for (const name of [http, web]) upstreams.setEndpoints(name, endpoints('127.0.0.2'));
+    add('old', unit);
+    const kept = upstreams.retired.keep(upstreams.slots.slot('old'));
+    if (kept === null) throw new Error('nothing was kept');
+    add('new', next, namespace);
+    upstreams.remove('old');
+    upstreams.retired.review();
+    // A call that is pinned to an unknown server opens no connection.
+    const isWithdrawn = (): boolean => {
+      let message = '';
+      kept.upstream.send(makeRequest(), {
+        server: 'none',
+        inform() {},
+        head() {},
+        error: (error) => (message = error.message),
+      });
+      return message.includes('removed during the request');
+    };
+    return { ...kept, isWithdrawn };
+  }
+
+  it.each([http, web])('follows its Service for as long as the namespace uses %s', (unit) => {
+    const { upstream, isWithdrawn } = retire(unitOf(http), unitOf(unit));
+    clock.advance(600_000);
+    upstreams.setEndpoints(unit, endpoints('127.0.0.3'));
+    expect([upstream.readyServers, isWithdrawn()]).toEqual([[expect.stringContaining('127.0.0.3')], false]);
+    upstreams.remove('new');
+    upstreams.retired.review();
+    clock.advance(60_000);
+    expect(isWithdrawn()).toBe(true);
+  });
+
+  it('calls a server for as long as the namespace lists that server', () => {
+    const { isWithdrawn } = retire(unitOf(null, ['127.0.0.2']), unitOf(null, ['127.0.0.3', '127.0.0.2']));
+    clock.advance(600_000);
+    expect(isWithdrawn()).toBe(false);
+  });
+
+  it.each([
+    ['Service', unitOf(http), unitOf('endpoints/shop/other/http'), 'shop'],
+    ['grant', unitOf(http), unitOf(http), 'other'],
+    ['server', unitOf(null, ['127.0.0.2']), unitOf(null, ['127.0.0.3']), 'shop'],
+  ])('begins calls to its last addresses for a minute after its %s is gone', (_, unit, next, namespace) => {
+    const { upstream, isWithdrawn } = retire(unit, next, namespace);
+    upstreams.setEndpoints(http, endpoints());
+    upstreams.setEndpoints(http, null);
+    clock.advance(59_999);
+    upstreams.retired.review();
+    expect([upstream.readyServers, isWithdrawn()]).toEqual([[expect.stringContaining('127.0.0.2')], false]);
+    clock.advance(1);
+    expect(isWithdrawn()).toBe(true);
   });
 });
 

@@ -94,17 +94,19 @@ it('a proxy keeps a login whose Secret a restarted operator cannot read, until t
     'a new proxy has its units',
     async () => (await ask(fleet.port + 10_000, get('/login')).catch(() => null))?.status === 503,
   );
+  expect(await Promise.race([starting, Promise.resolve('not ready')])).toBe('not ready');
   await setPassword('two');
   await until('the old password is refused', async () => (await login('one')) === 503);
   const programmed = async () => conditionOf(await fleet.namespace.get('Pipeline', 'login'), 'Programmed');
   await expect
     .poll(programmed, { timeout: 60_000 })
     .toMatchObject({ status: 'False', message: expect.stringMatching(/Secret \S+\/users/) });
-  expect(await Promise.race([starting, Promise.resolve('not ready')])).toBe('not ready');
+  // No proxy serves the route any more, so the new proxy has no reason to wait.
+  const started = await starting;
 
   await grant();
   await until('the new password works', async () => (await login('two')) === 200);
-  await fleet.fleet.stop(await starting);
+  await fleet.fleet.stop(started);
 });
 
 it('policies whose list fails are unread until it succeeds', async () => {

@@ -105,6 +105,8 @@ export interface FleetTopic {
 export const fleetTopics = {
   /** Requests in the last minute, by listener. */
   requests: { merge: 'sum', maxKeys: 1_000 },
+  /** How many proxies have closed a unit because the operator cannot read its inputs, by a digest of what is closed. */
+  closed: { merge: 'sum', maxKeys: 1_000 },
   /** See live-state.ts. */
   states: { merge: 'state', maxKeys: maxStates, operatorsOnly: true },
   /** See rate-use.ts. */

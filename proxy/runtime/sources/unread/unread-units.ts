@@ -8,6 +8,7 @@ import { measureUnit } from '#proxy/common/contract/units/hash.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { markOf, type StampsContent, stampsContent, type UnreadMark } from '#proxy/common/contract/units/unread.ts';
+import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { resolveInputs } from './resolve-inputs.ts';
 import { resolvePolicies } from './resolve-policies.ts';
@@ -42,6 +43,12 @@ export class UnreadUnits {
   get counts(): { readonly kept: number; readonly closed: number } {
     const closed = [...this.resolved.values()].filter(({ isLacking }) => isLacking).length;
     return { kept: this.resolved.size - closed, closed };
+  }
+
+  /** A key for each unit that the proxy lacks. Two proxies have the same key only if they serve the same parts of the unit. */
+  get closedKeys(): string[] {
+    const closed = [...this.resolved].filter(([, { isLacking }]) => isLacking);
+    return closed.map(([name]) => shortDigest(`${name} ${this.running(name)?.hash ?? ''}`));
   }
 
   get rejections(): Rejection[] {
@@ -129,7 +136,7 @@ export class UnreadUnits {
         ? { content: inputs.content, waiting: new Set<string>() }
         : resolvePolicies(withContent(inputs.content), { running, waited, isOverdue: mark.policies.isOverdue });
     const isLacking = inputs.isClosed || waiting.size > 0;
-    // A rejection of a unit of Consumers would be reported on all of its Consumers.
+    // A rejection of a unit of Consumers would be reported on all of its Consumers. The operator tells those concerned.
     const rejection = isLacking && wire.kind !== 'consumers' ? rejectionOf(wire, mark, inputs.isClosed) : null;
     this.resolved.set(wire.name, { hash: wire.hash, isLacking, rejection, waiting });
     if (content === null) return null;
