@@ -91,6 +91,7 @@ export const aboutReferences: ReadonlySet<DiagnosticCode> = new Set([
   'ValueNotFound',
   'PlanNotFound',
   'ValueInvalid',
+  'InputUnread',
   'ModuleNotAllowed',
   'PolicyNotCompiled',
   'ServiceNotFound',

@@ -23,17 +23,28 @@ import { tracingDiagnostics } from './diagnostics/tracing.ts';
 
 export type Severity = 'error' | 'warning' | 'info';
 
-interface CatalogueEntry {
-  readonly severity: Severity;
+interface Explanation {
   readonly title: string;
   readonly cause: string;
   readonly remedy: string;
 }
 
+interface ErrorEntry extends Explanation {
+  readonly severity: 'error';
+  /**
+   * The error may pass without an edit of the object, for example when another object arrives or a read succeeds. Tools
+   * that wait for a release are then told to go on waiting, instead of failing the release.
+   */
+  readonly isTransient: boolean;
+}
+
+type CatalogueEntry = ErrorEntry | (Explanation & { readonly severity: Exclude<Severity, 'error'> });
+
 export const diagnosticCodes = {
   // ── reading ──
   InvalidYaml: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid YAML',
     cause: 'The document is not valid YAML, has the same key twice, or was cut off.',
     remedy:
@@ -43,12 +54,14 @@ export const diagnosticCodes = {
   ...tracingDiagnostics,
   FileTooLarge: {
     severity: 'error',
+    isTransient: false,
     title: 'File too large',
     cause: 'A manifest file is larger than 8 MiB, or becomes so once its aliases are expanded.',
     remedy: 'Split the file, or write out what the aliases repeat.',
   },
   FileUnreadable: {
     severity: 'error',
+    isTransient: false,
     title: 'File cannot be read',
     cause:
       'The file is a link that points outside the folder, is not a regular file, or may not be read. Commands also report this when a path does not exist or a file contains no object.',
@@ -56,12 +69,14 @@ export const diagnosticCodes = {
   },
   NotAnObject: {
     severity: 'error',
+    isTransient: false,
     title: 'Not an object',
     cause: 'The document is not a mapping with `kind` and a name.',
     remedy: "Add `kind` and `metadata.name` (or Easegress's top-level `name`).",
   },
   UnknownKind: {
     severity: 'error',
+    isTransient: false,
     title: 'Unknown kind',
     cause: 'There is no kind of this name.',
     remedy:
@@ -76,12 +91,14 @@ export const diagnosticCodes = {
   },
   DuplicateObject: {
     severity: 'error',
+    isTransient: false,
     title: 'Duplicate object',
     cause: 'Two documents have the same kind, namespace and name.',
     remedy: 'Rename one of them. Until then the first one is used, in order of file name and position.',
   },
   InvalidName: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid name',
     cause: 'The name is too long or has characters that are not allowed.',
     remedy: 'Use at most 253 letters, digits, `-`, `_`, `.` and `~`.',
@@ -95,6 +112,7 @@ export const diagnosticCodes = {
   },
   UnknownProtectingField: {
     severity: 'error',
+    isTransient: false,
     title: 'Unknown field that may restrict access',
     cause:
       'There is no such field, but its name resembles one that restricts access. Ignoring it could allow more access than intended, so the object, rule or path is refused.',
@@ -102,6 +120,7 @@ export const diagnosticCodes = {
   },
   InvalidField: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid value',
     cause: 'The value has the wrong type or is outside the allowed range.',
     remedy: 'Use a value that the message describes.',
@@ -121,6 +140,7 @@ export const diagnosticCodes = {
   },
   ProtectionNotActive: {
     severity: 'error',
+    isTransient: false,
     title: 'Access restriction is not supported yet',
     cause:
       'The field restricts access, and this version does not implement it. The object, rule or path is refused rather than served without protection.',
@@ -129,6 +149,7 @@ export const diagnosticCodes = {
   },
   EarlierVersionServed: {
     severity: 'error',
+    isTransient: false,
     title: 'Previous version is served',
     cause: 'The last edit in a folder of manifests made an object invalid or its file unreadable, so it is refused.',
     remedy:
@@ -137,6 +158,7 @@ export const diagnosticCodes = {
   // ── certificates ──
   CertificateInvalid: {
     severity: 'error',
+    isTransient: false,
     title: 'Certificate or key cannot be used',
     cause:
       'The text is not PEM, cannot be read, is encrypted, is weaker than OpenSSL accepts, or the key belongs to another certificate.',
@@ -180,36 +202,42 @@ export const diagnosticCodes = {
   // ── pipelines ──
   DuplicateFilter: {
     severity: 'error',
+    isTransient: false,
     title: 'Filter name is used twice',
     cause: 'Two filters of a pipeline have the same name, or one is called END.',
     remedy: 'Rename one of them.',
   },
   UnknownFilterKind: {
     severity: 'error',
+    isTransient: false,
     title: 'Unknown filter kind',
     cause: 'There is no filter of this kind.',
     remedy: 'Use the kind that the message suggests, or a stable kind that `easegress docs filters` lists.',
   },
   UnknownFlowFilter: {
     severity: 'error',
+    isTransient: false,
     title: 'Flow names an unknown filter',
     cause: 'A node of `flow` names a filter that is not in `filters`.',
     remedy: 'Name a filter of this pipeline, or END.',
   },
   UnknownResult: {
     severity: 'error',
+    isTransient: false,
     title: 'Jump on an unknown result',
     cause: 'The filter has no such result.',
     remedy: 'Use one of the results that the message lists.',
   },
   InvalidJumpTarget: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid jump target',
     cause: 'The target does not exist, comes before the node, or is a name that two later nodes have.',
     remedy: 'Name exactly one later node, or END.',
   },
   SharedNamespace: {
     severity: 'error',
+    isTransient: false,
     title: 'Two branches use the same namespace',
     cause:
       'Branches of `parallel` run at the same time, so each would overwrite the requests and responses of the other.',
@@ -217,6 +245,7 @@ export const diagnosticCodes = {
   },
   InvalidPool: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid combination of pools',
     cause:
       'Exactly one pool must have no `filter`. Each pool needs servers or a Service. Either all servers of a pool have a weight, or none.',
@@ -224,6 +253,7 @@ export const diagnosticCodes = {
   },
   FilterRefNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Filter object not found',
     cause: '`filterRef` names a Filter that does not exist in this namespace or was refused.',
     remedy: 'Create or correct the Filter, or correct the name.',
@@ -233,18 +263,21 @@ export const diagnosticCodes = {
   // ── references ──
   PipelineNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Pipeline not found',
     cause: 'A path names a pipeline that does not exist.',
     remedy: 'Create the pipeline, or correct the name. Until then the path answers 503.',
   },
   PipelineInvalid: {
     severity: 'error',
+    isTransient: true,
     title: 'Pipeline is invalid',
     cause: 'A path names a pipeline that was refused.',
     remedy: 'Correct the errors of the pipeline. Until then the path answers 503.',
   },
   GlobalFilterNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'GlobalFilter not found',
     cause: '`globalFilter` names an object that does not exist, or a GlobalFilter of the route has errors.',
     remedy: 'Create or correct the GlobalFilter. Until then the paths that it covers answer 503.',
@@ -252,12 +285,14 @@ export const diagnosticCodes = {
   ...filterDiagnostics,
   ServiceNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Service not found',
     cause: 'A pool names a Service that does not exist, or one of type ExternalName, which has no endpoints.',
     remedy: 'Create the Service, or correct the name. Until then the pool answers 503.',
   },
   ServicePortNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Service has no such port',
     cause: 'The Service does not have the port that the pool names.',
     remedy: 'Use one of the ports that the message lists.',
@@ -293,12 +328,14 @@ export const diagnosticCodes = {
   },
   CrossNamespaceReference: {
     severity: 'error',
+    isTransient: true,
     title: 'Reference to another namespace is not granted',
     cause: 'The object refers to an object in another namespace, and no ReferenceGrant there allows it.',
     remedy: 'Create a ReferenceGrant in that namespace, or use an object of this one.',
   },
   BackendMissing: {
     severity: 'error',
+    isTransient: false,
     title: 'Path needs one backend',
     cause: 'A path has neither `backend` nor `backendPool`, or both.',
     remedy: 'Set exactly one of them.',
@@ -346,12 +383,14 @@ export const diagnosticCodes = {
   },
   InvalidAnnotation: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid annotation',
     cause: 'The value of the annotation cannot be read.',
     remedy: 'Use a value that the message describes. Until then the paths answer 503.',
   },
   InternalError: {
     severity: 'error',
+    isTransient: false,
     title: 'Internal error of the operator',
     cause:
       'The object triggers a bug. Its requests are refused, its last change is not in effect, or its status is unknown; the message says which.',
@@ -360,24 +399,28 @@ export const diagnosticCodes = {
   // ── the proxy's verdict ──
   UnsupportedByProxy: {
     severity: 'error',
+    isTransient: true,
     title: 'Proxy has an older version',
     cause: 'The proxy does not support a feature that the object needs. It keeps the previous version of the object.',
     remedy: 'Upgrade the proxy to the version of the operator.',
   },
   PortInUse: {
     severity: 'error',
+    isTransient: false,
     title: 'Port is in use',
     cause: 'Another process listens on this port.',
     remedy: 'Stop that process, or use another port. The proxy retries every 10 seconds.',
   },
   PortNotPermitted: {
     severity: 'error',
+    isTransient: false,
     title: 'Port is not permitted',
     cause: 'The process may not listen on a port below 1024, or the address does not belong to this machine.',
     remedy: 'Use a higher port or an address of this machine, or allow the process to listen there.',
   },
   BuildFailed: {
     severity: 'error',
+    isTransient: false,
     title: 'Proxy cannot use the object',
     cause: 'The proxy cannot load the configuration that was compiled from the object. It keeps the previous version.',
     remedy: 'Correct the problem that the message describes. A filter that was not ready in time is tried twice more.',

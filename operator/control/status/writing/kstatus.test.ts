@@ -25,6 +25,8 @@ it.each([
   ['Ready False CertificateNotIssued', 'Reconciling True CertificateNotIssued'],
   ['ResourcesReady False Unschedulable', 'Reconciling True Unschedulable'],
   ['Accepted False InvalidField, ResolvedRefs False PipelineNotFound', 'Stalled True InvalidField'],
+  ['Programmed False InputUnread', 'Reconciling True InputUnread'],
+  ['Accepted False TargetNotFound', 'Reconciling True TargetNotFound'],
   ['Programmed False PortNotExposed', 'Stalled True PortNotExposed'],
   ['Programmed Unknown Pending, ResourcesReady False CrashLoop', 'Stalled True CrashLoop'],
 ])('the conditions %s end with %s', (conditions, last) => {

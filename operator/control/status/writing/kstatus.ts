@@ -6,6 +6,7 @@
 //
 // Both conditions are derived from the others, so a kind needs no code for them. They are absent while they are false.
 
+import { diagnosticCodes } from '#proxy/common/contract/diagnostics.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import { type Condition, conditionReasons, conditionTypes, intendedReasons } from '../conditions.ts';
 
@@ -19,8 +20,17 @@ export const kstatusTypes: ReadonlySet<string> = new Set([reconciling, stalled])
 /** The first of these conditions that is not met gives the reason. A missing reference also makes the later ones false. */
 const decisive = [accepted, resolvedRefs, resourcesReady, programmed, routed, ready];
 
-/** Causes that pass without an edit of the object, for example when a node or another object is added. */
-const transientReason = /NotFound$|^(NoProxy|NoGateway|ConfigMissing|Unschedulable|KnativeNotInstalled)$/;
+/** Causes that pass without an edit of the object: the diagnostics that say so, and states of proxies and workloads. */
+const transientReasons: ReadonlySet<string> = new Set([
+  ...Object.entries(diagnosticCodes).flatMap(([code, entry]) =>
+    'isTransient' in entry && entry.isTransient ? code : [],
+  ),
+  'NoProxy',
+  'NoGateway',
+  'ConfigMissing',
+  'Unschedulable',
+  'KnativeNotInstalled',
+]);
 
 export function withKstatus(conditions: readonly Condition[], kind?: ResourceKind): readonly Condition[] {
   const unmet = decisive
@@ -35,5 +45,5 @@ export function withKstatus(conditions: readonly Condition[], kind?: ResourceKin
 
 /** If only Ready is false, a server such as a registry or a CA has failed, and the operator retries. */
 function isStalled({ type, status, reason }: Condition): boolean {
-  return status === 'False' && type !== resolvedRefs && type !== ready && !transientReason.test(reason);
+  return status === 'False' && type !== resolvedRefs && type !== ready && !transientReasons.has(reason);
 }

@@ -12,6 +12,7 @@ import {
   type PlanContent,
   configuredLimits,
 } from '#proxy/common/contract/units/consumers-unit.ts';
+import { placeholdersIn } from '#proxy/common/contract/units/unread.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -46,19 +47,17 @@ export const recordCell: CellKind<ConsumerRecord> = {
     const { budget, keys: configured, ...fields } = spec;
     const keys = configured.flatMap((one, index) => {
       const digests = digestsOf(read, one, origin);
+      const secret = `Secret ${namespace}/${one.valueFrom?.secretKeyRef.name}`;
+      const path = `spec.keys[${index}].valueFrom.secretKeyRef`;
+      if (typeof digests !== 'string' && placeholdersIn(digests).length > 0) {
+        const message = `the operator cannot read ${secret}, so this key gets 401 from each proxy that has no unchanged copy; the operator's log has the cause`;
+        findings.push(diagnostic('InputUnread', origin, path, message));
+      }
       if (typeof digests !== 'string')
         return digests.map((digest) =>
           one.expires === undefined ? { digest } : { digest, expires: expiryOf(one.expires) },
         );
-      const secret = `Secret ${namespace}/${one.valueFrom?.secretKeyRef.name}`;
-      findings.push(
-        diagnostic(
-          'ValueNotFound',
-          origin,
-          `spec.keys[${index}].valueFrom.secretKeyRef`,
-          `this key does not work, because ${secret} ${digests}`,
-        ),
-      );
+      findings.push(diagnostic('ValueNotFound', origin, path, `this key does not work, because ${secret} ${digests}`));
       return [];
     });
     const content = { ...fields, ...budgetLimits(budget), name, rank: rankOf(parsed.object), keys };

@@ -21,7 +21,7 @@ const options = compilerOptionsOf(readOperatorSettings(flags, {}));
 
 class Operator {
   readonly views = new Views();
-  private readonly compiler = createCompiler(options);
+  readonly compiler = createCompiler(options);
 
   constructor(objects: readonly RawObject[]) {
     this.put(...objects);
@@ -320,6 +320,18 @@ it('Consumers are kept or closed singly', () => {
   proxy.follow(new Operator([...secrets.map((one, n) => unread(one, n === 7 ? '2' : '1')), ...others]));
   const all = Object.values(proxy.running).flatMap((unit) => (unit as { consumers?: { keys: [] }[] }).consumers ?? []);
   expect([all.length, all.filter(({ keys }) => keys.length === 0)]).toMatchObject([100, [{ name: 'c7' }]]);
+});
+
+it('only the Consumer whose key is unread says so', () => {
+  const { compiler } = new Operator([
+    unread(secret({ key: 'a' }, 'a')),
+    secret({ key: 'b' }, 'b'),
+    ...consumer('a'),
+    ...consumer('b'),
+  ]);
+  expect([...compiler.diagnostics().values()].flat()).toMatchObject([
+    { code: 'InputUnread', object: { name: 'a' }, message: expect.stringContaining('Secret default/a') },
+  ]);
 });
 
 describe('while the policies of another controller are not listed', () => {

@@ -22,12 +22,14 @@ export const apiDiagnostics = {
   },
   PlanNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Plan not found',
     cause: 'The Plan of a Consumer is missing or has errors. Its requests get 403.',
     remedy: 'Create or correct the Plan, in the namespace of the Consumer.',
   },
   TooManyConsumers: {
     severity: 'error',
+    isTransient: false,
     title: 'Too many Consumers',
     cause: 'The namespace has more Consumers than the limit. The keys of the newest get 401.',
     remedy: 'Delete those that are no longer used.',

@@ -1,12 +1,14 @@
 export const filterDiagnostics = {
   AttachedFilterNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Attached filter not found',
     cause: 'The annotation `filters` names a Pipeline or Filter that does not exist in the namespace, or has errors.',
     remedy: 'Create or correct that object. Until then the paths of the Ingress answer 503.',
   },
   TargetNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Target not found',
     cause:
       '`targetRefs` of a GlobalFilter or BackendPolicy names an object, listener, port or rule that does not exist.',
@@ -14,6 +16,7 @@ export const filterDiagnostics = {
   },
   TargetNotAllowed: {
     severity: 'error',
+    isTransient: false,
     title: 'Target is not allowed',
     cause: "A GlobalFilter or BackendPolicy outside the operator's namespace targets an IngressClass.",
     remedy:
@@ -27,6 +30,7 @@ export const filterDiagnostics = {
   },
   ValueNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Value of a filter not found',
     cause:
       'A filter refers to a Secret, a ConfigMap or a file that does not exist, cannot be read, or does not have the key.',
@@ -41,6 +45,7 @@ export const filterDiagnostics = {
   },
   ValueInvalid: {
     severity: 'error',
+    isTransient: true,
     title: 'Value of a filter is malformed',
     cause: 'A filter cannot read the users or the table in a Secret, a ConfigMap or a file.',
     remedy:
@@ -48,6 +53,7 @@ export const filterDiagnostics = {
   },
   ModuleNotAllowed: {
     severity: 'error',
+    isTransient: false,
     title: 'Module of a filter is not allowed',
     cause:
       "A module runs with all rights of the gateway. In a cluster, custom filters must be enabled, and the module must be in a ConfigMap in the operator's namespace.",
@@ -56,6 +62,7 @@ export const filterDiagnostics = {
   },
   InvalidRule: {
     severity: 'error',
+    isTransient: false,
     title: 'Firewall rule cannot run',
     cause: 'A WAF that blocks has an invalid or unsupported rule.',
     remedy: 'Correct the line. Until then, running proxies keep the previous pipeline, and others answer 503.',
@@ -68,6 +75,7 @@ export const filterDiagnostics = {
   },
   PolicyNotCompiled: {
     severity: 'error',
+    isTransient: false,
     title: 'Rego policy cannot be compiled',
     cause: 'The policy has an error, or the operator cannot run the `opa` program.',
     remedy:

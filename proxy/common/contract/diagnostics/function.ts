@@ -3,6 +3,7 @@
 export const functionDiagnostics = {
   InvalidSource: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid code',
     cause:
       'The code of an inline function has a syntax error, no default export, or an import that is not available, or its file cannot be read. The previous revision keeps serving.',
@@ -11,6 +12,7 @@ export const functionDiagnostics = {
   },
   FunctionLoadFailed: {
     severity: 'error',
+    isTransient: false,
     title: 'Function cannot be loaded',
     cause:
       'The top level of the code throws, takes over 5 s or exceeds its memory, or its default export is not a function. The previous revision keeps serving.',
@@ -18,6 +20,7 @@ export const functionDiagnostics = {
   },
   InvalidScale: {
     severity: 'error',
+    isTransient: false,
     title: 'Invalid scaling',
     cause: 'The fields of `scale` contradict each other or the runtime. The function answers 503.',
     remedy: 'Change the field as the message says.',
@@ -30,6 +33,7 @@ export const functionDiagnostics = {
   },
   UnsupportedRuntime: {
     severity: 'error',
+    isTransient: false,
     title: 'Runtime is not enabled',
     cause: 'Functions are not enabled for this namespace or runtime. The function gets no route.',
     remedy: 'Ask the administrator to set the values of the chart that the message names.',
@@ -42,6 +46,7 @@ export const functionDiagnostics = {
   },
   RouteConflict: {
     severity: 'error',
+    isTransient: false,
     title: 'Route is taken',
     cause:
       'An older function or Ingress has the same host and path, or an HTTPServer has the host, and gets the requests.',
@@ -56,6 +61,7 @@ export const functionDiagnostics = {
   },
   ControllerNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'No usable controller',
     cause:
       'The controller of an AIGatewayProxy or WAF is missing, has errors, or lacks the provider or rule group. The pipeline answers 503.',
@@ -64,6 +70,7 @@ export const functionDiagnostics = {
   },
   FunctionNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Function not found',
     cause:
       'A filter names a FunctionSpec that does not exist in its namespace, or that cannot run. The pipeline answers 503.',
@@ -71,6 +78,7 @@ export const functionDiagnostics = {
   },
   RevisionNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Revision not found',
     cause: '`traffic` names a revision that does not exist. Its share of the requests gets 503, and so does its tag.',
     remedy:

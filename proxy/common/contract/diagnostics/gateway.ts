@@ -9,6 +9,7 @@ export const gatewayDiagnostics = {
   },
   GatewayNotAccepted: {
     severity: 'error',
+    isTransient: false,
     title: 'Gateway cannot be served',
     cause: 'The Gateway or its class has parameters, an address or a placement that cannot be provided.',
     remedy: 'Correct the field that the message names. Until then none of its listeners is served.',
@@ -21,30 +22,35 @@ export const gatewayDiagnostics = {
   },
   ListenerNotAccepted: {
     severity: 'error',
+    isTransient: false,
     title: 'Listener cannot be served',
     cause: 'Its protocol or a setting is not supported, its port is unavailable, or it has no usable CA for clients.',
     remedy: 'Correct the field that the message names. The other listeners are served.',
   },
   ListenerConflict: {
     severity: 'error',
+    isTransient: false,
     title: 'Listeners conflict',
     cause: 'Listeners of one Gateway have the same port, and either the same hostname or different protocols.',
     remedy: 'Change the port or hostname of one of them. Until then none of them is served.',
   },
   ListenerReferenceInvalid: {
     severity: 'error',
+    isTransient: true,
     title: 'Reference of a listener cannot be used',
     cause: 'A certificate, a CA for clients or a kind of route is missing, invalid or not supported.',
     remedy: 'Correct the reference, or the object that it names.',
   },
   ListenerSetNotAttached: {
     severity: 'error',
+    isTransient: false,
     title: 'Gateway does not accept the ListenerSet',
     cause: "The Gateway is invalid, or its `allowedListeners` does not include the ListenerSet's namespace.",
     remedy: 'Correct the Gateway, or name another one in `parentRef`.',
   },
   RouteNotAttached: {
     severity: 'error',
+    isTransient: false,
     title: 'Gateway does not accept the route',
     cause: 'No listener has the name and port in the reference, allows the route, and shares a hostname with it.',
     remedy: "Correct the route's `parentRefs` or `hostnames`, or the listener's `allowedRoutes`.",

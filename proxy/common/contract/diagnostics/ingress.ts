@@ -18,6 +18,7 @@ export const ingressDiagnostics = {
   },
   ParametersNotSupported: {
     severity: 'error',
+    isTransient: false,
     title: 'IngressClass has parameters',
     cause:
       'The IngressClass has `parameters`, which this controller does not read. They may restrict access, so no Ingress of the class is served.',
@@ -47,6 +48,7 @@ export const ingressDiagnostics = {
   },
   ResourceBackendNotSupported: {
     severity: 'error',
+    isTransient: false,
     title: 'Kind of backend is not supported',
     cause:
       'The backend is a `resource` other than a Pipeline or FunctionSpec, or that of a canary or an ACME challenge.',
@@ -54,6 +56,7 @@ export const ingressDiagnostics = {
   },
   ExternalNameRefused: {
     severity: 'error',
+    isTransient: false,
     title: 'Service points outside the cluster',
     cause:
       'The Service has type ExternalName. Anyone who may create Services could use it to reach servers that only the gateway can reach.',
@@ -62,6 +65,7 @@ export const ingressDiagnostics = {
   },
   SecretNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'Secret not found',
     cause: 'The object refers to a Secret that does not exist.',
     remedy:
@@ -76,6 +80,7 @@ export const ingressDiagnostics = {
   },
   SecretInvalid: {
     severity: 'error',
+    isTransient: true,
     title: 'Secret cannot be used for TLS',
     cause:
       'The Secret has no `tls.crt` or `tls.key`, has another type, or its certificate and key do not belong together.',
@@ -97,6 +102,7 @@ export const ingressDiagnostics = {
   },
   ForeignProtection: {
     severity: 'error',
+    isTransient: false,
     title: 'Access restriction of another controller',
     cause:
       'The annotation or policy restricts access under another controller and has no effect here. The paths answer 503 rather than be open to everyone.',

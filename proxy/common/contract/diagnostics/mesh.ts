@@ -1,6 +1,7 @@
 export const meshDiagnostics = {
   MeshNameTaken: {
     severity: 'error',
+    isTransient: false,
     title: 'Service or canary is in two ServiceMeshes',
     cause: 'An older ServiceMesh of the namespace has a service or canary of this name. The rest of this one applies.',
     remedy: 'Keep the entry in only one of the objects.',
@@ -13,6 +14,7 @@ export const meshDiagnostics = {
   },
   MeshBackendNotServed: {
     severity: 'error',
+    isTransient: false,
     title: 'Mesh service cannot be called',
     cause: 'A path leads to a service that is not in the mesh of its namespace, or that has errors.',
     remedy: 'Add the service to a ServiceMesh, or correct the name. Until then the path answers 503.',

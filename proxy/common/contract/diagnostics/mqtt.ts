@@ -1,12 +1,14 @@
 export const mqttDiagnostics = {
   MQTTProxyNotFound: {
     severity: 'error',
+    isTransient: true,
     title: 'MQTTProxy not found',
     cause: 'A path names an MQTTProxy that does not exist in its namespace, has another class, or has errors.',
     remedy: 'Create or correct the MQTTProxy, or correct the name. Until then the path answers 503.',
   },
   MQTTPortTaken: {
     severity: 'error',
+    isTransient: false,
     title: 'Port is not available for MQTT',
     cause:
       'The port serves HTTP, belongs to another namespace, or is used by an older MQTTProxy. The broker runs, but not on this port.',
@@ -21,6 +23,7 @@ export const mqttDiagnostics = {
   },
   MQTTAclInvalid: {
     severity: 'error',
+    isTransient: false,
     title: 'ACL of an MQTTProxy is malformed',
     cause: 'A line of `aclFile` cannot be read. It may have been meant to deny access, so none of the file is used.',
     remedy:
@@ -55,6 +58,7 @@ export const mqttDiagnostics = {
   },
   MQTTVolumeMissing: {
     severity: 'error',
+    isTransient: false,
     title: 'No volume for the MQTT store',
     cause: 'An MQTTProxy has `store.sqlite`, but the cluster does not run exactly one proxy with a persistent volume.',
     remedy: 'Set `mqtt.persistence.enabled: true` and `proxy.replicaCount: 1` in the chart, or use `store.redis`.',

@@ -44,6 +44,7 @@ export const nginxDiagnostics = {
   },
   ExpressionNotSupported: {
     severity: 'error',
+    isTransient: false,
     title: 'Regular expression is not supported',
     cause:
       'A path is not a valid regular expression in RE2 syntax. Look-around and back-references cannot be matched in linear time.',

@@ -16,6 +16,7 @@ export const poolDiagnostics = {
   },
   TooManyRegistries: {
     severity: 'error',
+    isTransient: false,
     title: 'Namespace has too many ServiceRegistries',
     cause: 'A namespace may have 64 ServiceRegistries. The newer ones are not read.',
     remedy:

@@ -1,6 +1,7 @@
 export const portDiagnostics = {
   PortSettingConflict: {
     severity: 'error',
+    isTransient: false,
     title: 'Port settings conflict',
     cause:
       'All servers on a port share its settings. Another HTTPServer, or in a cluster the chart, has set them differently. Until they agree, the server answers 503.',
@@ -8,6 +9,7 @@ export const portDiagnostics = {
   },
   AutoCertUnavailable: {
     severity: 'error',
+    isTransient: true,
     title: 'Certificate cannot be ordered',
     cause:
       'No AutoCertManager serves the namespace, or it cannot or may not prove control of the host. Clients get the default certificate.',
@@ -21,6 +23,7 @@ export const portDiagnostics = {
   },
   PortNotExposed: {
     severity: 'error',
+    isTransient: false,
     title: 'Port is not open',
     cause: 'In a cluster the chart configures the ports of the proxies, and this one is not among them.',
     remedy: 'Add the line that the message names to `proxy.ports` in the values of the chart, or use another port.',

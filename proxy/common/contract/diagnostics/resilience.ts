@@ -1,6 +1,7 @@
 export const resilienceDiagnostics = {
   UnknownPolicy: {
     severity: 'error',
+    isTransient: false,
     title: 'Resilience policy not found',
     cause: 'A pool names a policy that is not in `resilience` of the pipeline, or is of another kind.',
     remedy: 'Add the policy, or correct the name.',

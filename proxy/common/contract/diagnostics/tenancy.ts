@@ -3,6 +3,7 @@
 export const tenancyDiagnostics = {
   HostNotGranted: {
     severity: 'error',
+    isTransient: true,
     title: 'Host belongs to another namespace',
     cause:
       'The gateway serves several tenants (`tenancy: strict`). Another namespace holds the host or a wildcard that overlaps with it, or did so in the last ten minutes; or the record of holders is full. Other hosts of the object are served.',

@@ -28,6 +28,7 @@ export const valueDiagnostics = {
   },
   InputUnread: {
     severity: 'error',
+    isTransient: true,
     title: 'Operator cannot read an input',
     cause:
       'The API server refuses or fails reads of a Secret, a ConfigMap or a kind of policy, and a proxy has no unchanged version of the route to keep.',
