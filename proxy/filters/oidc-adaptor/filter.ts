@@ -16,8 +16,10 @@ import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-pa
 import { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { isOutage, LoginRefused } from './provider-requests.ts';
 import { openProvider } from './provider.ts';
+import { RefreshTable, refreshTableWords } from './refresh-table.ts';
 import { type SessionWithCookies, Refreshes } from './refreshes.ts';
 import { oidcAdaptorSchema } from './schema.ts';
+import { CookieSeal } from './sealed-cookies.ts';
 import { type Login, newState, SessionCookies, setCookies } from './session-cookies.ts';
 import type { Session } from './session.ts';
 import { userInfoOf } from './user-claims.ts';
@@ -61,17 +63,23 @@ export const oidcAdaptor = defineFilter({
     const sizeTrouble = scope.trouble(name, 'a session is too long for cookies; request fewer scopes or claims');
     const claimHeaders = new ClaimHeaders(spec.claimHeaders);
     const logins = scope.shared('logins', 1);
-    const refreshes = new Refreshes(async (former) => {
-      try {
-        const kept = keep(await provider.refresh(former));
-        scope.count(kept === null ? 'refresh_failed' : 'refreshed');
-        return kept ?? 'refused';
-      } catch (error) {
-        scope.count('refresh_failed');
-        if (error instanceof LoginRefused) return 'refused';
-        trouble(error);
-        return 'unavailable';
-      }
+    const refreshes = new Refreshes({
+      table: new RefreshTable(scope.sharedByAll('login-refreshes', refreshTableWords)),
+      seal: new CookieSeal(secret, owner),
+      now: () => scope.now(),
+      keep,
+      async refresh(former) {
+        try {
+          const kept = keep(await provider.refresh(former));
+          scope.count(kept === null ? 'refresh_failed' : 'refreshed');
+          return kept ?? 'refused';
+        } catch (error) {
+          scope.count('refresh_failed');
+          if (error instanceof LoginRefused) return 'refused';
+          trouble(error);
+          return 'unavailable';
+        }
+      },
     });
 
     const nothing = rejection(scope, 401, 'there is no request to check in this namespace');
