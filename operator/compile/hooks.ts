@@ -156,7 +156,9 @@ export const portOpeners: Hook<(read: Reader, port: string) => { title: string; 
 };
 
 /** The hosts for which the certificate of a Secret is served. `secret` is `namespace/name`. */
-export const certificateHosts: Hook<(read: Reader, secret: string) => readonly string[]> = {
+export const certificateHosts: Hook<
+  (read: Reader, secret: string) => Readonly<Record<'names' | 'fallbackNames', readonly string[]>>
+> = {
   name: 'certificate-hosts',
 };
 

@@ -134,6 +134,8 @@ class CertificateKeeper implements DefaultCertificate {
   private read(): (KeyedCertificate & { readonly notAfter: number }) | null {
     const [certificate, key] = [this.object.text('tls.crt'), this.object.text('tls.key')];
     const checked = readKeyPair(certificate, key);
-    return 'part' in checked ? null : { certificate: checked.ordered ?? certificate, key, notAfter: checked.notAfter };
+    return 'part' in checked
+      ? null
+      : { certificate: checked.certificate, key: checked.key, notAfter: checked.notAfter };
   }
 }

@@ -87,7 +87,7 @@ export async function openPush(
       log,
     }),
   );
-  followIdentity(identity, { push, sessions, metrics, run });
+  followIdentity(identity, { push, sessions, metrics, log: deps.log, run });
   registerPushMetrics(metrics, sessions, push);
   return push;
 }

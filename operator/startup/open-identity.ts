@@ -7,6 +7,7 @@ import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { anyServiceAudience } from '#proxy/common/contract/sidecar.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
+import { announceExpiry } from '#operator/fleet/identity/authority-expiry.ts';
 import { openAuthority } from '#operator/fleet/identity/authority.ts';
 import { openClusterIdentity } from '#operator/fleet/identity/cluster-identity.ts';
 import { registerIdentityMetrics } from '#operator/fleet/identity/identity-metrics.ts';
@@ -40,9 +41,10 @@ export async function openIdentity(settings: OperatorSettings, deps: IdentityDep
 /** Keeps certificates and the session ticket secret in sync with the API server. */
 export function followIdentity(
   { authority, cluster }: Identity,
-  { push, sessions, metrics, run }: IdentityUsers,
+  { push, sessions, metrics, log, run }: IdentityUsers,
 ): void {
   run.defer(authority.onChange(() => push.renew()));
+  run.use(announceExpiry(authority, { log, metrics, wallClock: Date.now, inCluster: cluster !== null }));
   if (cluster === null) return;
   run.use(cluster.shareTickets((secret) => sessions.shareTickets(secret)));
   registerIdentityMetrics(metrics, { proxy: cluster.push, replica: cluster.peers, sidecar: cluster.sidecars });
@@ -52,6 +54,7 @@ interface IdentityUsers {
   readonly push: PushServer;
   readonly sessions: Sessions;
   readonly metrics: Metrics;
+  readonly log: OperatorDeps['log'];
   readonly run: AsyncDisposableStack;
 }
 

@@ -23,7 +23,10 @@ export interface Output {
   readonly diagnostics: readonly Diagnostic[];
   /** It has units, but none of its paths serves a request: they are closed, or other objects take precedence. */
   readonly idle?: boolean;
-  /** Plain data for the extension that owns the kind, for example for its status. The core only passes it on. */
+  /**
+   * Plain data for the extension that owns the kind, for example for its status. The core passes it on, and only reads
+   * the member `expiring` (control/status/expiry.ts).
+   */
   readonly facts?: object | undefined;
 }
 

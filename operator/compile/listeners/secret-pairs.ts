@@ -70,7 +70,7 @@ export function pairOf({ type, data, stringData }: SecretSpec): SecretPair | { r
   const read = validateKeyPair(certificate, key);
   if ('part' in read)
     return { fault: `cannot be used: \`${read.part === 'key' ? 'tls.key' : 'tls.crt'}\` ${read.message}` };
-  return { ...read, key };
+  return read;
 }
 
 /** Makes a proxy keep the previous certificate. */
@@ -98,9 +98,10 @@ export const certificateCell: CellKind<Output> = {
       };
     }
     const { secret, pair } = reading;
-    const names = read.provided(certificateHosts).flatMap((hostsOf) => hostsOf(read, key));
-    const { certificate, key: privateKey, notBefore, notAfter } = pair;
-    const content: CertificateContent = { certificate, key: privateKey, names, notBefore, notAfter };
+    const uses = read.provided(certificateHosts).map((hostsOf) => hostsOf(read, key));
+    const names = uses.flatMap((use) => use.names);
+    const fallbackNames = uses.flatMap((use) => use.fallbackNames).filter((host) => coversHost(pair.names, host));
+    const content: CertificateContent = { ...pair, names, ...(fallbackNames.length > 0 && { fallbackNames }) };
     return { units: [emit('certificate', `certificate/${key}/tls`, content, [secret.source])], diagnostics: [] };
   },
 };

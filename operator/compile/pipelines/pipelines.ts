@@ -15,6 +15,7 @@ import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pip
 import { keyOf } from '#operator/resources/object.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
+import { withCanonicalPem } from './filter-tls.ts';
 import type { KnownFilter } from './flow-walk.ts';
 import { flowWarnings, type Stage } from './flow-warnings.ts';
 import { compileFlow } from './flow.ts';
@@ -384,7 +385,8 @@ function compileFilter(
   const retry = forwarderRetry(filter, policies, place);
   const diagnostics = [...taken.diagnostics, ...missing, ...findings, ...asked.refused, ...asked.warnings];
   if (retry.warning !== undefined) diagnostics.push(retry.warning);
-  const { spec, upstreams, units } = taken;
+  const { upstreams, units } = taken;
+  const spec = withCanonicalPem(taken.spec);
   const { namespace } = (filter.from ?? source).origin;
   const directory = filter.schema.usesConsumers?.(filter.spec) === true && { consumers: directoryPrefix + namespace };
   if (directory) diagnostics.push(...read.provided(consumerDirectories).flatMap((use) => use(read, namespace, place)));

@@ -9,6 +9,7 @@ import { asHttp, cacheWarnings, type Pool } from '#proxy/filters/schemas.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
+import { canonicalOrOriginal } from '#proxy/common/primitives/crypto/pem.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import {
   type AppliedPolicies,
@@ -302,9 +303,9 @@ export function tlsOf(
 ): UpstreamContent['tls'] {
   return {
     verify,
-    ca: pem(mtls.rootCertBase64, values),
-    certificate: pem(mtls.certBase64, values),
-    key: pem(mtls.keyBase64, values),
+    ca: canonicalOrOriginal(pem(mtls.rootCertBase64, values), 'ca'),
+    certificate: canonicalOrOriginal(pem(mtls.certBase64, values), 'certificate'),
+    key: canonicalOrOriginal(pem(mtls.keyBase64, values), 'key'),
     ...(mtls.serverName === undefined ? {} : { serverName: mtls.serverName }),
     ...(mtls.subjectAltNames === undefined ? {} : { subjectAltNames: mtls.subjectAltNames }),
   };

@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { createAuthority } from '#proxy/common/primitives/crypto/certificate.ts';
+import { validityOf } from '#proxy/common/primitives/crypto/validity.ts';
+import { revocationList } from '#test/support/fixtures/revoked.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type StatusTable } from './status.ts';
@@ -99,5 +102,44 @@ describe('the expiry of a certificate', () => {
     clock.now = end - 49 * day;
     table.update({ clock: true });
     expect(found(table)).toEqual([]);
+  });
+});
+
+describe('the expiry of other key material', () => {
+  const caUntil = (to: number, days = 365): string =>
+    createAuthority('a', { from: new Date(to - days * day), to: new Date(to) }).certificate;
+  const unitWith = (kind: string, content: object): CompiledUnit => {
+    const made = certificate('', 0);
+    return { ...made, unit: { ...made.unit, kind, name: `${kind}/a`, content } as Unit<'listener'> };
+  };
+  const port = (tls: object): CompiledUnit => unitWith('listener', { tls });
+  const ca = caUntil(end);
+
+  it('is reported for the last CA of a bundle only', () => {
+    expect(found(startTable(end - day, port({ ca: caUntil(end + 99 * day) + ca })).table)).toEqual([]);
+    expect(found(startTable(end - day, port({ ca: caUntil(end - 99 * day) + ca })).table)).toEqual([
+      'warning CertificateExpiring spec the last CA for client certificates expires on 2027-01-31; renew it',
+    ]);
+  });
+
+  it('is not reported before the last quarter of a short life', () => {
+    expect(found(startTable(end - 2 * day, port({ ca: caUntil(end, 7) })).table)).toEqual([]);
+  });
+
+  it('is reported for a revocation list, as time passes', () => {
+    const due = validityOf(revocationList, 'crl')?.notAfter ?? 0;
+    const { clock, table } = startTable(0, port({ crl: revocationList }));
+    const seen = [22, 2, 0].map((days) => {
+      clock.now = due - days * day;
+      table.update({ clock: true });
+      return found(table)
+        .join()
+        .replace(/ on .*/, '');
+    });
+    expect(seen).toEqual([
+      '',
+      'warning CertificateExpiring spec the revocation list expires',
+      'warning CertificateExpired spec the revocation list expired',
+    ]);
   });
 });

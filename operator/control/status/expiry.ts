@@ -1,25 +1,35 @@
-// Finds certificates that have expired or expire soon. This is the only time-dependent part of status. It uses the
-// table's clock and runs when a certificate arrives and on each clock tick. A finding gives the date rather than the
-// days left, so its text stays stable.
+// Finds certificates, CAs and revocation lists that have expired or expire soon, and certificates that a proxy rejects.
+// This is the only time-dependent part of status. It uses the table's clock and runs when a unit arrives and on each
+// clock tick. A finding gives the date rather than the days left, so its text stays stable.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { expiresSoon } from '#proxy/common/contract/units/challenge-unit.ts';
-import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { expiresSoon, isRenewalOverdue } from '#proxy/common/contract/units/challenge-unit.ts';
+import { type Expiring, expiringIn, expiringUses } from '#proxy/common/contract/units/expiring.ts';
+import type { AnyUnit, Origin, Unit } from '#proxy/common/contract/units/units.ts';
+import { ManyMap } from '#proxy/common/primitives/collections.ts';
+import type { Period } from '#proxy/common/primitives/crypto/validity.ts';
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
+import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 
-type Verdict = 'fine' | 'early' | 'soon' | 'over';
+type Notice = Pick<Diagnostic, 'code' | 'path' | 'message'>;
 
 interface Watched {
-  readonly unit: Unit<'certificate'>;
-  verdict: Verdict;
+  /** Null for what the operator uses itself, such as the CA of a service registry. */
+  readonly unit: AnyUnit | null;
+  readonly expiring: readonly Expiring[];
+  notices: readonly Notice[];
 }
 
 export class ExpiryWatch {
   private readonly now: () => number;
+  /** By the name of the unit, or else by the key of the object. */
   private readonly watched = new Map<string, Watched>();
-  private readonly byObject = new Map<string, Set<string>>();
+  private readonly byObject = new ManyMap();
+  /** The owner units that list a certificate. An Ingress is not an origin of its certificates, so it is found this way. */
+  private readonly owners = new ManyMap();
 
   constructor(now: () => number) {
     this.now = now;
@@ -28,79 +38,129 @@ export class ExpiryWatch {
   /** Adds to `dirty` the objects whose findings may have changed. */
   take(delta: CompileDelta, dirty: Set<string>): void {
     for (const name of delta.removes) this.forget(name, dirty);
-    for (const { unit } of delta.upserts) {
-      if (unit.kind !== 'certificate') continue;
-      this.forget(unit.name, dirty);
-      // An unusable certificate has already been reported.
-      if (unit.content.certificate === '') continue;
-      this.watched.set(unit.name, { unit, verdict: verdictOf(unit, this.now()) });
-      for (const origin of unit.origins) {
-        const key = keyOf(origin);
-        const units = this.byObject.get(key);
-        if (units === undefined) this.byObject.set(key, new Set([unit.name]));
-        else units.add(unit.name);
-        dirty.add(key);
-      }
+    for (const { unit } of delta.upserts)
+      this.watch(unit.name, { unit, expiring: expiringIn(unit), notices: [] }, dirty);
+    for (const [key, facts] of delta.facts ?? []) {
+      const { expiring = [] }: { readonly expiring?: readonly Expiring[] } = facts ?? {};
+      this.watch(key, { unit: null, expiring, notices: [] }, dirty);
     }
   }
 
-  /** Checks the certificates against the current time. */
+  /** Checks all dates against the current time. */
   look(dirty: Set<string>): void {
     const now = this.now();
-    for (const watched of this.watched.values()) {
-      const verdict = verdictOf(watched.unit, now);
-      if (verdict === watched.verdict) continue;
-      watched.verdict = verdict;
-      for (const origin of watched.unit.origins) dirty.add(keyOf(origin));
+    for (const [name, watched] of this.watched) {
+      const notices = noticesOf(watched, now);
+      if (sameValue(notices, watched.notices)) continue;
+      watched.notices = notices;
+      this.markDirty(name, dirty);
     }
   }
 
-  findings(key: string): Diagnostic[] {
-    const found: Diagnostic[] = [];
-    // This runs for each new certificate of an object that may have a thousand, so only those with a finding are sorted.
-    const names = [...(this.byObject.get(key) ?? [])].filter((name) => this.watched.get(name)?.verdict !== 'fine');
-    for (const name of names.toSorted()) {
-      const watched = this.watched.get(name);
-      const object = watched?.unit.origins.find((origin) => keyOf(origin) === key);
-      if (watched === undefined || object === undefined || watched.verdict === 'fine') continue;
-      const { content } = watched.unit;
-      const expiring = watched.verdict === 'soon';
-      const [from, to] = [dateOf(content.notBefore), dateOf(content.notAfter)];
-      const what = {
-        early: `is not valid before ${from}`,
-        soon: `expires on ${to}; renew it`,
-        over: `expired on ${to}; renew it`,
-      }[watched.verdict];
-      const title = content.names[0] === undefined ? 'the certificate' : `the certificate of ${content.names[0]}`;
-      const code = expiring ? 'CertificateExpiring' : 'CertificateExpired';
-      found.push(diagnostic(code, object, pathOf(watched.unit), `${title} ${what}`));
-    }
-    return found;
+  /** Adds to `dirty` the objects that get the findings about this unit. */
+  markDirty(name: string, dirty: Set<string>): void {
+    for (const each of [name, ...this.owners.of(name)]) for (const key of this.originsOf(each)) dirty.add(key);
+  }
+
+  findings(object: Origin, { sessions }: AckState): Diagnostic[] {
+    const own = this.byObject.of(keyOf(object));
+    if (own.length === 0) return [];
+    const unitOf = (name: string) => this.watched.get(name)?.unit;
+    const listed = own
+      .flatMap((name) => ingressCertificates(unitOf(name)))
+      .filter((name) => soleSecretOf(unitOf(name))?.namespace === object.namespace);
+    const rejecting = sessions.filter(({ rejected }) => rejected.size > 0);
+    const notices = [...own, ...listed].flatMap((name) =>
+      (this.watched.get(name)?.notices ?? []).concat(rejectionsOf(unitOf(name), rejecting)),
+    );
+    // The pools of one object often have the same CA.
+    const distinct = new Map(notices.map((notice) => [`${notice.path} ${notice.message}`, notice]));
+    return [...distinct]
+      .toSorted(([a], [b]) => (a < b ? -1 : 1))
+      .map(([, { code, path, message }]) => diagnostic(code, object, path, message));
+  }
+
+  private watch(name: string, watched: Watched, dirty: Set<string>): void {
+    this.forget(name, dirty);
+    const { unit, expiring } = watched;
+    const listed = ingressCertificates(unit);
+    // An empty certificate is unusable, which has already been reported.
+    const isCertificate = unit?.kind === 'certificate' && unit.content.certificate !== '';
+    if (!isCertificate && expiring.length + listed.length === 0) return;
+    watched.notices = noticesOf(watched, this.now());
+    this.watched.set(name, watched);
+    for (const key of this.originsOf(name)) this.byObject.add(key, name);
+    for (const certificate of listed) this.owners.add(certificate, name);
+    this.markDirty(name, dirty);
   }
 
   private forget(name: string, dirty: Set<string>): void {
     const watched = this.watched.get(name);
     if (watched === undefined) return;
+    this.markDirty(name, dirty);
+    for (const key of this.originsOf(name)) this.byObject.remove(key, name);
+    for (const certificate of ingressCertificates(watched.unit)) this.owners.remove(certificate, name);
     this.watched.delete(name);
-    for (const origin of watched.unit.origins) {
-      const key = keyOf(origin);
-      dirty.add(key);
-      const units = this.byObject.get(key);
-      units?.delete(name);
-      if (units?.size === 0) this.byObject.delete(key);
-    }
+  }
+
+  private originsOf(name: string): string[] {
+    const unit = this.watched.get(name)?.unit;
+    return unit === null ? [name] : (unit?.origins.map(keyOf) ?? []);
   }
 }
 
-function verdictOf(unit: Unit<'certificate'>, now: number): Verdict {
+function ingressCertificates(unit: AnyUnit | null | undefined): readonly string[] {
+  if (unit?.kind !== 'owner' || !unit.origins.some(({ kind }) => kind === 'Ingress')) return [];
+  return unit.content.certificates ?? [];
+}
+
+/** The Secret of a certificate that has no other origin. */
+function soleSecretOf(unit: AnyUnit | null | undefined): Origin | undefined {
+  return unit?.origins.length === 1 ? unit.origins.find(({ kind }) => kind === 'Secret') : undefined;
+}
+
+/** Revocation lists and the certificates of cert-manager may last only days, and must not warn all the time. */
+function noticesOf({ unit, expiring }: Watched, now: number): Notice[] {
+  if (unit?.kind !== 'certificate') {
+    const overdue = expiring.filter((each) => isRenewalOverdue(each, now));
+    return overdue.map((each) => endNotice(each, now, { title: expiringUses[each.use].title, path: 'spec' }));
+  }
   const { content } = unit;
-  if (now >= content.notAfter) return 'over';
-  if (now < content.notBefore) return 'early';
-  return expiresSoon(unit, now) ? 'soon' : 'fine';
+  if (now < content.notBefore) {
+    const message = `${titleOf(unit)} is not valid before ${dateOf(content.notBefore)}`;
+    return [{ code: 'CertificateExpired', path: pathOf(unit), message }];
+  }
+  const isDue = soleSecretOf(unit) === undefined ? expiresSoon(unit, now) : isRenewalOverdue(content, now);
+  return isDue ? [endNotice(content, now, { title: titleOf(unit), path: pathOf(unit) })] : [];
+}
+
+function endNotice({ notAfter }: Period, now: number, { title, path }: { title: string; path: string }): Notice {
+  return now < notAfter
+    ? { code: 'CertificateExpiring', path, message: `${title} expires on ${dateOf(notAfter)}; renew it` }
+    : { code: 'CertificateExpired', path, message: `${title} expired on ${dateOf(notAfter)}; renew it` };
+}
+
+/** The rejections of other units are part of the condition Programmed, which leaves live units out. */
+function rejectionsOf(unit: AnyUnit | null | undefined, sessions: AckState['sessions']): Notice[] {
+  if (unit?.kind !== 'certificate') return [];
+  return sessions
+    .flatMap(({ rejected }) => rejected.get(unit.name) ?? [])
+    .map(({ code, message }) => ({
+      code,
+      path: pathOf(unit),
+      message: `a proxy cannot use ${titleOf(unit)}: ${message}`,
+    }));
 }
 
 function dateOf(time: number): string {
   return new Date(time).toISOString().slice(0, 10);
+}
+
+function titleOf(unit: Unit<'certificate'>): string {
+  const secret = soleSecretOf(unit);
+  if (secret !== undefined) return `the certificate in Secret ${secret.namespace}/${secret.name}`;
+  const [name] = unit.content.names;
+  return name === undefined ? 'the certificate' : `the certificate of ${name}`;
 }
 
 /** The field that holds the certificate, taken from the end of its unit's name. */

@@ -144,13 +144,14 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
     }
     for (const unit of acked) {
       for (const key of units.objectsOf(unit)) dirty.add(key);
+      expiry.markDirty(unit, dirty);
     }
   };
 
   const statusOf = (key: string, entry: Entry, before: ObjectStatus | undefined): ObjectStatus => {
     const { key: object, generation } = entry;
     const special = byKind.get(object.kind);
-    const timely = [...expiry.findings(key), ...(special?.findings?.(object, acks) ?? [])];
+    const timely = [...expiry.findings(object, acks), ...(special?.findings?.(object, acks) ?? [])];
     const diagnostics =
       timely.length === 0 ? entry.diagnostics : sharedValue(before?.diagnostics, [...entry.diagnostics, ...timely]);
     // A non-leader knows less about the fleet than the leader recorded in the object.

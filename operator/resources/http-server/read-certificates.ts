@@ -4,15 +4,17 @@
 // are invalid, the server is refused.
 
 import {
-  authorityFault,
+  readCaBundle,
   readKeyPair,
-  revocationFault,
+  readRevocationLists,
   unknownCiphers,
   unknownCurves,
+  type KeyPair,
   type KeyPairFault,
   type ReadCertificate,
 } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { canonicalOrOriginal, fromBase64, isPem } from '#proxy/common/primitives/crypto/pem.ts';
 import { type FieldPath, type Finding, invalidField } from '../validation/finding.ts';
 import type { HttpServerFields } from './http-server.ts';
 import type { TlsFields, UsableCertificate } from './tls.ts';
@@ -103,7 +105,7 @@ function pairsOf(fields: Fields, unreadable: ReadonlySet<string>, findings: Find
   const certificateAt = ['spec', 'certBase64'];
   const keyAt = ['spec', 'keyBase64'];
   if (certBase64 !== '' && keyBase64 !== '') {
-    const pair = { label: 'certBase64', certificate: decode(certBase64), key: decode(keyBase64) };
+    const pair = { label: 'certBase64', certificate: fromBase64(certBase64), key: fromBase64(keyBase64) };
     pairs.push({ ...pair, certificateAt, keyAt });
   } else if (certBase64 !== '' && !unreadable.has('keyBase64')) {
     findings.push(lacking(certificateAt, '`certBase64` has no private key; set `keyBase64`'));
@@ -138,7 +140,7 @@ function lacking(path: FieldPath, message: string): Finding {
 
 function usable({ label, certificate, key, certificateAt, keyAt }: Pair, findings: Finding[]): UsableCertificate[] {
   const read = validateKeyPair(certificate, key);
-  if (!('part' in read)) return [{ label, key, ...read }];
+  if (!('part' in read)) return [{ label, ...read }];
   const path = read.part === 'key' ? keyAt : certificateAt;
   const field = String(path[1]);
   findings.push({ code: 'CertificateInvalid', path, message: `\`${field}\` ${read.message}` });
@@ -149,22 +151,21 @@ function usable({ label, certificate, key, certificateAt, keyAt }: Pair, finding
 const validatedPairs = new Map<string, ReadCertificate | KeyPairFault>();
 const maxValidatedPairs = 16_384;
 
-/** Parses each pair once, even if several objects have it. The chain is in the order in which it is served. */
-export function validateKeyPair(
-  certificate: string,
-  key: string,
-): (ReadCertificate & { readonly certificate: string }) | KeyPairFault {
+/** Parses each pair once, even if several objects have it. Reordered chains are not cached, because they are long. */
+export function validateKeyPair(certificateText: string, keyText: string): KeyPair | KeyPairFault {
+  const certificate = canonicalOrOriginal(certificateText, 'certificate');
+  const key = canonicalOrOriginal(keyText, 'key');
   const id = sha256(`${certificate}\0${key}`).toString('base64');
-  const read = validatedPairs.get(id) ?? readKeyPair(certificate, key);
-  if ('part' in read || read.ordered === undefined) remember(id, read);
-  if ('part' in read) return read;
-  const { ordered = certificate, ...rest } = read;
-  return { ...rest, certificate: ordered };
+  const known = validatedPairs.get(id);
+  if (known !== undefined) return 'part' in known ? known : { ...known, certificate, key };
+  const read = readKeyPair(certificate, key);
+  if ('part' in read) remember(id, read);
+  else if (read.certificate === certificate)
+    remember(id, { names: read.names, notBefore: read.notBefore, notAfter: read.notAfter });
+  return read;
 }
 
-/** Reordered chains are not cached, because they are long. */
 function remember(id: string, read: ReadCertificate | KeyPairFault): void {
-  if (validatedPairs.has(id)) return;
   const [oldest] = validatedPairs.keys();
   if (validatedPairs.size >= maxValidatedPairs && oldest !== undefined) validatedPairs.delete(oldest);
   validatedPairs.set(id, read);
@@ -185,15 +186,16 @@ function clientsOf(
   unreadable: ReadonlySet<string>,
   findings: Finding[],
 ): Pick<CertificateReading, 'clientCa' | 'clientCrl'> {
-  const clientCa = decode(caCertBase64 ?? '');
-  const clientCrl = decode(tls?.crlBase64 ?? '');
-  const check = (path: FieldPath, text: string, fault: string | null): string => {
-    if (text === '' || fault === null) return text;
-    findings.push({ code: 'CertificateInvalid', path, message: `\`${String(path.at(-1))}\` ${fault}` });
+  const clientCa = fromBase64(caCertBase64 ?? '');
+  const clientCrl = fromBase64(tls?.crlBase64 ?? '');
+  const check = (path: FieldPath, text: string, read: typeof readCaBundle): string => {
+    const pem = text === '' ? '' : read(text);
+    if (typeof pem === 'string') return pem;
+    findings.push({ code: 'CertificateInvalid', path, message: `\`${String(path.at(-1))}\` ${pem.fault}` });
     return '';
   };
-  const ca = check(['spec', 'caCertBase64'], clientCa, clientCa === '' ? null : authorityFault(clientCa));
-  const crl = check(['spec', 'tls', 'crlBase64'], clientCrl, clientCrl === '' ? null : revocationFault(clientCrl));
+  const ca = check(['spec', 'caCertBase64'], clientCa, readCaBundle);
+  const crl = check(['spec', 'tls', 'crlBase64'], clientCrl, readRevocationLists);
   const asks = tls?.clientAuth;
   const at = ['spec', 'tls', 'clientAuth'];
   if (clientCa === '' && !unreadable.has('caCertBase64')) {
@@ -239,11 +241,7 @@ function policyFindings({ minVersion, maxVersion, ciphers, curves }: TlsFields):
   return found;
 }
 
-function decode(base64: string): string {
-  return Buffer.from(base64, 'base64').toString('latin1');
-}
-
 /** Easegress accepts both plain and base64-encoded PEM in these maps. */
 function plain(value: string): string {
-  return value.includes('-----BEGIN') ? value : decode(value);
+  return isPem(value) ? value : fromBase64(value);
 }

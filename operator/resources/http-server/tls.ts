@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { tlsVersions } from '#proxy/common/contract/units/units.ts';
-import type { ReadCertificate } from '#proxy/common/primitives/crypto/key-pair.ts';
+import type { KeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { base64Field, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { celRules } from '../validation/rule.ts';
 
@@ -64,9 +64,6 @@ export const tlsSchema = z
 
 export type TlsFields = z.infer<typeof tlsSchema>;
 
-export interface UsableCertificate extends ReadCertificate {
+export interface UsableCertificate extends KeyPair {
   readonly label: string;
-  /** PEM. */
-  readonly certificate: string;
-  readonly key: string;
 }

@@ -182,13 +182,14 @@ export const diagnosticCodes = {
   CertificateExpiring: {
     severity: 'warning',
     title: 'Certificate expires soon',
-    cause: 'The certificate is valid for less than 21 days.',
+    cause: 'A certificate, a revocation list or the last CA of a bundle is valid for less than 21 days.',
     remedy: 'Renew it. Proxies use the new one without a restart.',
   },
   CertificateExpired: {
     severity: 'warning',
     title: 'Certificate is not valid now',
-    cause: 'The certificate has expired or is not valid yet. It is served, but clients reject it.',
+    cause:
+      'A certificate, a revocation list or the last CA of a bundle has expired, or a certificate is not valid yet. Handshakes that depend on it fail.',
     remedy: 'Renew it, or correct the clock of the machine.',
   },
   TlsNotVerified: {

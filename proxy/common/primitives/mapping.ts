@@ -65,3 +65,12 @@ export function setMember(holder: object, path: readonly (string | number)[], va
   const parent = path.slice(0, -1).reduce(memberOf, holder as unknown);
   Reflect.set(parent ?? {}, path.at(-1) ?? '', value);
 }
+
+/** A copy of `holder` with `value` at the path. */
+export function withMember(
+  holder: Mapping,
+  [field = '', ...below]: readonly (string | number)[],
+  value: unknown,
+): Mapping {
+  return { ...holder, [field]: below.length === 0 ? value : withMember(mappingOf(holder[field]), below, value) };
+}

@@ -8,6 +8,7 @@ import { operatorName } from '../contract/messages.ts';
 import { messageOf, rootCause } from '../primitives/errors.ts';
 import { type Clock, systemClock } from './clock.ts';
 import { connectHttp2, type Http2Client } from './http2-client.ts';
+import { canonicalOrOriginal } from '../primitives/crypto/pem.ts';
 
 export interface PushStreamOptions<T> {
   /** `host:port`. */
@@ -49,7 +50,11 @@ export class PushStream<T> {
     const { address, path, ca, serverName = operatorName, token, windowBytes, peer, times } = options;
     this.options = options;
     const settings = { enablePush: false, ...(windowBytes !== undefined && { initialWindowSize: windowBytes }) };
-    this.client = connectHttp2(`https://${address}`, { ca, servername: serverName, settings });
+    this.client = connectHttp2(`https://${address}`, {
+      ca: canonicalOrOriginal(ca, 'ca'),
+      servername: serverName,
+      settings,
+    });
     const { session } = this.client;
     if (windowBytes !== undefined) session.on('connect', () => session.setLocalWindowSize(windowBytes));
     session.on('error', (error) => this.fail(error)).on('close', () => this.end('connection closed'));

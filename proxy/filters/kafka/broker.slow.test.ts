@@ -158,7 +158,9 @@ describe.skipIf(reason !== '')(`a Kafka broker${reason}`, () => {
     ]);
     const reasons = ['Authentication failed', 'certificate', 'other.test', 'TLS', 'sasl', 'forbidden address'];
     expect(outcomes).toEqual(reasons.map((text) => expect.stringMatching(new RegExp(`^500 .*${text}`, 'i'))));
-    await expect(sendSecurely({ tls: { rootCertBase64: base64('DER') } })).rejects.toThrow('not in PEM format');
+    await expect(sendSecurely({ tls: { rootCertBase64: base64('DER') } })).rejects.toThrow(
+      'not a certificate in PEM format',
+    );
   }, 60_000);
 
   it('still gets the messages if it denies the user a producer ID, and the log reports that', async () => {

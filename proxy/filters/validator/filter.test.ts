@@ -367,7 +367,7 @@ describe('Validator', () => {
     [{ jwt: { algorithm: 'RS256', secret: '00' } }, 'use `publicKey`, `jwks` or `jwksUrl`'],
     [{ jwt: { algorithm: 'HS256', publicKey: '00' } }, 'use `secret`'],
     [{ jwt: { algorithm: 'HS256', secret: '00', publicKey: '00' } }, 'exclude each other'],
-    [{ jwt: { algorithm: 'RS256', publicKey: 'abc' } }, 'is not in PEM format'],
+    [{ jwt: { algorithm: 'RS256', publicKey: 'abc' } }, 'is not a public key in PEM format'],
     [{ jwt: { jwks: '{}' } }, 'is not a key set'],
     [{ jwt: { algorithm: 'HS256', secret: 'abc' } }, 'the last one is ignored'],
     [{ signature: {} }, 'set `accessKeys`'],

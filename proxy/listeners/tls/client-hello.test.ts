@@ -2,7 +2,7 @@ import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { fc } from '#test/support/property.ts';
-import { maxClientHelloBytes, protocolsIn, serverNameIn } from './client-hello.ts';
+import { maxClientHelloBytes, offerIn, protocolsIn, serverNameIn } from './client-hello.ts';
 
 async function helloFor(servername: string): Promise<Buffer> {
   const { promise, resolve } = Promise.withResolvers<Buffer>();
@@ -42,6 +42,7 @@ describe('the server name of a ClientHello', () => {
       for (const [at, value] of changes) data[at] = value;
       expect(serverNameIn(data)).toMatch(/^[\w.-]*$/);
       expect(protocolsIn(data).join('').length).toBeLessThan(maxClientHelloBytes);
+      expect(offerIn(data).suites.length).toBeLessThan(maxClientHelloBytes);
     });
     await fc.assert(property, runs);
   });

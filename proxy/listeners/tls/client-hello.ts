@@ -1,13 +1,18 @@
-// Reads the server name (RFC 6066 3) and ALPN from a ClientHello (RFC 8446 4.1.2), which may span several records. It validates
+// Reads the server name (RFC 6066 3), ALPN and algorithms from a ClientHello (RFC 8446 4.1.2), which may span several records. It validates
 // nothing else, since the TLS terminator reads the same bytes again. Access control does not depend on both finding the
 // same name, because a connection remembers the policy that verified it.
 
 const handshakeRecord = 22;
 const clientHello = 1;
 const serverNameExtension = 0;
+const groupsExtension = 10;
+const schemesExtension = 13;
 const alpnExtension = 16;
+const versionsExtension = 43;
 const recordHead = 5;
 const messageHead = 4;
+/** After the version and the random bytes. */
+const sessionIdAt = messageHead + 34;
 
 /** Bytes. A ClientHello with post-quantum key shares has about 2,000. */
 export const maxClientHelloBytes = 32_768;
@@ -33,6 +38,26 @@ export function protocolsIn(data: Buffer): string[] {
     names.push(list.toString('latin1', at + 1, at + 1 + list.readUInt8(at)));
   }
   return names;
+}
+
+/** The TLS versions, cipher suites, groups and signature schemes that a complete ClientHello offers. */
+export function offerIn(data: Buffer): Record<'versions' | 'suites' | 'groups' | 'schemes', number[]> {
+  const hello = messageIn(data) ?? nothing;
+  const suites = hello.subarray(sessionIdAt + 1 + (hello[sessionIdAt] ?? 0));
+  // Each list begins with its length.
+  return {
+    versions: codesIn(extensionOf(hello, versionsExtension).subarray(1)),
+    suites: suites.length < 2 ? [] : codesIn(suites.subarray(2, 2 + suites.readUInt16BE(0))),
+    groups: codesIn(extensionOf(hello, groupsExtension).subarray(2)),
+    schemes: codesIn(extensionOf(hello, schemesExtension).subarray(2)),
+  };
+}
+
+/** Reads a list of numbers with two bytes each. */
+export function codesIn(list: Buffer): number[] {
+  const codes: number[] = [];
+  for (let at = 0; at + 2 <= list.length; at += 2) codes.push(list.readUInt16BE(at));
+  return codes;
 }
 
 /** Null if more data is needed, and empty if `data` is not a ClientHello within the limits. */
@@ -63,8 +88,8 @@ function messageIn(data: Buffer): Buffer | null {
 function extensionOf(hello: Buffer, type: number): Buffer {
   const skip = (at: number, lengthBytes: number): number =>
     at + lengthBytes > hello.length ? Number.POSITIVE_INFINITY : at + lengthBytes + hello.readUIntBE(at, lengthBytes);
-  // Version and random, then session ID, cipher suites and compression methods.
-  const extensions = skip(skip(skip(messageHead + 34, 1), 2), 1);
+  // Session ID, cipher suites and compression methods.
+  const extensions = skip(skip(skip(sessionIdAt, 1), 2), 1);
   for (let at = extensions + 2; at + 4 <= hello.length; at = skip(at + 2, 2)) {
     if (hello.readUInt16BE(at) === type) return hello.subarray(at + 4, skip(at + 2, 2));
   }

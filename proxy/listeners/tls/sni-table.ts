@@ -21,6 +21,7 @@ interface Use {
   /** Sort key. */
   readonly order: string;
   readonly isGateway?: boolean;
+  readonly keyType?: string;
 }
 
 export class SniTable {
@@ -28,14 +29,18 @@ export class SniTable {
   private readonly exact = new Map<string, Use[]>();
   /** `.a.io` for `*.a.io`. */
   private readonly wildcard = new Map<string, Use[]>();
+  /** By name or wildcard: certificates that are only alternatives to the selected one. */
+  private readonly fallbacks = new Map<string, Use[]>();
+  /** Null after a change. */
+  private hasMixedKeys: boolean | null = null;
 
   constructor(ownerOf: (host: string) => HostOwner | null) {
     this.ownerOf = ownerOf;
   }
 
-  add(names: readonly string[], use: Use): void {
-    for (const name of names) {
-      const [map, key] = this.placeOf(name);
+  add(names: readonly string[], use: Use, fallbackNames: readonly string[] = []): void {
+    this.hasMixedKeys = null;
+    for (const [map, key] of this.placesOf(names, fallbackNames)) {
       const uses = [...(map.get(key) ?? []), use];
       map.set(
         key,
@@ -44,9 +49,9 @@ export class SniTable {
     }
   }
 
-  remove(names: readonly string[], certificate: string, owner: string): void {
-    for (const name of names) {
-      const [map, key] = this.placeOf(name);
+  remove(names: readonly string[], certificate: string, owner: string, fallbackNames: readonly string[] = []): void {
+    this.hasMixedKeys = null;
+    for (const [map, key] of this.placesOf(names, fallbackNames)) {
       const rest = (map.get(key) ?? []).filter((use) => use.certificate !== certificate || use.owner !== owner);
       if (rest.length === 0) map.delete(key);
       else map.set(key, rest);
@@ -70,7 +75,49 @@ export class SniTable {
     return (exact?.find(isOfGateway) ?? wildcard?.find(isOfGateway))?.certificate ?? null;
   }
 
-  private placeOf(name: string): [Map<string, Use[]>, string] {
-    return name.startsWith('*.') ? [this.wildcard, name.slice(1)] : [this.exact, name];
+  /** The other certificates for the host in the namespace of the `selected` one, in order of preference. */
+  alternatives(host: string, selected: string): string[] {
+    const namespace = namespaceOf(selected);
+    return this.usesOf(host)
+      .map(({ certificate }) => certificate)
+      .filter((certificate) => certificate !== selected && namespaceOf(certificate) === namespace);
   }
+
+  /** Whether any name has certificates with different types of key. */
+  hasKeyChoice(): boolean {
+    this.hasMixedKeys ??= this.findMixedKeys();
+    return this.hasMixedKeys;
+  }
+
+  private findMixedKeys(): boolean {
+    // Thousands of hosts may share a wildcard that thousands of namespaces have, so each wildcard is searched only once.
+    const isMixed = (uses: readonly Use[]): boolean => uses.some(({ keyType }) => keyType !== uses[0]?.keyType);
+    for (const domain of this.wildcard.keys()) if (isMixed(this.usesOf(`*${domain}`))) return true;
+    for (const host of this.exact.keys()) if (isMixed(this.usesOf(host, 1))) return true;
+    return false;
+  }
+
+  private usesOf(host: string, maxWildcards?: number): Use[] {
+    const dot = host.indexOf('.');
+    const domain = dot > 0 ? host.slice(dot) : '';
+    return [
+      ...(this.exact.get(host) ?? []),
+      ...(this.fallbacks.get(host) ?? []),
+      ...(this.wildcard.get(domain)?.slice(0, maxWildcards) ?? []),
+      ...(this.fallbacks.get(`*${domain}`)?.slice(0, maxWildcards) ?? []),
+    ];
+  }
+
+  private *placesOf(
+    names: readonly string[],
+    fallbackNames: readonly string[],
+  ): Generator<[Map<string, Use[]>, string]> {
+    for (const name of names) yield name.startsWith('*.') ? [this.wildcard, name.slice(1)] : [this.exact, name];
+    for (const name of fallbackNames) yield [this.fallbacks, name];
+  }
+}
+
+/** Certificate units are named `certificate/NAMESPACE/…`. */
+function namespaceOf(certificate: string): string | undefined {
+  return certificate.split('/', 2)[1];
 }

@@ -36,15 +36,22 @@ import { alertFor, fatalAlert, serverSecret } from '#proxy/common/primitives/cry
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
+import { type KeySupport, supportIn } from './client-support.ts';
 import { ClientVerifier } from './client-verifier.ts';
 import { failureOf, type HandshakeFailure } from './handshake-failure.ts';
 import { alpnNames } from '../protocols.ts';
 import { TlsContexts, type ContextCount, type ServedCertificate } from './tls-contexts.ts';
 
 export interface CertificateSource {
-  /** `host` is lower-case. Returns null for the default certificate. */
-  select(host: string): ServedCertificate | null;
-  find(unit: string): ServedCertificate | null;
+  /**
+   * `host` is lower-case. Returns null for the default certificate. If the host has several certificates, one is preferred
+   * that is valid at the wall clock time `now` and that the client `supports`.
+   */
+  select(host: string, now: number, supports?: KeySupport): ServedCertificate | null;
+  /** Whether any host has certificates with different types of key. Only then is `supports` needed. */
+  hasKeyChoice?(): boolean;
+  /** With `now`, a valid certificate for the same name replaces one that is not valid then. */
+  find(unit: string, now?: number): ServedCertificate | null;
   isServed(host: string): boolean;
 }
 
@@ -113,6 +120,8 @@ export class TlsAcceptor {
   private serverOrder = true;
   /** With client certificates: the keys for encrypting an alert, until the client is admitted. */
   private readonly secrets = new WeakMap<TLSSocket, Buffer>();
+  /** The ClientHellos of handshakes in progress, if they were read in advance. */
+  private readonly hellos = new WeakMap<Socket, Buffer>();
   private server: Server | null = null;
   private defaultCertificate: string | null;
   /** The default certificate that was found for `server`, and the one that it actually serves. */
@@ -183,7 +192,7 @@ export class TlsAcceptor {
   }
 
   /** If the handshake fails or times out, the raw socket is closed and emits `close`. */
-  accept(raw: Socket): void {
+  accept(raw: Socket, hello?: Buffer): void {
     const key = keyOf(raw);
     if (key === null) {
       raw.destroy();
@@ -200,6 +209,7 @@ export class TlsAcceptor {
       return;
     }
     this.addPending(key, raw);
+    if (hello !== undefined) this.hellos.set(raw, hello);
     raw.once('close', () => {
       if (this.pending.get(key) === raw) this.pending.delete(key);
     });
@@ -255,6 +265,7 @@ export class TlsAcceptor {
       return;
     }
     this.pending.delete(key);
+    this.hellos.delete(raw);
     if (this.verifier !== null) setVerification(socket, this.verifier.verify(socket));
     else if (!this.admits(socket)) {
       this.refuse(socket, raw);
@@ -319,7 +330,9 @@ export class TlsAcceptor {
   }
 
   private findDefault(): ServedCertificate | null {
-    return this.defaultCertificate === null ? null : this.deps.certificates.find(this.defaultCertificate);
+    return this.defaultCertificate === null
+      ? null
+      : this.deps.certificates.find(this.defaultCertificate, this.deps.wallClock());
   }
 
   private current(): Server {
@@ -346,7 +359,7 @@ export class TlsAcceptor {
       rejectUnauthorized: false,
       ALPNProtocols: [...(deps.alpn ?? alpnNames)],
       handshakeTimeout: this.owner.handshakeTimeout,
-      SNICallback: contextByName((name) => this.contextFor(name)),
+      SNICallback: contextByName((name, socket) => this.contextFor(name, socket)),
     });
     server.on('secureConnection', (socket) => guarded(socket, () => this.onSecure(socket))());
     server.on('tlsClientError', (error, socket) => guarded(socket, () => this.onError(error, socket))());
@@ -360,14 +373,21 @@ export class TlsAcceptor {
   }
 
   /** Undefined for the default certificate. */
-  private contextFor(servername: string): SecureContext | undefined {
+  private contextFor(servername: string, socket: unknown): SecureContext | undefined {
     const host = servername.toLowerCase().replace(/\.$/, '');
-    const served = this.deps.certificates.select(host);
+    const served = this.deps.certificates.select(host, this.deps.wallClock(), this.supportOf(socket));
     const context = served === null ? null : this.contexts.of(served);
     if (context !== null) return context;
     // `onUnusable` has already reported it.
     if (served === null) this.deps.onDefault?.(host, this.servedByDefault);
     return undefined;
+  }
+
+  private supportOf(socket: unknown): KeySupport | undefined {
+    if (this.deps.certificates.hasKeyChoice?.() !== true || !(socket instanceof TLSSocket)) return undefined;
+    const raw = this.pending.get(keyOf(socket) ?? '');
+    const hello = raw && this.hellos.get(raw);
+    return hello && supportIn(hello, this.content);
   }
 
   private createContext(served: ServedCertificate): SecureContext | null {
@@ -416,11 +436,13 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string | nu
  * the whole context, which has neither our ALPN protocols nor our ticket keys, so HTTP/2 and session resumption would not
  * work. The selected context is therefore removed after use.
  */
-function contextByName(contextFor: (name: string) => SecureContext | undefined): TlsOptions['SNICallback'] {
+function contextByName(
+  contextFor: (name: string, socket: unknown) => SecureContext | undefined,
+): TlsOptions['SNICallback'] {
   return function (this: unknown, name, done) {
     const context = contain<SecureContext | undefined | null>(
       { work: 'connection' },
-      () => contextFor(name),
+      () => contextFor(name, this),
       () => null,
     );
     if (context === null) return done(new Error('internal error'));

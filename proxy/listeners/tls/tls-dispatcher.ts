@@ -1,5 +1,5 @@
-// Decides who terminates the TLS of a connection. If no host of the port has its own settings, the port's acceptor gets
-// it unread. Otherwise the server name in the ClientHello decides:
+// Decides who terminates the TLS of a connection. If no host of the port has its own settings or two types of key, the
+// port's acceptor gets it unread. Otherwise the server name in the ClientHello decides:
 //
 //   ClientHello ─┬─ no settings ──────────────────▶ the port's acceptor
 //                ├─ client certificates, ciphers ─▶ an acceptor for these settings
@@ -47,6 +47,7 @@ const acmeProtocol = 'acme-tls/1';
 export class TlsDispatcher {
   private readonly owner: DispatcherOwner;
   private readonly hosts: HostTlsSource | undefined;
+  private readonly certificates: TlsDeps['certificates'];
   private readonly verifiesClients: boolean;
   private readonly port: TlsAcceptor;
   private readonly acceptors = new Map<string, TlsAcceptor>();
@@ -55,6 +56,7 @@ export class TlsDispatcher {
   constructor(content: TlsContent, deps: TlsDeps, owner: DispatcherOwner, hosts: HostTlsSource | undefined) {
     this.owner = owner;
     this.hosts = hosts;
+    this.certificates = deps.certificates;
     this.verifiesClients = content.clientAuth !== 'none';
     this.port = new TlsAcceptor(content, deps, owner);
   }
@@ -85,7 +87,7 @@ export class TlsDispatcher {
 
   private accept(pending: PendingConnection, rest: Buffer | null): void {
     const { hosts } = this;
-    if (hosts?.any() !== true) {
+    if (hosts?.any() !== true && this.certificates.hasKeyChoice?.() !== true) {
       pending.secure(rest);
       this.port.accept(pending.socket);
       return;
@@ -110,8 +112,8 @@ export class TlsDispatcher {
     });
   }
 
-  private dispatch(pending: PendingConnection, hosts: HostTlsSource, host: string, hello: Buffer): void {
-    const challenge = hosts.challengeOf(host);
+  private dispatch(pending: PendingConnection, hosts: HostTlsSource | undefined, host: string, hello: Buffer): void {
+    const challenge = hosts?.challengeOf(host) ?? null;
     if (challenge !== null && hello.includes(acmeProtocol)) {
       pending.secure(hello);
       return this.port.present(pending.socket, challenge, acmeProtocol);
@@ -123,10 +125,10 @@ export class TlsDispatcher {
       this.owner.willTerminate(pending.socket, route);
       // Decided here, because Node refuses a client that offers none of a server's protocols.
       const protocol = route.chooseProtocol?.(protocolsIn(hello));
-      return this.acceptorFor({}, protocol === undefined ? [] : [protocol]).accept(pending.socket);
+      return this.acceptorFor({}, protocol === undefined ? [] : [protocol]).accept(pending.socket, hello);
     }
     const settings = this.settingsOf(host);
-    (settings === undefined ? this.port : this.acceptorFor(settings)).accept(pending.socket);
+    (settings === undefined ? this.port : this.acceptorFor(settings)).accept(pending.socket, hello);
   }
 
   private settingsOf(host: string): HostTls | undefined {

@@ -26,7 +26,7 @@ export function certificateFinder(
   const standard = contentOf(units.get(tls.defaultCertificate ?? ''), 'certificate');
   return (asked) => {
     const host = unbracketed(asked);
-    const selected = certificates.source(listener).select(host);
+    const selected = certificates.source(listener).select(host, Date.now());
     if (selected !== null) return { name: selected.name, fits: isFor(selected.content, host) };
     if (standard === null || standard.certificate === '') return { name: null, fits: false };
     return { name: tls.defaultCertificate, fits: isFor(standard, host) };

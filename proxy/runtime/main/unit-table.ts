@@ -4,6 +4,8 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { LiveChange, Rejection, UnitChange, WireUnit } from '#proxy/common/contract/messages.ts';
+import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { type Expiring, expiringIn } from '#proxy/common/contract/units/expiring.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { listOf, memberOf } from '#proxy/common/primitives/mapping.ts';
@@ -12,6 +14,8 @@ import { mayHeal } from '#proxy/runtime/threads/bind-rejection.ts';
 import { PackedUnits } from './packed-units.ts';
 import type { ApplyResult, UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
 import type { Packed } from '#proxy/runtime/sources/unit-blocks.ts';
+import { contextFault } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { keyTypeOf } from '#proxy/common/primitives/crypto/key-type.ts';
 
 interface Refused {
   readonly unit: WireUnit;
@@ -22,6 +26,9 @@ interface Refused {
 
 /** On a busy machine, building a filter can time out. Retries are limited, because each holds up other changes. */
 const maxLateAttempts = 3;
+
+/** Loading a certificate takes up to a millisecond, which would delay a start with thousands. Replacements are all checked. */
+const maxCheckedAdditions = 200;
 
 export class UnitTable {
   /** Version of the last applied view; `` = none. */
@@ -37,6 +44,8 @@ export class UnitTable {
    * down.
    */
   private readonly certificateLifetimes = new Map<string, number | null>();
+  /** The CAs, revocation lists and client certificates of accepted units, with their labels for metrics. */
+  readonly expiring = new Map<string, readonly (Expiring & { readonly label: string })[]>();
   /** From disk, and not accepted. */
   private readonly kept = new PackedUnits();
 
@@ -72,14 +81,35 @@ export class UnitTable {
   lasting<C extends LiveChange>(offered: C, wallClock: number): C {
     const complete = (unit: WireUnit): WireUnit =>
       lacksInstances(unit) ? withKeptInstances(unit, this.accepted.get(unit.name)) : unit;
-    const change = offered.upserts.some(lacksInstances)
-      ? { ...offered, upserts: offered.upserts.map(complete) }
-      : offered;
+    const loadable = this.rejectUnloadable(offered);
+    const change = loadable.upserts.some(lacksInstances)
+      ? { ...loadable, upserts: loadable.upserts.map(complete) }
+      : loadable;
     const unusable = change.upserts.filter(({ kind, content }) => kind === 'certificate' && isEmpty(content));
     if (unusable.length === 0) return change;
     const ended = unusable.filter(({ name }) => (this.certificateEnds.get(name) ?? 0) <= wallClock);
     const removes = [...change.removes, ...ended.map(({ name }) => name)];
     return { ...change, upserts: change.upserts.filter((unit) => !unusable.includes(unit)), removes };
+  }
+
+  /**
+   * Moves the certificates that this proxy cannot load from the change to `rejected`. The operator has validated them, but
+   * it may be older or have other settings of OpenSSL.
+   */
+  private rejectUnloadable<C extends LiveChange>(change: C): C {
+    let added = 0;
+    const upserts = change.upserts.filter((unit) => {
+      if (unit.kind !== 'certificate') return true;
+      this.rejected.delete(unit.name);
+      if (isEmpty(unit.content) || this.accepted.hashOf(unit.name) === unit.hash) return true;
+      const fault = this.accepted.has(unit.name) || added++ < maxCheckedAdditions ? loadingFault(unit.content) : null;
+      if (fault === null) return true;
+      const message = `${fault}, so clients get the previous or the default certificate; replace it`;
+      const diagnostics = unit.origins.map((origin) => diagnostic('CertificateInvalid', origin, '', message));
+      this.rejected.set(unit.name, { unit, rejection: { unit: unit.name, diagnostics }, attempts: 1 });
+      return false;
+    });
+    return upserts.length === change.upserts.length ? change : { ...change, upserts };
   }
 
   apply(change: UnitChange, rejections: readonly Rejection[]): void {
@@ -139,9 +169,20 @@ export class UnitTable {
 
   private accept(units: readonly WireUnit[]): void {
     this.accepted.setAll(units);
-    for (const { kind, name, content } of units) {
+    for (const {
+      kind,
+      name,
+      content,
+      origins: [origin],
+    } of units) {
       this.kept.delete(name);
       this.rejected.delete(name);
+      const expiring = expiringIn({ kind, content }).map((each) => {
+        const holder = origin === undefined ? name : `${origin.namespace}/${origin.name}/${origin.kind}`;
+        return Object.assign(each, { label: `${holder}/${each.use}` });
+      });
+      if (expiring.length > 0) this.expiring.set(name, expiring);
+      else this.expiring.delete(name);
       if (kind !== 'certificate') continue;
       this.certificateEnds.set(name, endOf(content));
       this.certificateLifetimes.delete(name);
@@ -153,6 +194,7 @@ export class UnitTable {
     this.accepted.delete(name);
     this.rejected.delete(name);
     this.kept.delete(name);
+    this.expiring.delete(name);
     this.certificateEnds.delete(name);
     this.certificateLifetimes.delete(name);
     this.certificateNames.delete(name);
@@ -168,6 +210,13 @@ export function acceptedOf(units: readonly WireUnit[], refused: ReadonlyMap<stri
 
 function isEmpty(content: unknown): boolean {
   return (content as { readonly certificate?: unknown }).certificate === '';
+}
+
+function loadingFault(content: unknown): string | null {
+  const key = String(memberOf(content, 'key'));
+  if (keyTypeOf(key) === 'dsa') return 'no cipher suite works with its DSA key';
+  const reason = contextFault({ cert: String(memberOf(content, 'certificate')), key, ca: [] });
+  return reason === null ? null : `OpenSSL does not accept it (${reason})`;
 }
 
 function endOf(content: unknown): number {

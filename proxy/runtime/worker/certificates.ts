@@ -7,6 +7,8 @@ import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { type HostOwner, SniTable } from '#proxy/listeners/tls/sni-table.ts';
 import type { CertificateSource } from '#proxy/listeners/tls/tls-acceptor.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
+import { keyTypeOf } from '#proxy/common/primitives/crypto/key-type.ts';
+import type { KeySupport } from '#proxy/listeners/tls/client-support.ts';
 
 /** Certificates that an owner has added to its listener. */
 interface Held {
@@ -37,9 +39,10 @@ export class Certificates {
       return;
     }
     this.missing.delete(name);
-    const former = this.served.get(name)?.content.names ?? [];
+    const { names = [], fallbackNames } = this.served.get(name)?.content ?? {};
     const owners = this.holders.of(name);
-    for (const owner of owners) this.table(this.held.get(owner)?.listener ?? '').remove(former, name, owner);
+    for (const owner of owners)
+      this.table(this.held.get(owner)?.listener ?? '').remove(names, name, owner, fallbackNames);
     if (content === null) {
       this.served.delete(name);
       return;
@@ -81,8 +84,8 @@ export class Certificates {
     if (held === undefined) return [];
     this.held.delete(name);
     for (const certificate of held.certificates) {
-      const names = this.served.get(certificate)?.content.names ?? [];
-      this.table(held.listener).remove(names, certificate, name);
+      const { names = [], fallbackNames } = this.served.get(certificate)?.content ?? {};
+      this.table(held.listener).remove(names, certificate, name, fallbackNames);
       this.holders.remove(certificate, name);
     }
     return held.certificates;
@@ -100,12 +103,26 @@ export class Certificates {
   }
 
   source(listener: string): CertificateSource {
-    const find = (unit: string): ServedCertificate | null => this.served.get(unit) ?? null;
-    const select = (host: string): ServedCertificate | null => {
-      const unit = this.table(listener).select(host);
-      return unit === null ? null : find(unit);
+    return {
+      select: (host, now, supports) => {
+        const first = this.served.get(this.table(listener).select(host) ?? '');
+        return first === undefined ? null : this.suitable(listener, first, { host, now, supports });
+      },
+      find: (unit, now) => {
+        const first = this.served.get(unit) ?? null;
+        if (first === null || now === undefined) return first;
+        return this.suitable(listener, first, { host: first.content.names[0] ?? '', now, supports: undefined });
+      },
+      hasKeyChoice: () => this.table(listener).hasKeyChoice(),
+      isServed: (host) => this.ownerOf(listener, host) !== null,
     };
-    return { select, find, isServed: (host) => this.ownerOf(listener, host) !== null };
+  }
+
+  /** `first`, unless it does not suit the handshake and another certificate for the host does. */
+  private suitable(listener: string, first: ServedCertificate, handshake: Handshake): ServedCertificate {
+    if (suits(first, handshake)) return first;
+    const others = this.table(listener).alternatives(handshake.host, first.name);
+    return others.flatMap((name) => this.served.get(name) ?? []).find((other) => suits(other, handshake)) ?? first;
   }
 
   private index(owner: string, certificate: string): void {
@@ -113,13 +130,27 @@ export class Certificates {
     const served = this.served.get(certificate);
     if (held === undefined || served === undefined) return;
     const place = String(held.certificates.indexOf(certificate)).padStart(6, '0');
-    this.table(held.listener).add(served.content.names, {
+    const { names, fallbackNames, key } = served.content;
+    const use = {
       certificate,
       owner,
       order: `${held.order} ${place}`,
       isGateway: held.isGateway,
-    });
+      keyType: keyTypeOf(key),
+    };
+    this.table(held.listener).add(names, use, fallbackNames);
   }
+}
+
+interface Handshake {
+  readonly host: string;
+  /** Milliseconds since 1970. */
+  readonly now: number;
+  readonly supports: KeySupport | undefined;
+}
+
+function suits({ content }: ServedCertificate, { now, supports }: Handshake): boolean {
+  return content.notBefore <= now && now < content.notAfter && (supports?.(keyTypeOf(content.key)) ?? true);
 }
 
 /** Sorts in order of precedence. */

@@ -7,6 +7,7 @@ import { headerFormats, type ProxyTracing, type SpanCollector } from '#proxy/com
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { oneOf, SettingsError } from '#proxy/common/process/flags.ts';
+import { canonicalOrOriginal } from '#proxy/common/primitives/crypto/pem.ts';
 
 const switchField = oneOf('true', 'false').transform((text) => text === 'true');
 
@@ -108,7 +109,7 @@ export function pairsOf(text: string, flag: string): [name: string, value: strin
 
 export function readAuthorities(file: string, flag: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return canonicalOrOriginal(readFileSync(file, 'utf8'), 'ca');
   } catch (error) {
     throw new SettingsError(`${flag}: ${messageOf(error)}`);
   }

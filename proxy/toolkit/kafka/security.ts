@@ -1,5 +1,6 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
+import { type PemKind, readPem } from '#proxy/common/primitives/crypto/pem.ts';
 import type { KafkaSpec } from './schema.ts';
 
 type Mechanism = NonNullable<KafkaSpec['sasl']>['mechanism'];
@@ -22,14 +23,19 @@ export function securityOf({ tls, sasl }: Pick<KafkaSpec, 'tls' | 'sasl'>, scope
 }
 
 function tlsOptions(tls: NonNullable<KafkaSpec['tls']>, scope: FilterScope): ConnectionOptions {
-  const pem = (name: 'certBase64' | 'keyBase64' | 'rootCertBase64'): string | undefined => {
+  const pem = (name: 'certBase64' | 'keyBase64' | 'rootCertBase64', kind: PemKind): string | undefined => {
     const field = tls[name];
     if (field === undefined || field === '') return undefined;
     const text = typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
-    if (text.includes('-----BEGIN ')) return text;
-    throw new Error(`\`tls.${name}\` is not in PEM format; convert it with openssl or keytool`);
+    const read = readPem(text, kind);
+    if (typeof read === 'string') return read;
+    throw new Error(`\`tls.${name}\` ${read.fault}`);
   };
-  const material = { ca: pem('rootCertBase64'), cert: pem('certBase64'), key: pem('keyBase64') };
+  const material = {
+    ca: pem('rootCertBase64', 'ca'),
+    cert: pem('certBase64', 'certificate'),
+    key: pem('keyBase64', 'key'),
+  };
   try {
     const secureContext = createSecureContext(material);
     return { secureContext, servername: tls.serverName, rejectUnauthorized: !tls.insecureSkipVerify };

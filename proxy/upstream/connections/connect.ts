@@ -16,7 +16,7 @@ import type { UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/u
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
-import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { readClientMaterial } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { tieTransport, failSocket } from '#proxy/protocols/http/socket-events.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
@@ -106,31 +106,15 @@ export function tlsContext({ ca, certificate, key }: UpstreamContent['tls']): Se
 const contexts = new WeakValueMap<SecureContext>();
 
 function createContext(ca: string, certificate: string, key: string): SecureContext {
-  checkAuthorities(ca);
-  const ordered = checkClient(certificate, key);
+  const material = readClientMaterial(ca, certificate, key);
+  if ('fault' in material) throw new Error(`\`mtls.${material.field}\` ${material.fault}`);
   return createSecureContext({
     // As in Go and curl, a CA that the user names is trusted even if it is no root.
-    ...(ca === '' ? {} : { ca, allowPartialTrustChain: true }),
-    ...(certificate === '' ? {} : { cert: ordered }),
-    ...(key === '' ? {} : { key }),
+    ...(ca === '' ? {} : { allowPartialTrustChain: true }),
+    ...material,
     minVersion: 'TLSv1.2',
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   });
-}
-
-/** A secure context accepts any text as CAs and then silently trusts nothing. */
-function checkAuthorities(ca: string): void {
-  const fault = ca === '' ? null : authorityFault(ca);
-  if (fault !== null) throw new Error(`\`mtls.rootCertBase64\` ${fault}; use the certificate of the CA in PEM format`);
-}
-
-/** Checks our client certificate, which origins may request. Returns the chain with the key's certificate first. */
-function checkClient(certificate: string, key: string): string {
-  if (certificate === '' && key === '') return '';
-  const read = readKeyPair(certificate, key);
-  if (!('part' in read)) return read.ordered ?? certificate;
-  const field = read.part === 'key' ? 'keyBase64' : 'certBase64';
-  throw new Error(`\`mtls.${field}\` ${read.message}; use the certificate with its unencrypted private key`);
 }
 
 /** Calls one of the callbacks asynchronously, unless the returned function is called first. */

@@ -11,10 +11,12 @@ HTTPServer/default/web:
       error CertificateInvalid spec.keys.encrypted: `keys` is encrypted, which is not supported; decrypt it first
       (openssl pkey)
     - >-
-      error CertificateInvalid spec.certs.key-only-here: `certs` contains a private key; move it to the field for the
-      key
-    - 'error CertificateInvalid spec.certs.mismatch: `certs` does not belong to the private key, but to another ec key'
+      error CertificateInvalid spec.certs.key-only-here: `certs` contains a private key; expected a certificate in PEM
+      format
     - >-
-      error CertificateInvalid spec.certs.text: `certs` is not a certificate in PEM format (-----BEGIN
-      CERTIFICATE-----)
+      error CertificateInvalid spec.certs.mismatch: `certs` does not belong to the private key, but to another ec key;
+      use the key that it was issued for
+    - >-
+      error CertificateInvalid spec.certs.text: `certs` is not a certificate in PEM format, which begins with
+      `-----BEGIN`
 Pipeline/default/api: Accepted, ResolvedRefs, Programmed

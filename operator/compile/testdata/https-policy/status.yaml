@@ -10,6 +10,6 @@ HTTPServer/default/e:
   conditions: Accepted False CertificateInvalid, ResolvedRefs, Programmed False Refused
   findings:
     - >-
-      error CertificateInvalid spec.caCertBase64: `caCertBase64` is not a certificate in PEM format (-----BEGIN
-      CERTIFICATE-----)
+      error CertificateInvalid spec.caCertBase64: `caCertBase64` is not a certificate in PEM format, which begins with
+      `-----BEGIN`
 Pipeline/default/api: Accepted, ResolvedRefs, Programmed

@@ -4,7 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { mtlsSchema } from '#proxy/filters/schemas.ts';
-import { authorityFault } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { readCaBundle } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { BackendTlsPolicySpec } from '../resources/backend-tls-policy.ts';
 import type { Fault, PolicyFacts } from './facts.ts';
@@ -124,9 +124,6 @@ function bundleOf(
   if (found === null) return fault('does not exist; create it or correct the name');
   const base64 = found.object === null ? null : valueIn(found.object, 'ca.crt');
   if (base64 === null) return fault('has no key `ca.crt`; add the certificate of the CA under that key');
-  const text = atob(base64);
-  const problem = authorityFault(text);
-  return problem === null
-    ? text
-    : fault(`cannot be used: \`ca.crt\` ${problem}; use the CA's certificate in PEM format`);
+  const pem = readCaBundle(atob(base64));
+  return typeof pem === 'string' ? pem : fault(`cannot be used: \`ca.crt\` ${pem.fault}`);
 }

@@ -9,7 +9,7 @@ import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { InputKind } from '#operator/compile/engine/graph.ts';
 import type { Group } from '#operator/compile/engine/group.ts';
 import { type NginxClaim, nginxClaim } from '../nginx/compile/claims.ts';
-import { certifiedHosts, coveredByTls, isWorthCaching, unlistedHosts } from './tls-hosts.ts';
+import { certifiedHosts, coveredByTls, isWorthCaching, overriddenHosts, unlistedHosts } from './tls-hosts.ts';
 
 /** The key for rules without a host. */
 export const anyHost = '*';
@@ -182,7 +182,12 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
     // Type-safe, because each kind is only used with its own type of value.
     made.push(claim as unknown as IngressClaim);
   };
-  const certified = [...certifiedHosts(spec)].map(([secret, of]) => ({ secret: `${namespace}/${secret}`, hosts: of }));
+  const certified = [...certifiedHosts(spec)].map(([secretName, of]) => ({
+    secretName,
+    secret: `${namespace}/${secretName}`,
+    hosts: of,
+  }));
+  const overridden = overriddenHosts(spec);
   const unlisted = unlistedHosts(spec);
   const candidates = unlisted.secrets.map((secret) => `${namespace}/${secret}`);
   const needsHttps = spec.tls.length > 0 || (nginx?.route.passthrough ?? 'never') !== 'never';
@@ -231,13 +236,13 @@ export function ingressClaims(object: TypedObject<'Ingress'>): IngressClaim[] {
     const value = { id, places, fallback: spec.defaultBackend !== null, ...closedClaim };
     add({ kind: closedHostClaims, key: host, member, value });
   }
-  for (const { secret, hosts: of } of certified) {
+  for (const { secretName, secret, hosts: of } of certified) {
     for (const host of of) {
       const ruled = hosts.get(host)?.claimed === true;
       add({ kind: tlsHostClaims, key: host, member, value: { id, secret, ruled } });
     }
     const carrier = carriers.get(secret) ?? null;
-    const all = candidates.includes(secret) ? [...of, ...unlisted.hosts] : of;
+    const all = of.concat(overridden.get(secretName) ?? [], candidates.includes(secret) ? [...unlisted.hosts] : []);
     if (carrier !== null) add({ kind: secretUses, key: secret, member, value: { id, hosts: all, carrier } });
   }
   for (const host of unlisted.hosts) {

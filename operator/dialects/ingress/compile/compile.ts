@@ -48,7 +48,7 @@ export const ingressCompile: CompileHooks = {
     provide(targetLookups, { kind: 'IngressClass', find: findClass, listeners: classListeners }),
     provide(targetLookups, { kind: 'Ingress', find: findIngress, hostnames: ingressHostnames }),
     provide(targetLookups, { kind: 'Service', find: findService }),
-    provide(certificateHosts, (read, secret) => read.get(secretUseCell, secret).names),
+    provide(certificateHosts, (read, secret) => read.get(secretUseCell, secret)),
     provide(
       hostClaimFilters,
       (read, object) => object.kind !== 'Ingress' || read.get(servedCell, keyOf(object)).served,

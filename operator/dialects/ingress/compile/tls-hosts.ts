@@ -1,6 +1,7 @@
 // The hosts of the TLS entries of an Ingress. Computed in linear time and cached, because an Ingress can have
 // thousands of rules and entries, and must not delay others. tls.ts decides between several Ingresses with the same host.
 
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { IngressSpec, IngressTls } from '../resources/ingress.ts';
 import { wwwCounterpart } from '../nginx/compile/claims.ts';
 
@@ -11,6 +12,8 @@ interface TlsHosts {
   readonly configured: ReadonlySet<string>;
   /** Hosts by name of their Secret. If several entries have the same host, the last one is used. */
   readonly bySecret: ReadonlyMap<string, readonly string[]>;
+  /** By name of the Secret: the hosts for which a later entry takes precedence. */
+  readonly overridden: ReadonlyMap<string, readonly string[]>;
 }
 
 const known = new WeakMap<IngressSpec, TlsHosts>();
@@ -26,6 +29,10 @@ export function tlsHostsOf(spec: IngressSpec, { hosts }: IngressTls): readonly s
  */
 export function certifiedHosts(spec: IngressSpec): ReadonlyMap<string, readonly string[]> {
   return read(spec).bySecret;
+}
+
+export function overriddenHosts(spec: IngressSpec): ReadonlyMap<string, readonly string[]> {
+  return read(spec).overridden;
 }
 
 export function coveredByTls(spec: IngressSpec, host: string): boolean {
@@ -61,7 +68,7 @@ function read(spec: IngressSpec): TlsHosts {
 }
 
 /** `ruled` is only read for a TLS entry, so it can be empty here. */
-const withoutTls: TlsHosts = { ruled: [], configured: new Set(), bySecret: new Map() };
+const withoutTls: TlsHosts = { ruled: [], configured: new Set(), bySecret: new Map(), overridden: new Map() };
 
 /** The tables of a small Ingress are rebuilt in microseconds, and would take more memory than the Ingress itself. */
 export function isWorthCaching({ rules, tls }: IngressSpec): boolean {
@@ -72,6 +79,9 @@ export function isWorthCaching({ rules, tls }: IngressSpec): boolean {
     tls.some(({ hosts }) => hosts.length > few)
   );
 }
+
+/** Entries without hosts that count. Each applies to all rules. Four allow an old and a new certificate for two types of key. */
+const maxEntriesForAll = 4;
 
 function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   const ruled = [...new Set(rules.flatMap(({ host }) => (host === '' ? [] : [host])))];
@@ -93,7 +103,14 @@ function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   const bySecret = new Map<string, string[]>();
   for (const { secretName } of tls) if (secretName !== '') bySecret.set(secretName, []);
   for (const [host, secret] of secrets) bySecret.get(secret)?.push(host);
-  return { ruled, configured, bySecret };
+  const overridden = new Map<string, string[]>();
+  const withoutHosts = new Set(tls.filter(({ hosts }) => hosts.length === 0).slice(-maxEntriesForAll));
+  for (const entry of tls) {
+    for (const host of withoutHosts.has(entry) ? ruled : entry.hosts) {
+      if (secrets.get(host) !== entry.secretName) getOrInsert(overridden, entry.secretName, () => []).push(host);
+    }
+  }
+  return { ruled, configured, bySecret, overridden };
 }
 
 export function wildcardOf(host: string): string {

@@ -78,6 +78,8 @@ function namespaceOf(id: string): string {
 interface SecretUseState {
   /** Hosts for which the certificate is served. */
   readonly names: readonly string[];
+  /** Hosts for which it is listed, but another Secret of its namespace takes precedence. */
+  readonly fallbackNames: readonly string[];
   /** Host whose owner lists the unit. Null if the certificate is not used. */
   readonly carrier: string | null;
 }
@@ -89,15 +91,18 @@ export const secretUseCell: CellKind<SecretUseState> = {
   same: sameValue,
   compute(secret, read) {
     const names = new Set<string>();
+    const fallbackNames = new Set<string>();
     let carrier: string | null = null;
     for (const [, use] of read.get(secretUses, secret)?.entries() ?? []) {
       if (!isServed(read, use.id)) continue;
       carrier ??= use.carrier;
       for (const host of use.hosts) {
-        if (read.get(tlsHostCell, host) === `${use.id} ${secret}`) names.add(host);
+        const [id = '', chosen] = read.get(tlsHostCell, host).split(' ');
+        if (id === use.id && chosen === secret) names.add(host);
+        else if (chosen !== secret && namespaceOf(id) === namespaceOf(use.id)) fallbackNames.add(host);
       }
     }
-    return { names: [...names].toSorted(), carrier };
+    return { names: [...names].toSorted(), fallbackNames: [...fallbackNames].toSorted(), carrier };
   },
 };
 

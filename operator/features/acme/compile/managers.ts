@@ -3,6 +3,8 @@
 import { type Diagnostic, diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { expiringOfConnection } from '#proxy/common/contract/units/expiring.ts';
+import { pemField } from '#operator/compile/pem-field.ts';
 import { type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type InputKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { Group } from '#operator/compile/engine/group.ts';
@@ -64,7 +66,7 @@ export const managerCell: CellKind<Output> = {
     };
     const access: ResolvedManager = {
       spec,
-      ca: resolved(spec.ca, 'ca'),
+      ca: pemField(resolved(spec.ca, 'ca'), 'ca', { object: origin, path: 'spec.ca' }, faults),
       hmacKey: resolved(spec.externalAccount?.hmacKey, 'externalAccount.hmacKey'),
       secrets: spec.domains.map(({ dnsProvider }, index) =>
         resolved(dnsProvider?.secret, `domains[${index}].dnsProvider.secret`),
@@ -77,7 +79,7 @@ export const managerCell: CellKind<Output> = {
     return {
       units: [],
       diagnostics: [...parsed.diagnostics, ...faults],
-      facts: faults.length === 0 ? access : undefined,
+      facts: faults.length === 0 ? { ...access, expiring: expiringOfConnection(access) } : undefined,
     };
   },
 };

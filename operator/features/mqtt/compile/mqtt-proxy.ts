@@ -6,6 +6,7 @@ import { type BrokerService, brokerUnitName } from '#proxy/common/contract/units
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { pemField } from '#operator/compile/pem-field.ts';
 import { type MqttProxySpec, storeAddress } from '../resources/mqtt-proxy.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
@@ -152,6 +153,8 @@ function redisOf(
     if (typeof text === 'string') redis[field] = text.replace(/\r?\n$/, '');
     else if (text.placeholder !== undefined) redis[field] = text.placeholder;
     else faults.push(diagnostic('ValueNotFound', origin, `spec.store.redis.${field}.valueFrom`, text.missing));
+    if (field === 'ca' && typeof text === 'string')
+      redis.ca = pemField(redis.ca ?? '', 'ca', { object: origin, path: 'spec.store.redis.ca' }, faults);
   }
   const place = { object: origin, path: 'spec.store.redis.address' };
   found.push(...shortNameWarning(read, address.host, origin, place));

@@ -1,6 +1,8 @@
 // What a ServiceRegistry compiles to: findings, and what the operator needs to connect to it. Proxies get none of this.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { expiringOfConnection } from '#proxy/common/contract/units/expiring.ts';
+import { pemField } from '#operator/compile/pem-field.ts';
 import { registryEndpoint, type ServiceRegistrySpec } from '../resources/service-registry.ts';
 import { type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
@@ -16,6 +18,8 @@ import { admittedRegistries, maxRegistries } from './admitted.ts';
 export function isTenantRegistry(read: Reader, namespace: string): boolean {
   return read.get(tenancyInput, '') === 'strict' && namespace !== read.get(operatorNamespace, '');
 }
+
+const tlsFields = ['ca', 'certificate', 'key'] as const;
 
 /** Key: the object key. */
 export const registryCell: CellKind<Output> = {
@@ -36,7 +40,7 @@ export const registryCell: CellKind<Output> = {
     const credentials: Partial<Record<keyof RegistryAccess['credentials'], string>> = {};
     const fields = [
       ...(['username', 'password', 'token'] as const).map((field) => ['auth', field, spec.auth?.[field]] as const),
-      ...(['ca', 'certificate', 'key'] as const).map((field) => ['tls', field, spec.tls?.[field]] as const),
+      ...tlsFields.map((field) => ['tls', field, spec.tls?.[field]] as const),
     ];
     for (const [section, field, value] of fields) {
       if (value === undefined) continue;
@@ -45,6 +49,11 @@ export const registryCell: CellKind<Output> = {
       if (typeof text === 'string') credentials[field] = text.replace(/\r?\n$/, '');
       else faults.push(diagnostic('ValueNotFound', origin, `spec.${section}.${field}.valueFrom`, text.missing));
     }
+    for (const field of tlsFields) {
+      const text = credentials[field];
+      if (text === undefined || (field === 'ca' && spec.tls?.insecureSkipVerify === true)) continue;
+      credentials[field] = pemField(text, field, { object: origin, path: `spec.tls.${field}` }, faults);
+    }
     let outside = false;
     for (const [index, written] of isTenantRegistry(read, namespace) ? spec.endpoints.entries() : []) {
       const place = { object: origin, path: `spec.endpoints[${index}]` };
@@ -52,7 +61,8 @@ export const registryCell: CellKind<Output> = {
       if ('refused' in reach) faults.push(reach.refused);
       else outside ||= reach.outside === true;
     }
-    const registry = faults.length === 0 ? { spec, credentials, outside } : undefined;
+    const expiring = expiringOfConnection({ ...credentials, verify: spec.tls?.insecureSkipVerify !== true });
+    const registry = faults.length === 0 ? { spec, credentials, outside, expiring } : undefined;
     const warnings = spec.endpoints.flatMap((written, index) => {
       const place = { object: origin, path: `spec.endpoints[${index}]` };
       return shortNameWarning(read, registryEndpoint(written)?.host ?? '', origin, place);

@@ -2,6 +2,7 @@
 // audience get it. It is not live, because the operator must know that they have it before the CA asks.
 
 import { z } from 'zod';
+import type { Period } from '../../primitives/crypto/validity.ts';
 
 export const challengeContent = z.strictObject({
   audience: z.string(),
@@ -21,11 +22,17 @@ export function isAutoCert(unit: string): boolean {
   return unit.split('/').at(-2) === autoCertLabel;
 }
 
+const warningMs = 21 * 86_400_000;
+
 /** True in the last 21 days. An automatically renewed certificate must also be in the last quarter of its life. */
 export function expiresSoon(
-  { name, content }: { readonly name: string; readonly content: { notBefore: number; notAfter: number } },
+  { name, content }: { readonly name: string; readonly content: Period },
   now: number,
 ): boolean {
-  const quarter = isAutoCert(name) ? (content.notAfter - content.notBefore) / 4 : Number.POSITIVE_INFINITY;
-  return content.notAfter - now < Math.min(21 * 86_400_000, quarter);
+  return isAutoCert(name) ? isRenewalOverdue(content, now) : content.notAfter - now < warningMs;
+}
+
+/** True once less than 21 days and less than a quarter of the lifetime are left. */
+export function isRenewalOverdue({ notBefore, notAfter }: Period, now: number): boolean {
+  return notAfter - now < Math.min(warningMs, (notAfter - notBefore) / 4);
 }

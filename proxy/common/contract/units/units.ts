@@ -424,6 +424,8 @@ const certificateContent = z.strictObject({
   key: z.string().meta({ secret: true }),
   /** The names that it covers, in lower case: host names, `*.a.io` for one label, addresses. */
   names: strings,
+  /** Names for which it is only served if their own certificate has expired or does not suit the client. */
+  fallbackNames: strings.optional().meta({ since: 24 }),
   /** Milliseconds since 1970. */
   notBefore: z.number().int(),
   notAfter: z.number().int(),

@@ -13,6 +13,7 @@ import {
 } from 'node:crypto';
 import { isIP } from 'node:net';
 import { sha256 } from './digest.ts';
+import { writePem } from './pem.ts';
 
 export interface KeyedCertificate {
   /** PEM. */
@@ -204,7 +205,7 @@ function seal(issuerKey: KeyObject, draft: Draft): string {
     draft.publicKey,
     tlv(0xa3, sequence(...draft.extensions)),
   );
-  return pem('CERTIFICATE', signed(toBeSigned, issuerKey));
+  return writePem('CERTIFICATE', signed(toBeSigned, issuerKey));
 }
 
 function signed(content: Buffer, key: KeyObject): Buffer {
@@ -302,9 +303,4 @@ function addressBytes(address: string): Buffer {
   const after = tail === undefined ? [] : groups(tail);
   const middle: string[] = Array.from({ length: 8 - before.length - after.length }, () => '0');
   return Buffer.from([...before, ...middle, ...after].map((group) => group.padStart(4, '0')).join(''), 'hex');
-}
-
-function pem(label: string, der: Buffer): string {
-  const lines = der.toString('base64').match(/.{1,64}/g) ?? [];
-  return `-----BEGIN ${label}-----\n${lines.join('\n')}\n-----END ${label}-----\n`;
 }

@@ -4,7 +4,7 @@ import { intermediate, root, shop } from '#test/support/fixtures/long-chain.ts';
 import { revocationList } from '#test/support/fixtures/revoked.ts';
 import { weakCertificate, weakKey } from '#test/support/fixtures/weak-pair.ts';
 import { createAuthority, issueClient, issueServer } from './certificate.ts';
-import { authorityFault, readKeyPair, revocationFault, unknownCiphers, unknownCurves } from './key-pair.ts';
+import { readCaBundle, readKeyPair, readRevocationLists, unknownCiphers, unknownCurves } from './key-pair.ts';
 
 const validity = { from: new Date('2026-01-02T03:04:05Z'), to: new Date('2027-06-07T08:09:10Z') };
 const authority = createAuthority('names', validity);
@@ -27,9 +27,9 @@ describe('a certificate and its key', () => {
       notBefore: validity.from.getTime(),
       notAfter: validity.to.getTime(),
     };
-    expect(readKeyPair(certificate, key)).toEqual(expected);
-    expect(readKeyPair(certificate + authority.certificate, key)).toEqual(expected);
-    expect(readKeyPair(`Subject: a\n${certificate.replaceAll('\n', '\r\n')}`, again({ type: 'sec1' }))).toEqual(
+    expect(readKeyPair(certificate, key)).toMatchObject(expected);
+    expect(readKeyPair(certificate + authority.certificate, key)).toMatchObject(expected);
+    expect(readKeyPair(`Subject: a\n${certificate.replaceAll('\n', '\r\n')}`, again({ type: 'sec1' }))).toMatchObject(
       expected,
     );
   });
@@ -52,8 +52,11 @@ describe('a certificate and its key', () => {
       [shop.certificate, intermediate, certificate],
     ],
   ])('are put in the order that TLS requires: %s', (_, given, ordered) => {
-    expect(readKeyPair(given.join(''), shop.key)).toMatchObject({ names: ['shop.test'], ordered: ordered.join('') });
-    expect(readKeyPair(ordered.join(''), shop.key)).not.toHaveProperty('ordered');
+    expect(readKeyPair(given.join(''), shop.key)).toMatchObject({
+      names: ['shop.test'],
+      certificate: ordered.join(''),
+    });
+    expect(readKeyPair(ordered.join(''), shop.key)).toHaveProperty('certificate', ordered.join(''));
   });
 
   it('use the subject name if there are no alternative names', () => {
@@ -77,17 +80,23 @@ describe('a certificate and its key', () => {
       `${authority.certificate}${certificate}-----BEGIN CERTIFICATE-----\n`,
       key,
       'certificate',
-      'OpenSSL',
+      'number 3',
     ],
     ['a key too short', weakCertificate, weakKey, 'certificate', 'is not accepted by OpenSSL (ee key too small)'],
-    ['something after the chain', `${certificate}-----BEGIN CERTIFICATE-----\n`, key, 'certificate', 'OpenSSL'],
+    ['something after the chain', `${certificate}-----BEGIN CERTIFICATE-----\n`, key, 'certificate', 'number 2'],
     ['no text', '', key, 'certificate', 'is not a certificate in PEM'],
     ['another text', 'hello', key, 'certificate', 'is not a certificate in PEM'],
-    ['a PEM cut short', certificate.slice(0, 300), key, 'certificate', 'is not a certificate in PEM'],
+    ['a PEM cut short', certificate.slice(0, 300), key, 'certificate', 'number 1'],
     ['a PEM with a fault', certificate.replace(/M/, 'A'), key, 'certificate', 'number 1'],
     ['a chain with a fault', certificate + authority.certificate.replace(/M/, 'A'), key, 'certificate', 'number 2'],
     ['a key in the place of the certificate', key, key, 'certificate', 'contains a private key'],
-    ['a certificate in the place of the key', certificate, certificate, 'key', 'is not a private key in PEM format'],
+    [
+      'a certificate in the place of the key',
+      certificate,
+      certificate,
+      'key',
+      'contains a certificate; expected a private key',
+    ],
     ['no key', certificate, '', 'key', 'is not a private key in PEM format'],
     ['a key cut short', certificate, `${key.slice(0, 60)}\n-----END PRIVATE KEY-----\n`, 'key', 'cannot be read'],
     ['an encrypted key', certificate, again({ type: 'pkcs8', cipher: 'aes-256-cbc' }), 'key', 'is encrypted'],
@@ -103,16 +112,20 @@ describe('a certificate and its key', () => {
 
 describe('validation of other TLS settings', () => {
   it('accepts a CA, or reports what it found instead', () => {
-    expect(authorityFault(authority.certificate)).toBe(null);
-    expect(authorityFault(authority.certificate + other.certificate)).toBe(null);
-    expect(authorityFault('hello')).toContain('is not a certificate in PEM');
-    expect(authorityFault(key)).toContain('private key');
+    expect(readCaBundle(authority.certificate)).toBe(authority.certificate);
+    expect(readCaBundle(authority.certificate + other.certificate)).toBe(authority.certificate + other.certificate);
+    expect(readCaBundle('hello')).toEqual({ fault: expect.stringContaining('is not a certificate in PEM') });
+    expect(readCaBundle(key)).toEqual({ fault: expect.stringContaining('private key') });
   });
 
   it('recognizes a revocation list', () => {
-    expect(revocationFault(revocationList)).toBe(null);
-    expect(revocationFault(certificate)).toContain('is not a revocation list in PEM');
-    expect(revocationFault(revocationList.replace(/M/, 'A'))).toContain('that cannot be read');
+    expect(readRevocationLists(revocationList)).toBe(revocationList);
+    expect(readRevocationLists(certificate)).toEqual({
+      fault: expect.stringContaining('expected a revocation list in PEM'),
+    });
+    expect(readRevocationLists(revocationList.replace(/M/, 'A'))).toEqual({
+      fault: expect.stringContaining('that cannot be read'),
+    });
   });
 
   it('reports cipher and curve names that OpenSSL does not know', () => {

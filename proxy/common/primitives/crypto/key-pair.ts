@@ -1,10 +1,12 @@
 // Validates user-supplied TLS material (PEM certificates and keys, CAs, revocation lists, a policy) and describes any
 // fault in one sentence, never quoting a key. Expiry is not checked, because there is no clock here. The operator calls
-// this when it reads objects; OpenSSL makes the final decision when a proxy builds contexts from the same text.
+// this when it reads objects, and sends proxies the canonical PEM that was validated (pem.ts).
 
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext, getCiphers } from 'node:tls';
 import { messageOf } from '../errors.ts';
+import { pemBlocks } from '../pem-blocks.ts';
+import { describeDamage, foreignBlockFault, type PemFault, readPem } from './pem.ts';
 
 export interface ReadCertificate {
   /** Lower case: host names, `*.a.io`, addresses. */
@@ -12,8 +14,13 @@ export interface ReadCertificate {
   /** Milliseconds since 1970. */
   readonly notBefore: number;
   readonly notAfter: number;
-  /** PEM with the key's certificate first and its issuers in order; absent if the text is already in that order. */
-  readonly ordered?: string;
+}
+
+/** Both texts are canonical PEM. */
+export interface KeyPair extends ReadCertificate {
+  /** The key's certificate first, and then its issuers in order. */
+  readonly certificate: string;
+  readonly key: string;
 }
 
 /** `mismatch`: both parse, but the key belongs to another certificate. */
@@ -23,36 +30,58 @@ export interface KeyPairFault {
   readonly message: string;
 }
 
-export function readKeyPair(certificate: string, key: string): ReadCertificate | KeyPairFault {
-  const chain = readChain(certificate);
-  if (typeof chain === 'string') return { part: 'certificate', message: chain };
-  const privateKey = readKey(key);
-  if (typeof privateKey === 'string') return { part: 'key', message: privateKey };
+export function readKeyPair(certificateText: string, keyText: string): KeyPair | KeyPairFault {
+  const chain = readChain(certificateText, 'certificate');
+  if ('fault' in chain) return { part: 'certificate', message: chain.fault };
+  const key = readPem(keyText, 'key');
+  if (typeof key !== 'string') return { part: 'key', message: key.fault };
+  const privateKey = parseKey(key);
+  if (privateKey === null) return { part: 'key', message: describeDamage('private key', 0) };
   const leaf = chain.find((each) => each.checkPrivateKey(privateKey));
   if (leaf === undefined) return { part: 'mismatch', message: mismatch(chain) };
-  const sorted = inOrder(leaf, chain);
-  const isOrdered = sorted.every((each, index) => each === chain[index]);
-  // Keep any text between the certificates, so that OpenSSL validates it.
-  const text = isOrdered ? certificate : `${sorted.join('')}${certificate.replaceAll(blocks, '').trim()}`;
-  // Also catches faults that only OpenSSL detects: short keys and weak digests.
-  const refused = isPlain(text, chain) ? null : contextFault({ cert: text, key, ca: [] });
+  const certificate = inOrder(leaf, chain).join('');
+  // OpenSSL's check is slow, and can only object to short keys and weak digests.
+  const refused = chain.every(isStrong) ? null : contextFault({ cert: certificate, key, ca: [] });
   if (refused !== null) return { part: 'certificate', message: `is not accepted by OpenSSL (${refused})` };
-  const read = { names: namesOf(leaf), notBefore: Date.parse(leaf.validFrom), notAfter: Date.parse(leaf.validTo) };
-  return isOrdered ? read : { ...read, ordered: text };
+  const [notBefore, notAfter] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)];
+  return { certificate, key, names: namesOf(leaf), notBefore, notAfter };
 }
 
-/** Why the text cannot serve as a list of CA certificates. Null if it can. */
-export function authorityFault(text: string): string | null {
-  const chain = readChain(text);
-  if (typeof chain === 'string') return chain;
-  const refused = contextFault({ ca: text });
-  return refused === null ? null : `is not accepted by OpenSSL (${refused})`;
+/** Returns a bundle of CA certificates as canonical PEM. */
+export function readCaBundle(text: string): string | PemFault {
+  const chain = readChain(text, 'ca');
+  return 'fault' in chain ? chain : chain.join('');
 }
 
-export function revocationFault(text: string): string | null {
-  if (!text.includes('-----BEGIN X509 CRL-----'))
-    return 'is not a revocation list in PEM format (-----BEGIN X509 CRL-----)';
-  return contextFault({ crl: text, ca: [] }) === null ? null : 'is a revocation list that cannot be read';
+/** The TLS settings of a client, in the form that Node takes. */
+export interface ClientMaterial {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** Reads the CAs, certificate and key with which the gateway connects to a server. `` stands for a field that is not set. */
+export function readClientMaterial(
+  caText: string,
+  certificate: string,
+  key: string,
+): ClientMaterial | (PemFault & { readonly field: 'rootCertBase64' | 'certBase64' | 'keyBase64' }) {
+  // A secure context accepts any text as CAs, and then silently trusts nothing.
+  const ca = caText === '' ? '' : readCaBundle(caText);
+  if (typeof ca !== 'string') return { field: 'rootCertBase64', ...ca };
+  const trust = ca === '' ? {} : { ca };
+  if (certificate === '' && key === '') return trust;
+  const pair = readKeyPair(certificate, key);
+  if ('part' in pair) return { field: pair.part === 'key' ? 'keyBase64' : 'certBase64', fault: pair.message };
+  return { ...trust, cert: pair.certificate, key: pair.key };
+}
+
+/** Returns one or more revocation lists as canonical PEM. */
+export function readRevocationLists(text: string): string | PemFault {
+  const pem = readPem(text, 'crl');
+  if (typeof pem !== 'string') return pem;
+  const damaged = pemBlocks(pem, 'X509 CRL').findIndex((crl) => contextFault({ crl, ca: [] }) !== null);
+  return damaged === -1 ? pem : { fault: describeDamage('revocation list', damaged) };
 }
 
 /** Cipher suites that this OpenSSL does not support. */
@@ -69,23 +98,21 @@ export function unknownCurves(curves: readonly string[]): readonly string[] {
   return curves.filter((name) => contextFault({ ecdhCurve: name, ca: [] }) !== null);
 }
 
-const blocks = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
-
-/** Keeps the order of the text. */
-function readChain(text: string): readonly [X509Certificate, ...X509Certificate[]] | string {
+/** Keeps the order of the text. The list is never empty. */
+function readChain(text: string, kind: 'certificate' | 'ca'): readonly X509Certificate[] | PemFault {
+  const pem = readPem(text, kind);
+  if (typeof pem !== 'string') return pem;
+  const fault = foreignBlockFault(text, kind);
+  if (fault !== null) return { fault };
   const certificates: X509Certificate[] = [];
-  for (const [block, label = ''] of text.matchAll(blocks)) {
-    if (label.endsWith('PRIVATE KEY')) return 'contains a private key; move it to the field for the key';
-    if (label !== 'CERTIFICATE' && label !== 'X509 CERTIFICATE')
-      return `contains a ${label.toLowerCase()}; expected certificates`;
+  for (const block of pemBlocks(pem, 'CERTIFICATE')) {
     try {
       certificates.push(new X509Certificate(block));
     } catch {
-      return `has a certificate that cannot be read (number ${certificates.length + 1})`;
+      return { fault: describeDamage('certificate', certificates.length) };
     }
   }
-  const [leaf, ...others] = certificates;
-  return leaf === undefined ? 'is not a certificate in PEM format (-----BEGIN CERTIFICATE-----)' : [leaf, ...others];
+  return certificates;
 }
 
 /** Clients do not follow longer chains, and searching many certificates for each issuer is slow. */
@@ -106,38 +133,39 @@ function inOrder(leaf: X509Certificate, chain: readonly X509Certificate[]): read
   return [...sorted, ...rest];
 }
 
-function mismatch(chain: readonly [X509Certificate, ...X509Certificate[]]): string {
+function mismatch(chain: readonly X509Certificate[]): string {
   const [first] = chain;
   if (chain.length === 1) {
-    return `does not belong to the private key, but to another ${first.publicKey.asymmetricKeyType ?? ''} key`;
+    return `does not belong to the private key, but to another ${publicKeyOf(first)?.asymmetricKeyType ?? ''} key; use the key that it was issued for`;
   }
   const shown = chain.slice(0, 3).map(({ subject }) => JSON.stringify(commonName(subject).slice(0, 64)));
   const more = chain.length > 3 ? ', …' : '';
   return `has ${chain.length} certificates (${shown.join(', ')}${more}), and none belongs to the private key; add the certificate of the server`;
 }
 
-/** True for a strong chain with no other text. OpenSSL accepts it, so its slow check can be skipped. */
-function isPlain(text: string, chain: readonly X509Certificate[]): boolean {
-  return text.split('-----BEGIN ').length === chain.length + 1 && chain.every(isStrong);
+/** Undefined if OpenSSL cannot decode the key. */
+function publicKeyOf(certificate: X509Certificate | undefined): KeyObject | undefined {
+  try {
+    return certificate?.publicKey;
+  } catch {
+    return undefined;
+  }
 }
 
-function isStrong({ publicKey, signatureAlgorithm }: X509Certificate): boolean {
-  const { namedCurve = '', modulusLength = 0 } = publicKey.asymmetricKeyDetails ?? {};
-  const key = publicKey.asymmetricKeyType === 'rsa' ? modulusLength >= 2048 : strongCurves.has(namedCurve);
-  return key && /sha(?:256|384|512)/i.test(signatureAlgorithm ?? '');
+function isStrong(certificate: X509Certificate): boolean {
+  const publicKey = publicKeyOf(certificate);
+  const { namedCurve = '', modulusLength = 0 } = publicKey?.asymmetricKeyDetails ?? {};
+  const key = publicKey?.asymmetricKeyType === 'rsa' ? modulusLength >= 2048 : strongCurves.has(namedCurve);
+  return key && /sha(?:256|384|512)/i.test(certificate.signatureAlgorithm ?? '');
 }
 
 const strongCurves: ReadonlySet<string> = new Set(['prime256v1', 'secp384r1', 'secp521r1']);
 
-function readKey(text: string): KeyObject | string {
-  if (!/-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----/.test(text)) return 'is not a private key in PEM format';
-  if (/-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m.test(text)) {
-    return 'is encrypted, which is not supported; decrypt it first (openssl pkey)';
-  }
+function parseKey(pem: string): KeyObject | null {
   try {
-    return createPrivateKey(text);
+    return createPrivateKey(pem);
   } catch {
-    return 'is a private key that cannot be read';
+    return null;
   }
 }
 
@@ -160,7 +188,8 @@ function isName(name: string): boolean {
   return /^(?:\*\.)?[a-z0-9._-]+$|^[0-9a-f:.]+$/.test(name);
 }
 
-function contextFault(options: Parameters<typeof createSecureContext>[0]): string | null {
+/** Why OpenSSL refuses these options. Null if it accepts them. */
+export function contextFault(options: Parameters<typeof createSecureContext>[0]): string | null {
   try {
     createSecureContext(options);
     return null;

@@ -6,6 +6,7 @@
 
 import { z } from 'zod';
 import { canonicalJson } from '../canonical.ts';
+import { hasPrivateKey } from '../crypto/pem.ts';
 import { isMapping, ownValue, textOf } from '../mapping.ts';
 import { isCredentialName } from '../text/credential-names.ts';
 import { isElsewhere } from './sourced-text.ts';
@@ -49,7 +50,7 @@ export function withoutValue(message: string, secret: string): string {
 
 /** Looks for `PRIVATE KEY` in plain text or in base64, where it has three possible alignments. */
 function holdsKey(text: string): boolean {
-  if (text.includes('PRIVATE KEY')) return true;
+  if (text.includes('PRIVATE KEY') || hasPrivateKey(text)) return true;
   return /UFJJVkFURSBLRV|BSSVZBVEUgS0VZ|QUklWQVRFIEtFW/.test(text.replace(/\s+/g, ''));
 }
 

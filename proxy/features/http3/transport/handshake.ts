@@ -6,6 +6,8 @@ import type { ClientPolicy } from '#proxy/common/contract/units/host-tls.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import { ticketKeys } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
+import { codesIn } from '#proxy/listeners/tls/client-hello.ts';
+import { supportBySchemes } from '#proxy/listeners/tls/client-support.ts';
 import { ClientVerifier } from '#proxy/listeners/tls/client-verifier.ts';
 import type { HandshakeFailure } from '#proxy/listeners/tls/handshake-failure.ts';
 import type { TlsDeps } from '#proxy/listeners/tls/tls-acceptor.ts';
@@ -73,7 +75,7 @@ export class Handshake {
   answer(asked: number, number: number, data: Buffer): Buffer | null {
     switch (asked) {
       case question.hello:
-        return this.choose(hostOfName(data.toString('latin1')), number);
+        return this.choose(data, number);
       case question.trust:
         return Buffer.from(this.trust?.parts[number] ?? '');
       case question.sign:
@@ -114,7 +116,10 @@ export class Handshake {
     return { address: from.host, port: from.port, localAddress, localPort: this.owner.address.port, tls };
   }
 
-  private choose(host: string, suite: number): Buffer | null {
+  /** `hello` has the server name, a zero byte, and the client's signature schemes. */
+  private choose(hello: Buffer, suite: number): Buffer | null {
+    const nameEnd = hello.indexOf(0);
+    const host = hostOfName(hello.toString('latin1', 0, nameEnd));
     const { content } = this;
     this.host = host;
     this.suite = suite;
@@ -136,7 +141,7 @@ export class Handshake {
       this.report('policy', 'cannot read the CA for client certificates');
       return null;
     }
-    const served = this.certificateFor(host);
+    const served = this.certificateFor(host, hello.subarray(nameEnd + 1));
     this.signer = signerOf(served);
     const head = Buffer.alloc(7);
     head.writeUInt16LE(this.signer?.scheme ?? 0, 0);
@@ -145,12 +150,14 @@ export class Handshake {
     return Buffer.concat([head, Buffer.from(served.content.certificate)]);
   }
 
-  private certificateFor(host: string): ServedCertificate {
+  private certificateFor(host: string, schemes: Buffer): ServedCertificate {
     const { certificates, selfMade, onDefault } = this.deps;
-    const own = host === '' ? null : certificates.select(host);
+    const now = this.deps.wallClock();
+    const supports = certificates.hasKeyChoice?.() === true ? supportBySchemes(codesIn(schemes)) : undefined;
+    const own = host === '' ? null : certificates.select(host, now, supports);
     if (own !== null && signerOf(own) !== null) return own;
     const { defaultCertificate } = this.content;
-    const found = defaultCertificate === null ? null : certificates.find(defaultCertificate);
+    const found = defaultCertificate === null ? null : certificates.find(defaultCertificate, now);
     const served = found !== null && signerOf(found) !== null ? found : selfMade;
     if (host !== '' && own === null) onDefault?.(host, served);
     return served;

@@ -4,7 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { readCaBundle, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { replaceFile } from '#proxy/common/process/atomic-file.ts';
 
 const storedIdentity = z.object({
@@ -41,5 +41,5 @@ export async function saveIdentity(dir: string, identity: StoredIdentity): Promi
 
 /** Without roots, OpenSSL would trust the public CAs. */
 export function isUsable({ certificate, key, roots }: StoredIdentity): boolean {
-  return !('part' in readKeyPair(certificate, key)) && roots !== '' && authorityFault(roots) === null;
+  return !('part' in readKeyPair(certificate, key)) && typeof readCaBundle(roots) === 'string';
 }

@@ -9,8 +9,9 @@ import type { Client, Entry } from 'ldapts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
+import { readClientMaterial } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { baseProblem, explainedLdap, isUserError, resultCode } from './ldap-errors.ts';
-import { certificateFault, type LdapSpec } from './ldap-schema.ts';
+import type { LdapSpec } from './ldap-schema.ts';
 
 const timeoutMs = 5000;
 /** Limit on concurrent binds. */
@@ -214,18 +215,9 @@ export class LdapDirectory {
 function contextOf(spec: LdapSpec, scope: FilterScope): ReturnType<typeof createSecureContext> {
   const read = (field: SourcedText = ''): string =>
     typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
-  const {
-    certBase64: cert,
-    keyBase64: key,
-    rootCertBase64: ca,
-  } = {
-    certBase64: read(spec.certBase64),
-    keyBase64: read(spec.keyBase64),
-    rootCertBase64: read(spec.rootCertBase64),
-  };
-  const fault = certificateFault({ certBase64: cert, keyBase64: key, rootCertBase64: ca });
-  if (fault !== null) throw new Error(fault[1]);
-  return createSecureContext({ ...(cert === '' ? {} : { cert, key }), ...(ca === '' ? {} : { ca }) });
+  const material = readClientMaterial(read(spec.rootCertBase64), read(spec.certBase64), read(spec.keyBase64));
+  if ('fault' in material) throw new Error(`\`${material.field}\` ${material.fault}`);
+  return createSecureContext(material);
 }
 
 /** A directory may refuse a query. If it is busy, unavailable or unresponsive, the login fails. */

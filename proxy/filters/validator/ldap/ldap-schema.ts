@@ -1,7 +1,7 @@
 // Fields of an LDAP directory that checks passwords.
 
 import { z } from 'zod';
-import { authorityFault, readKeyPair } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { readClientMaterial } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { base64Field, flag, integer, list, requiredText } from '#proxy/common/primitives/schema/fields.ts';
 import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -74,14 +74,14 @@ export const ldapSchema = z.strictObject({
 export type LdapSpec = z.infer<typeof ldapSchema>;
 
 /** PEM; `` = not set. */
-export interface LdapCertificates {
+interface LdapCertificates {
   readonly certBase64: string;
   readonly keyBase64: string;
   readonly rootCertBase64: string;
 }
 
 /** Why the configured certificates cannot be used. Null if they can. */
-export function certificateFault({
+function certificateFault({
   certBase64,
   keyBase64,
   rootCertBase64,
@@ -89,13 +89,8 @@ export function certificateFault({
   if ((certBase64 === '') !== (keyBase64 === '')) {
     return ['certBase64', 'only one of `certBase64` and `keyBase64` is set; set both'];
   }
-  const pair = certBase64 === '' ? null : readKeyPair(certBase64, keyBase64);
-  if (pair !== null && 'part' in pair) {
-    const field = pair.part === 'key' ? 'keyBase64' : 'certBase64';
-    return [field, `\`${field}\` ${pair.message}`];
-  }
-  const fault = rootCertBase64 === '' ? null : authorityFault(rootCertBase64);
-  return fault === null ? null : ['rootCertBase64', `\`rootCertBase64\` ${fault}`];
+  const read = readClientMaterial(rootCertBase64, certBase64, keyBase64);
+  return 'fault' in read ? [read.field, `\`${read.field}\` ${read.fault}`] : null;
 }
 
 /** Skips values from other sources, which the proxy reads. */

@@ -10,6 +10,7 @@ import type { Runtime } from '../runtime.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { StreamStatus } from '#proxy/runtime/sources/source.ts';
 import { registerBodyBufferMetrics } from '#proxy/runtime/threads/body-buffer.ts';
+import type { Period } from '#proxy/common/primitives/crypto/validity.ts';
 import type { Serving } from '../serving.ts';
 
 export function registerMetrics(metrics: Metrics, { runtime, series, repaired, bodyBuffer }: Serving): void {
@@ -120,16 +121,16 @@ export function registerMetrics(metrics: Metrics, { runtime, series, repaired, b
   metrics.gauge(
     {
       name: 'easegress_certificate_expiry_seconds',
-      help: 'Seconds until the certificate expires; negative once it has. With very many certificates, only the next ones to expire are shown.',
+      help: 'Seconds until the certificate, CA bundle or revocation list expires; negative once it has. With very many certificates, only the next ones to expire are shown.',
     },
-    () => expiries(runtime),
+    () => [...expiries(runtime), ...ofOtherMaterial(runtime, ({ notAfter }) => notAfter - Date.now())],
   );
   metrics.gauge(
     {
       name: 'easegress_certificate_lifetime_seconds',
       help: 'Seconds from the start of the certificate to its expiry, for the same certificates.',
     },
-    () => lifetimes(runtime),
+    () => [...lifetimes(runtime), ...ofOtherMaterial(runtime, ({ notBefore, notAfter }) => notAfter - notBefore)],
   );
   metrics.gauge(
     { name: 'easegress_proxy_threads', help: 'Data threads that serve requests.' },
@@ -232,6 +233,15 @@ function expiries(runtime: Runtime): [labels: { certificate: string }, seconds: 
     const certificate = labelOf({ kind: 'certificate', name });
     return [{ certificate }, Math.round((notAfter - now) / 1000)];
   });
+}
+
+/** CAs, revocation lists and client certificates. An object gets one series for each use, with the earliest end. */
+function ofOtherMaterial({ units }: Runtime, msOf: (period: Period) => number): ReturnType<typeof expiries> {
+  const earliest = new Map<string, Period>();
+  for (const each of [...units.expiring.values()].flat().toSorted((a, b) => a.notAfter - b.notAfter)) {
+    if (earliest.size < maxExpiries && !earliest.has(each.label)) earliest.set(each.label, each);
+  }
+  return [...earliest].map(([certificate, period]) => [{ certificate }, Math.round(msOf(period) / 1000)]);
 }
 
 function lifetimes(runtime: Runtime): [labels: { certificate: string }, seconds: number][] {

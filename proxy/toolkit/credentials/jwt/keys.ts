@@ -2,6 +2,7 @@
 
 import { createPublicKey, createSecretKey, type JsonWebKeyInput, type KeyObject } from 'node:crypto';
 import { isSymmetric, type JwtAlgorithm, jwtAlgorithms, type SignatureCheck, signatureCheck } from './algorithms.ts';
+import { hasPrivateKey, readPem } from '#proxy/common/primitives/crypto/pem.ts';
 
 /** Issuers only have a handful of keys. */
 const maxKeys = 100;
@@ -69,10 +70,11 @@ function needs(algorithm: JwtAlgorithm): string {
   return 'use an RSA key of at least 2048 bits';
 }
 
-function readPublicKey(pem: string): KeyObject {
+function readPublicKey(text: string): KeyObject {
   // OpenSSL would accept it and use the public half, while the object would keep exposing the private half.
-  if (pem.includes('PRIVATE KEY')) throw new JwtKeyError('is a private key; use the public one (openssl pkey -pubout)');
-  if (!pem.includes('-----BEGIN ')) throw new JwtKeyError('is not in PEM format (-----BEGIN PUBLIC KEY-----)');
+  if (hasPrivateKey(text)) throw new JwtKeyError('is a private key; use the public one (openssl pkey -pubout)');
+  const pem = readPem(text, 'publicKey');
+  if (typeof pem !== 'string') throw new JwtKeyError(pem.fault);
   try {
     return createPublicKey(pem);
   } catch {

@@ -163,7 +163,7 @@ describe('a public key', () => {
       String(pairOf('EdDSA').privateKey.export({ type: 'pkcs8', format: 'pem' })),
       'private key',
     ],
-    ['that is no PEM', 'EdDSA', 'abc', 'is not in PEM format'],
+    ['that is no PEM', 'EdDSA', 'abc', 'is not a public key in PEM format'],
   ] as const)('%s cannot be used', (_, algorithm, pem, message) => {
     expect(() => publicKeys(algorithm, pem)).toThrow(message);
   });

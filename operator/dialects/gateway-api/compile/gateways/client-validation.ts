@@ -3,7 +3,7 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin, TlsContent } from '#proxy/common/contract/units/units.ts';
-import { authorityFault } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { readCaBundle } from '#proxy/common/primitives/crypto/key-pair.ts';
 import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import type { ObjectRef } from '#operator/dialects/gateway-api/resources/shared.ts';
 import type { ListenerReference } from '../facts.ts';
@@ -68,8 +68,8 @@ function authorityOf(read: Reader, object: Origin, reference: ObjectRef, path: s
   }
   const text = kind === 'Secret' ? ofSecret(read, target) : ofConfigMap(read, target);
   if (text === '') return fault('InvalidCACertificateRef', `${title} has no key ${caKey}; add the CA as PEM`);
-  const wrong = authorityFault(text);
-  return wrong === null ? text : fault('InvalidCACertificateRef', `${caKey} of ${title} ${wrong}`);
+  const pem = readCaBundle(text);
+  return typeof pem === 'string' ? pem : fault('InvalidCACertificateRef', `${caKey} of ${title} ${pem.fault}`);
 }
 
 function ofSecret(read: Reader, { namespace, name }: Origin): string {

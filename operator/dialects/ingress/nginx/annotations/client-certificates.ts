@@ -4,7 +4,7 @@
 import type { ClientPolicy } from '#proxy/common/contract/units/host-tls.ts';
 import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
-import { authorityFault, revocationFault } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { readCaBundle, readRevocationLists } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { compile, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
 import { failsRequests, type Keys, placeholderIn } from './keys.ts';
@@ -83,17 +83,15 @@ function readPolicy(keys: Keys): ClientPolicy | undefined {
   if (entries === undefined) return undefined;
   const placeholder = placeholderIn(entries);
   if (placeholder !== undefined) return { id: placeholder, ca: placeholder, crl: placeholder, depth };
-  const ca = pemBlocks(entries['ca.crt'] ?? '', 'CERTIFICATE').join('');
-  const lists = pemBlocks(entries['ca.crl'] ?? '', 'X509 CRL');
-  if (ca === '' || authorityFault(ca) !== null) {
-    keys.invalid(secretKey, 'a Secret whose key `ca.crt` has the certificates of the CA in PEM format');
-    return undefined;
-  }
-  if ((entries['ca.crl'] ?? '') !== '' && (lists.length === 0 || lists.some((one) => revocationFault(one) !== null))) {
-    keys.invalid(secretKey, 'a Secret whose key `ca.crl` has revocation lists in PEM format');
-    return undefined;
-  }
-  const crl = lists.join('');
+  const { 'ca.crt': caText = '', 'ca.crl': crlText = '' } = entries;
+  // As in nginx, blocks of other kinds may stand between the CAs.
+  const plainBlocks = readCaBundle(pemBlocks(caText, 'CERTIFICATE').join(''));
+  const ca = typeof plainBlocks === 'string' ? plainBlocks : readCaBundle(caText);
+  const crl = crlText === '' ? '' : readRevocationLists(crlText);
+  if (typeof ca !== 'string') keys.setVerdict(secretKey, 'invalid', `names a Secret whose key \`ca.crt\` ${ca.fault}`);
+  if (typeof crl !== 'string')
+    keys.setVerdict(secretKey, 'invalid', `names a Secret whose key \`ca.crl\` ${crl.fault}`);
+  if (typeof ca !== 'string' || typeof crl !== 'string') return undefined;
   return { id: shortDigest(`${depth}\n${ca}${crl}`), ca, crl, depth };
 }
 

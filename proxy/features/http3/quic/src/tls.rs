@@ -66,12 +66,15 @@ pub fn config(codes: &[u16]) -> Option<QuicServerConfig> {
 struct Certificates(Vec<CipherSuite>);
 
 impl ResolvesServerCert for Certificates {
+    /// The question has the server name, a zero byte, and the client's signature schemes as TLS encodes them.
     /// The answer has the signature scheme (2 bytes), the settings for clients (5 bytes) and the chain as PEM.
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         // quinn does not tell the cipher suite later. rustls takes the first of ours that the client offers.
         let suite =
             self.0.iter().find(|suite| hello.cipher_suites().contains(suite)).map_or(0, |suite| u16::from(*suite));
-        let answer = ask_for(Question::Hello, suite.into(), hello.server_name().unwrap_or("").as_bytes())?;
+        let mut question = [hello.server_name().unwrap_or("").as_bytes(), &[0]].concat();
+        question.extend(hello.signature_schemes().iter().flat_map(|scheme| u16::from(*scheme).to_be_bytes()));
+        let answer = ask_for(Question::Hello, suite.into(), &question)?;
         let (scheme, rest) = answer.split_first_chunk()?;
         let (settings, chain) = rest.split_first_chunk()?;
         clients::choose(settings)?;

@@ -1,0 +1,75 @@
+// Lists the CAs, client certificates and revocation lists in a unit with their dates, for the operator's findings and
+// the proxy's metrics. Server certificates are units of their own, which state their dates.
+
+import { fromBase64 } from '../../primitives/crypto/pem.ts';
+import { type Period, validityOf } from '../../primitives/crypto/validity.ts';
+import { listOf, memberOf } from '../../primitives/mapping.ts';
+import { isElsewhere, sourceId } from '../../primitives/schema/sourced-text.ts';
+import { filterTlsPaths } from './filter-tls.ts';
+
+/** The keys appear in the labels of metrics, and the titles in findings. */
+export const expiringUses = {
+  'client-ca': { kind: 'ca', title: 'the last CA for client certificates' },
+  crl: { kind: 'crl', title: 'the revocation list' },
+  'backend-ca': { kind: 'ca', title: 'the last CA for verifying a server' },
+  'client-certificate': { kind: 'certificate', title: 'the client certificate for a server' },
+} as const;
+
+export interface Expiring extends Period {
+  readonly use: keyof typeof expiringUses;
+}
+
+/** `content` need not be valid, because the main thread of a proxy does not validate units. */
+export function expiringIn({ kind, content }: { readonly kind: string; readonly content?: unknown }): Expiring[] {
+  switch (kind) {
+    case 'listener':
+      return ofClientPolicy(at(content, 'tls'));
+    case 'owner':
+      return [
+        ...ofClientPolicy(at(content, 'tls', 'clients')),
+        ...listOf(at(content, 'tracing', 'collectors')).flatMap(expiringOfConnection),
+        ...listOf(at(content, 'stream', 'backends')).flatMap((backend) => expiringOfConnection(at(backend, 'tls'))),
+      ];
+    case 'upstream':
+      return expiringOfConnection(at(content, 'tls'));
+    case 'broker':
+      return expiringOfConnection(at(content, 'service', 'redis'));
+    case 'pipeline':
+      return listOf(at(content, 'filters')).flatMap(ofFilter);
+    default:
+      return [];
+  }
+}
+
+/** `settings` describes connections to a server, with any of `ca`, `certificate` and `verify`. */
+export function expiringOfConnection(settings: unknown): Expiring[] {
+  const ca = at(settings, 'verify') === false ? '' : at(settings, 'ca');
+  return [...dated('backend-ca', ca), ...dated('client-certificate', at(settings, 'certificate'))];
+}
+
+function ofClientPolicy(policy: unknown): Expiring[] {
+  return [...dated('client-ca', at(policy, 'ca')), ...dated('crl', at(policy, 'crl'))];
+}
+
+function ofFilter(filter: unknown): Expiring[] {
+  return filterTlsPaths.flatMap((path) => {
+    const settings = at(filter, 'spec', ...path);
+    if (settings === undefined) return [];
+    const [ca, certificate] = ['rootCertBase64', 'certBase64'].map((name) => {
+      const field = at(settings, name);
+      const base64 = isElsewhere(field) ? at(filter, 'values', sourceId(field.valueFrom)) : field;
+      return typeof base64 === 'string' ? fromBase64(base64) : '';
+    });
+    const verify = (at(settings, 'insecureSkipVerify') ?? at(settings, 'insecure')) !== true;
+    return expiringOfConnection({ ca, certificate, verify });
+  });
+}
+
+function dated(use: Expiring['use'], text: unknown): Expiring[] {
+  const period = typeof text === 'string' && text !== '' ? validityOf(text, expiringUses[use].kind) : undefined;
+  return period === undefined ? [] : [{ use, ...period }];
+}
+
+function at(value: unknown, ...path: string[]): unknown {
+  return path.reduce(memberOf, value);
+}
