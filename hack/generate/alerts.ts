@@ -1,6 +1,8 @@
 // The alert rules, once as a rule file for any Prometheus and once for the chart's PrometheusRule, which only looks at
 // the namespace of its release. test/interop/observability makes each of them fire in Prometheus.
 
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import { grpcFailures } from '#proxy/protocols/exchange/grpc.ts';
 import { ledgers } from '#proxy/common/contract/reports/budgets.ts';
 import { staleAfterMs } from '#proxy/common/contract/messages.ts';
@@ -458,6 +460,17 @@ function rulesText(scoped: (expr: string) => string): string {
     '  annotations:',
     `    summary: ${JSON.stringify(summary)}`,
     `    description: ${JSON.stringify(description)}`,
+    `    runbook_url: ${remedyOf(alert)}`,
   ]);
   return lines.map((line) => `      ${line}\n`).join('');
+}
+
+/** Takes the link from the manual's table of alerts, where the tests of the manual check that its target exists. */
+function remedyOf(alert: string): string {
+  const page = 'docs/operations/monitoring.md';
+  const label = `[\`${alert.replace('Easegress', '')}\`]`;
+  const text = readFileSync(path.join(import.meta.dirname, '../..', page), 'utf8');
+  const link = text.split(`${label}(`)[1]?.split(')')[0];
+  if (link === undefined) throw new Error(`${alert} has no remedy; add ${label}(PAGE#HEADING) to the table in ${page}`);
+  return path.join(path.dirname(page), link);
 }

@@ -9,6 +9,7 @@ groups:
         annotations:
           summary: "More than 5 % of the requests of a route get a 5xx response."
           description: "Route {{ $labels.route }} fails {{ $value | humanizePercentage }} of its requests. The console shows the last failures with their cause."
+          runbook_url: docs/operations/troubleshooting.md#a-request-fails
       - alert: EasegressBadChange
         expr: max by (namespace, object_namespace, kind, name) (easegress_operator_bad_change{namespace="NAMESPACE"}) > 0
         for: 0m
@@ -16,6 +17,7 @@ groups:
         annotations:
           summary: "Errors rose right after an object was changed."
           description: "Errors rose after {{ $labels.kind }} {{ $labels.object_namespace }}/{{ $labels.name }} was changed. `easegress changes` shows the host, the fields and who wrote them."
+          runbook_url: docs/operations/troubleshooting.md#the-quick-way-back
       - alert: EasegressRouteSlow
         expr: 1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{namespace="NAMESPACE",le="2.5"}[5m])) / (sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{namespace="NAMESPACE",le="+Inf"}[5m])) > 1) > 0.1
         for: 15m
@@ -23,6 +25,7 @@ groups:
         annotations:
           summary: "More than 10 % of the requests of a busy route take over 2.5 seconds."
           description: "Route {{ $labels.route }} is slow for {{ $value | humanizePercentage }} of its requests. Compare it with the duration of its upstream. Silence this alert for routes with streams or downloads."
+          runbook_url: docs/operations/troubleshooting.md#responses-are-slow
       - alert: EasegressUpstreamFailing
         expr: sum by (namespace, job, upstream) (rate(easegress_upstream_failures_total{namespace="NAMESPACE"}[5m])) / (sum by (namespace, job, upstream) (rate(easegress_upstream_requests_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.05
         for: 5m
@@ -30,6 +33,7 @@ groups:
         annotations:
           summary: "More than 5 % of the calls of an upstream get no complete response."
           description: "Upstream {{ $labels.upstream }} fails {{ $value | humanizePercentage }} of its calls. The label reason of easegress_upstream_failures_total says why."
+          runbook_url: docs/operations/troubleshooting.md#a-request-fails
       - alert: EasegressBreakerOpen
         expr: count by (namespace, job, upstream) (easegress_upstream_breaker_state{namespace="NAMESPACE"} > 0)
         for: 5m
@@ -37,6 +41,7 @@ groups:
         annotations:
           summary: "A circuit breaker does not close again."
           description: "{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers."
+          runbook_url: docs/guides/resilience.md#circuitbreaker
       - alert: EasegressFunctionFailing
         expr: sum by (namespace, job, function) (rate(easegress_function_failures_total{namespace="NAMESPACE",reason!="stopped"}[5m])) / (sum by (namespace, job, function) (rate(easegress_function_requests_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.05
         for: 5m
@@ -44,6 +49,7 @@ groups:
         annotations:
           summary: "More than 5 % of the calls of a function throw, time out or find no instance."
           description: "Function {{ $labels.function }} fails {{ $value | humanizePercentage }} of its calls. The label reason of easegress_function_failures_total says why."
+          runbook_url: docs/guides/functions.md#when-a-function-does-not-answer
       - alert: EasegressFunctionStartingCold
         expr: sum by (namespace, job, function) (rate(easegress_function_cold_starts_total{namespace="NAMESPACE"}[5m])) / (sum by (namespace, job, function) (rate(easegress_function_requests_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.2
         for: 15m
@@ -51,6 +57,7 @@ groups:
         annotations:
           summary: "More than 20 % of the calls of a function in steady use wait for an instance to start."
           description: "Raise scale.min or scale.idleTimeout of {{ $labels.function }}. If it is inline, its runner may need more memory."
+          runbook_url: docs/guides/functions.md#how-a-call-is-handled
       - alert: EasegressFunctionAsyncFailing
         expr: sum by (namespace, job, function, event) (rate(easegress_function_async_events_total{namespace="NAMESPACE",event=~"refused|failed|callback_failed"}[5m])) > 0
         for: 10m
@@ -58,6 +65,7 @@ groups:
         annotations:
           summary: "Asynchronous calls of a function keep being refused, failing, or losing their results."
           description: "Calls of {{ $labels.function }} end as {{ $labels.event }}. The log of the proxies has the cause."
+          runbook_url: docs/guides/functions.md#asynchronous-calls
       - alert: EasegressFunctionCronFailing
         expr: sum by (namespace, exported_namespace, function) (increase(easegress_operator_function_cron_calls_total{namespace="NAMESPACE",result="failed"}[15m])) > 0
         for: 1m
@@ -65,6 +73,7 @@ groups:
         annotations:
           summary: "A scheduled call of a function has failed."
           description: "The log of the operator has the cause for {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.function }}."
+          runbook_url: docs/guides/functions.md#cron-triggers
       - alert: EasegressMqttStoreDown
         expr: count by (namespace, job, mqttproxy) (easegress_mqtt_store_up{namespace="NAMESPACE"} == 0)
         for: 2m
@@ -72,6 +81,7 @@ groups:
         annotations:
           summary: "Proxies cannot reach the store of an MQTTProxy, so they cannot serve its clients."
           description: "{{ $value }} proxies cannot reach the store of {{ $labels.mqttproxy }}. easegress status --debug says why."
+          runbook_url: docs/operations/mqtt-storage.md#what-is-lost-when
       - alert: EasegressMqttRefusing
         expr: sum by (namespace, job, mqttproxy) (rate(easegress_mqtt_messages_dropped_total{namespace="NAMESPACE",reason="refused"}[5m])) / (sum by (namespace, job, mqttproxy) (rate(easegress_mqtt_messages_received_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.05
         for: 5m
@@ -79,6 +89,7 @@ groups:
         annotations:
           summary: "An MQTTProxy refuses more than 5 % of the messages of its clients."
           description: "{{ $labels.mqttproxy }} refuses {{ $value | humanizePercentage }} of its messages. Check its Publish pipeline, and look for sessions with a full queue."
+          runbook_url: docs/reference/mqtt-broker.md#full-queues
       - alert: EasegressMqttDropping
         expr: sum by (namespace, job, mqttproxy, reason) (rate(easegress_mqtt_messages_dropped_total{namespace="NAMESPACE",reason=~"queueFull|tooLarge"}[5m])) > 0
         for: 10m
@@ -86,6 +97,7 @@ groups:
         annotations:
           summary: "Subscribers of an MQTTProxy keep missing messages."
           description: "{{ $labels.mqttproxy }} drops messages ({{ $labels.reason }}). Its log and its list of sessions name the subscribers that are absent or behind."
+          runbook_url: docs/reference/mqtt-broker.md#full-queues
       - alert: EasegressRegistryStale
         expr: max by (namespace, job, registry) (easegress_registry_stale_seconds{namespace="NAMESPACE"}) > 0
         for: 5m
@@ -93,6 +105,7 @@ groups:
         annotations:
           summary: "An operator cannot read a service registry, so pools keep instances that may be gone."
           description: "ServiceRegistry {{ $labels.registry }} has been stale for {{ $value | humanizeDuration }}. Its condition Ready says why."
+          runbook_url: docs/guides/registries.md#when-a-registry-fails
       - alert: EasegressRegistryNotAnnouncing
         expr: max by (namespace, job, registry) (easegress_registry_announcements_wanted{namespace="NAMESPACE"} - easegress_registry_announcements{namespace="NAMESPACE"}) > 0
         for: 10m
@@ -100,6 +113,7 @@ groups:
         annotations:
           summary: "Instances are not announced in a service registry, so its clients cannot find them."
           description: "ServiceRegistry {{ $labels.registry }} lacks {{ $value }} instances. Its conditions say why."
+          runbook_url: docs/guides/registries.md#announce-a-service
       - alert: EasegressMeshCallsFailing
         expr: sum by (source_namespace, source_service, destination_namespace, destination_service) (rate(easegress_mesh_requests_total{direction="outgoing",response_code=~"5.."}[5m]) or rate(easegress_mesh_requests_total{direction="outgoing",grpc_status=~"2|4|13|14|15"}[5m])) / (sum by (source_namespace, source_service, destination_namespace, destination_service) (rate(easegress_mesh_requests_total{direction="outgoing"}[5m])) > 0.1) > 0.05
         for: 5m
@@ -107,6 +121,7 @@ groups:
         annotations:
           summary: "More than 5 % of the calls from one service of the mesh to another get a 5xx response or a gRPC failure."
           description: "{{ $value | humanizePercentage }} of the calls from {{ $labels.source_namespace }}/{{ $labels.source_service }} to {{ $labels.destination_namespace }}/{{ $labels.destination_service }} fail. Check that the destination has ready instances, and read the log of the calling sidecar."
+          runbook_url: docs/guides/mesh.md#who-may-call-whom
       - alert: EasegressMeshCertificateNotRenewed
         expr: max by (namespace, pod, instance) (increase(easegress_proxy_mesh_certificate_requests_total{outcome="failed"}[10m])) > 0
         for: 15m
@@ -114,6 +129,7 @@ groups:
         annotations:
           summary: "A sidecar or proxy cannot renew its certificate of the mesh. Its calls will fail when that expires."
           description: "The log of {{ or $labels.pod $labels.instance }} has the reason. Check that it reaches an operator."
+          runbook_url: docs/operations/mesh-identity.md#certificates
       - alert: EasegressSidecarsBehind
         expr: sum by (namespace, job) (easegress_operator_sidecars_behind{namespace="NAMESPACE"}) > 0
         for: 10m
@@ -121,6 +137,7 @@ groups:
         annotations:
           summary: "Sidecars do not apply the newest configuration of the mesh."
           description: "{{ $value }} sidecars are behind. The console and easegress top name their services."
+          runbook_url: docs/operations/troubleshooting.md#a-proxy-cannot-connect-to-the-operator
       - alert: EasegressCertificateExpiring
         expr: (min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{namespace="NAMESPACE",certificate!~".*/autoCert/.*"}) < 7 * 86400 or min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{namespace="NAMESPACE"}) < 86400) unless min by (namespace, job, certificate) (easegress_certificate_expiry_seconds{namespace="NAMESPACE"} - easegress_certificate_lifetime_seconds{namespace="NAMESPACE"} / 4) > 0
         for: 15m
@@ -128,6 +145,7 @@ groups:
         annotations:
           summary: "A certificate expires soon and has not been renewed, or has expired."
           description: "Renew certificate {{ $labels.certificate }}. Time left: {{ $value | humanizeDuration }}."
+          runbook_url: docs/operations/troubleshooting.md#tls-fails-for-a-host
       - alert: EasegressCertificateNotIssued
         expr: max by (namespace, job, manager, name, error) ((easegress_acme_failures{namespace="NAMESPACE"} >= 3) * 0 + on (namespace, job, instance, manager, name) group_left easegress_acme_next_attempt_timestamp_seconds{namespace="NAMESPACE"})
         for: 1m
@@ -135,6 +153,7 @@ groups:
         annotations:
           summary: "An AutoCertManager has failed three times to get or renew a certificate."
           description: "{{ $labels.name }}: {{ $labels.error }}. Next attempt: {{ $value | humanizeTimestamp }}."
+          runbook_url: docs/guides/acme.md#renewal-and-failures
       - alert: EasegressDown
         expr: up{namespace="NAMESPACE"} == 0 and last_over_time(easegress_metrics_failed_total{namespace="NAMESPACE"}[1d])
         for: 5m
@@ -142,6 +161,7 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape a proxy or an operator."
           description: "{{ or $labels.pod $labels.instance }} does not answer on its admin port. Check that it runs, and that network policies admit Prometheus."
+          runbook_url: docs/operations/troubleshooting.md#first-steps
       - alert: EasegressProxyBusy
         expr: avg by (namespace, pod, instance) (rate(easegress_proxy_thread_busy_seconds_total{namespace="NAMESPACE"}[5m])) > 0.9
         for: 10m
@@ -149,6 +169,7 @@ groups:
         annotations:
           summary: "The data threads of a proxy are more than 90 % busy."
           description: "Requests wait for the CPU in {{ or $labels.pod $labels.instance }}. Add proxies, or give them more CPUs."
+          runbook_url: docs/operations/troubleshooting.md#responses-are-slow
       - alert: EasegressProxyShedding
         expr: sum by (namespace, pod, instance, what) (rate(easegress_shed_total{namespace="NAMESPACE"}[5m])) > 0.1
         for: 5m
@@ -156,6 +177,7 @@ groups:
         annotations:
           summary: "A proxy refuses requests to protect its memory."
           description: "{{ or $labels.pod $labels.instance }} sheds load ({{ $labels.what }}). Add proxies, or raise their memory limit."
+          runbook_url: docs/operations/troubleshooting.md#a-proxy-is-overloaded
       - alert: EasegressProxyRefusing
         expr: sum by (namespace, pod, instance, resource) (rate(easegress_overload_refused_total{namespace="NAMESPACE"}[2m])) > 0.1 or sum by (namespace, pod, instance, reason) (rate(easegress_http_connections_turned_away_total{namespace="NAMESPACE",reason=~"port|descriptors|cpu|memory"}[2m])) > 0.1
         for: 2m
@@ -163,6 +185,7 @@ groups:
         annotations:
           summary: "A proxy is overloaded, and refuses requests or connections."
           description: "{{ or $labels.pod $labels.instance }} has reached a limit ({{ or $labels.resource $labels.reason }}). easegress top names the host or backend that causes it, and what to do."
+          runbook_url: docs/operations/troubleshooting.md#a-proxy-is-overloaded
       - alert: EasegressConnectionsNearLimit
         expr: max by (namespace, pod, instance, listener) (easegress_http_connections{namespace="NAMESPACE"} / (easegress_http_connections_limit{namespace="NAMESPACE"} > 0)) > 0.88 or max by (namespace, pod, instance, listener) (easegress_http_connections_waiting{namespace="NAMESPACE"}) > 0 or max by (namespace, pod, instance, listener) (easegress_http_connections_unaccepted{namespace="NAMESPACE"}) > 100
         for: 2m
@@ -170,6 +193,7 @@ groups:
         annotations:
           summary: "A port is nearly full of connections that are in use, or new clients wait for it."
           description: "Listener {{ $labels.listener }} of {{ or $labels.pod $labels.instance }} cannot take many more clients. Add proxies, or raise maxConnections of the port."
+          runbook_url: docs/operations/troubleshooting.md#a-proxy-is-overloaded
       - alert: EasegressProxyMemoryNearLimit
         expr: max by (namespace, pod, instance) (easegress_proxy_memory_bytes{namespace="NAMESPACE"} / easegress_proxy_memory_limit_bytes{namespace="NAMESPACE"}) > 0.75
         for: 5m
@@ -177,6 +201,7 @@ groups:
         annotations:
           summary: "A proxy uses more than 75 % of its memory limit. From 80 % on, it closes idle connections and refuses requests."
           description: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or add proxies."
+          runbook_url: docs/operations/sizing.md#the-memory-of-a-proxy
       - alert: EasegressProxyMemoryLimitTooLow
         expr: max by (namespace, pod, instance) (easegress_proxy_memory_needed_bytes{namespace="NAMESPACE"} / easegress_proxy_memory_limit_bytes{namespace="NAMESPACE"}) > 1
         for: 15m
@@ -184,6 +209,7 @@ groups:
         annotations:
           summary: "The routes and threads of a proxy would need more than its memory limit if all routes got requests."
           description: "{{ or $labels.pod $labels.instance }} may need {{ $value | humanizePercentage }} of its memory limit. Raise the limit, or lower proxy.threads."
+          runbook_url: docs/operations/sizing.md#when-the-limit-is-too-low
       - alert: EasegressThreadCrashed
         expr: max by (namespace, pod, instance) (increase(easegress_proxy_thread_restarts_total{namespace="NAMESPACE"}[15m])) > 0
         for: 0m
@@ -191,6 +217,7 @@ groups:
         annotations:
           summary: "A data thread has crashed, and its connections were lost."
           description: "The log of {{ or $labels.pod $labels.instance }} has the error."
+          runbook_url: docs/operations/troubleshooting.md#report-a-bug
       - alert: EasegressAccessLogDropping
         expr: max by (namespace, pod, instance) (rate(easegress_access_log_lines_dropped_total{namespace="NAMESPACE"}[5m])) > 0
         for: 10m
@@ -198,6 +225,7 @@ groups:
         annotations:
           summary: "A proxy drops lines of its access log."
           description: "{{ or $labels.pod $labels.instance }} cannot write its access log fast enough. Check the disk, or the program that reads the log."
+          runbook_url: docs/operations/access-log.md#when-lines-cannot-be-written
       - alert: EasegressSpansDropping
         expr: max by (namespace, pod, instance) (rate(easegress_spans_dropped_total{namespace="NAMESPACE"}[5m])) > 0
         for: 10m
@@ -205,6 +233,7 @@ groups:
         annotations:
           summary: "A proxy drops spans, so traces are incomplete."
           description: "Check that {{ or $labels.pod $labels.instance }} reaches the collector, or lower the sample rate."
+          runbook_url: docs/operations/tracing.md#when-spans-are-missing
       - alert: EasegressMetricsIncomplete
         expr: max by (namespace, pod, instance) (easegress_metrics_names_refused{namespace="NAMESPACE"}) > 0
         for: 15m
@@ -212,6 +241,7 @@ groups:
         annotations:
           summary: "Some routes have no metrics, so their alerts cannot fire."
           description: "Raise --max-series of {{ or $labels.pod $labels.instance }} by at least {{ $value }}."
+          runbook_url: docs/operations/monitoring.md#request-metrics
       - alert: EasegressInternalErrors
         expr: sum by (namespace, pod, instance) (increase(easegress_internal_errors_total{namespace="NAMESPACE",work!="request"}[15m])) > 0
         for: 1m
@@ -219,6 +249,7 @@ groups:
         annotations:
           summary: "A bug has ended a connection, a check or a task."
           description: "The log of {{ or $labels.pod $labels.instance }} has the stack. Report it with the file that easegress report writes."
+          runbook_url: docs/operations/troubleshooting.md#report-a-bug
       - alert: EasegressConfigurationRejected
         expr: max by (namespace, pod, instance) (easegress_proxy_rejected_units{namespace="NAMESPACE"}) > 0 or max by (namespace, pod, instance) (easegress_operator_internal_error_objects{namespace="NAMESPACE"}) > 0
         for: 10m
@@ -226,6 +257,7 @@ groups:
         annotations:
           summary: "A proxy or an operator cannot apply a part of the configuration."
           description: "{{ or $labels.pod $labels.instance }} serves an older version of it, or 503. easegress status names the objects."
+          runbook_url: docs/operations/troubleshooting.md#one-change-is-not-served
       - alert: EasegressProxyStale
         expr: max by (namespace, pod, instance) (easegress_proxy_stale{namespace="NAMESPACE"}) > 0
         for: 10m
@@ -233,6 +265,7 @@ groups:
         annotations:
           summary: "A proxy serves the configuration from its disk because no operator has responded, or that of a stale operator."
           description: "Check that an operator runs and can watch the API server, and that {{ or $labels.pod $labels.instance }} can reach it."
+          runbook_url: docs/operations/troubleshooting.md#a-proxy-cannot-connect-to-the-operator
       - alert: EasegressProxyOutdated
         expr: max by (namespace, pod, instance) (easegress_proxy_snapshot_age_seconds{namespace="NAMESPACE"}) > 600
         for: 5m
@@ -240,6 +273,7 @@ groups:
         annotations:
           summary: "No operator has confirmed the configuration of a proxy for ten minutes, so it may be outdated."
           description: "Check that an operator runs, and that {{ or $labels.pod $labels.instance }} can reach it."
+          runbook_url: docs/operations/troubleshooting.md#a-proxy-cannot-connect-to-the-operator
       - alert: EasegressProxyQuarantined
         expr: max by (namespace) (easegress_operator_sessions_quarantined{namespace="NAMESPACE"}) > 0
         for: 5m
@@ -247,6 +281,7 @@ groups:
         annotations:
           summary: "A proxy does not acknowledge configuration changes. See the Events of its Pod."
           description: "{{ $value }} proxies may serve an outdated configuration."
+          runbook_url: docs/operations/troubleshooting.md#one-change-is-not-served
       - alert: EasegressProxyStateBehind
         expr: max by (namespace, pod, instance) (easegress_proxy_state_behind{namespace="NAMESPACE"}) > 0
         for: 10m
@@ -254,6 +289,7 @@ groups:
         annotations:
           summary: "A proxy cannot save its configuration. If it restarts without an operator, it will serve an older one."
           description: "Check the space in the state folder of {{ or $labels.pod $labels.instance }}."
+          runbook_url: docs/operations/troubleshooting.md#a-proxy-cannot-save-its-configuration
       - alert: EasegressUsageNearlyFull
         expr: max by (namespace) (easegress_usage_accounts{namespace="NAMESPACE"}) > 72000
         for: 5m
@@ -261,6 +297,7 @@ groups:
         annotations:
           summary: "The totals of Consumers are nearly full. Further Consumers will not be counted, or get 503 if they have a quota."
           description: "Export the totals with `easegress usage -o csv`, then delete the Consumers that are no longer needed."
+          runbook_url: docs/operations/usage.md#storage-and-metrics
       - alert: EasegressTotalsStale
         expr: max by (namespace, pod, instance) (easegress_usage_stale{namespace="NAMESPACE"}) > 0 or max by (namespace, pod, instance) (easegress_ai_budget_stale{namespace="NAMESPACE"}) > 0
         for: 5m
@@ -268,6 +305,7 @@ groups:
         annotations:
           summary: "A proxy gets no totals of quotas or budgets, so it only admits its share, or responds with 503."
           description: "Check that an operator leads and can read its ConfigMaps, and that {{ or $labels.pod $labels.instance }} can reach an operator."
+          runbook_url: docs/operations/usage.md#tolerance
       - alert: EasegressTotalsNotSaved
         expr: max by (namespace, pod, instance) (increase(easegress_usage_storage_errors_total{namespace="NAMESPACE"}[5m])) > 0 or max by (namespace, pod, instance) (increase(easegress_ai_budget_storage_errors_total{namespace="NAMESPACE"}[5m])) > 0
         for: 10m
@@ -275,6 +313,7 @@ groups:
         annotations:
           summary: "The leader cannot read or save the totals of quotas or budgets, so usage may be lost."
           description: "The log of {{ or $labels.pod $labels.instance }} names the ConfigMap and the error."
+          runbook_url: docs/operations/usage.md#storage-and-metrics
       - alert: EasegressTokenRefused
         expr: max by (namespace, pod, instance) (easegress_proxy_token_refused{namespace="NAMESPACE"}) > 0
         for: 0m
@@ -282,6 +321,7 @@ groups:
         annotations:
           summary: "The operators refuse the token of a proxy, so its configuration is no longer updated."
           description: "If the ServiceAccount of {{ or $labels.pod $labels.instance }} was created again, replace the Pod."
+          runbook_url: docs/operations/availability.md#when-the-operator-misses-changes
       - alert: EasegressInputUnread
         expr: max by (namespace, pod, instance, kind) (easegress_operator_unread_inputs{namespace="NAMESPACE"}) > 0
         for: 1m
@@ -289,6 +329,7 @@ groups:
         annotations:
           summary: "An operator cannot read a Secret, a ConfigMap or a kind of policy, so routes may be closed or unprotected."
           description: "{{ or $labels.pod $labels.instance }} cannot read {{ $labels.kind }}. Its log has the names and the error."
+          runbook_url: docs/operations/availability.md#when-the-operator-cannot-read-an-object
       - alert: EasegressWatchFailing
         expr: max by (namespace, pod, instance, kind, reason) (easegress_operator_watch_failing_seconds{namespace="NAMESPACE"} > 600 or easegress_operator_watch_failing_seconds{namespace="NAMESPACE",reason="unauthorized"} > 30 and easegress_operator_watch_failing_seconds{namespace="NAMESPACE",reason="unauthorized"} offset 1m)
         for: 0m
@@ -296,6 +337,7 @@ groups:
         annotations:
           summary: "An operator misses changes, so proxies may send requests to Pods that are gone."
           description: "{{ or $labels.pod $labels.instance }} has not watched {{ $labels.kind }} for {{ $value | humanizeDuration }} ({{ $labels.reason }}). If its token is unauthorized because the ServiceAccount was created again, replace the Pods. easegress status has the remedy."
+          runbook_url: docs/operations/availability.md#when-the-operator-misses-changes
       - alert: EasegressNoLeader
         expr: sum by (namespace) (easegress_operator_leader{namespace="NAMESPACE"}) == 0
         for: 5m
@@ -303,6 +345,7 @@ groups:
         annotations:
           summary: "No replica of the operator is the leader, so no status is written."
           description: "Check that the operators can reach the API server and update their Lease."
+          runbook_url: docs/operations/troubleshooting.md#objects-get-no-status-or-address
       - alert: EasegressWatchStalled
         expr: max by (namespace, pod, instance) (easegress_operator_watches_stalled{namespace="NAMESPACE"}) > 0
         for: 5m
@@ -310,3 +353,4 @@ groups:
         annotations:
           summary: "A watch of an operator on the API server has stalled, so its objects may be outdated."
           description: "The log of {{ or $labels.pod $labels.instance }} names the kind of object."
+          runbook_url: docs/operations/troubleshooting.md#no-changes-are-served
