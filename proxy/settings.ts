@@ -5,7 +5,7 @@ import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { oneOf, readSettings } from '#proxy/common/process/flags.ts';
-import { memoryLimit } from '#proxy/common/process/memory-room.ts';
+import { memoryLimit } from '#proxy/common/process/container-memory.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { listField, networksField } from '#proxy/common/process/list-flags.ts';
 import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.ts';

@@ -8,7 +8,7 @@ import type { ListenerContent, TlsContent } from '#proxy/common/contract/units/u
 import { nothingCut, type Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { maxHandshakesUnderPressure, pressure } from '#proxy/protocols/exchange/pressure.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { unwatchClock, watchClock, type Swept } from '#proxy/protocols/http/clock.ts';
 import { copyClientAddress, type ServedConnection, type ServerContext } from '#proxy/protocols/http/server-context.ts';
 import { readCheaply } from '#proxy/protocols/http/socket-events.ts';
@@ -230,7 +230,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   }
 
   private beginHandshake(pending: PendingConnection, steps: HandshakeSteps): void {
-    if (pressure.memory !== null && this.handshakes.size >= maxHandshakesUnderPressure) {
+    if (this.handshakes.size >= (pressure.memory?.maxHandshakes ?? Number.POSITIVE_INFINITY)) {
       // A stalled handshake gives up its place. Otherwise a few silent connections would close the port for everybody.
       const [oldest] = this.handshakes.values();
       if (oldest?.isHandshakeStalled !== true) return this.admission.refuse(pending.socket, 'memory');

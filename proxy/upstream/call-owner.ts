@@ -40,6 +40,8 @@ export interface CallOwner {
   readonly silent: SilentEndpoints;
   /** Moves the other calls that are connecting to the endpoint. */
   timedOut(endpoint: string): void;
+  /** The number of calls in progress that have the head of their response. Each call counts itself. */
+  established: number;
   /** Called once per call, after it has released everything. */
   left(): void;
 }

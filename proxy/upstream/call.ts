@@ -214,6 +214,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   head(head: ResponseHead, body: Body | null): void {
     if (takeUndelivered(head, this.endpoint) && this.redelivers()) return;
     this.headSeen = true;
+    if (!this.over) this.owner.established++;
     if (this.owner.timesBody && body !== null && head.status !== 101) startBodyTimeout(this);
     this.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
@@ -373,6 +374,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   private leave(): void {
     this.cancelBodyTimer?.();
     this.addLoad(-1);
+    if (this.headSeen) this.owner.established--;
     this.owner.left();
     this.callbacks.released?.();
   }

@@ -100,7 +100,7 @@ export class UpstreamSlot implements Upstream {
     callbacks: UpstreamCallbacks,
     waited: number,
   ): UpstreamCall {
-    const refusal = current === null ? null : shedCall(current, callbacks);
+    const refusal = current === null ? null : shedCall(current, callbacks, request.tunnel !== null);
     if (current !== null && refusal === null) return current.send(request, callbacks, waited);
     callbacks.error(refusal ?? new ProxyError('NoEndpoint', `${this.name} does not exist`));
     return noCall;

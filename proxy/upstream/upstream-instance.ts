@@ -95,6 +95,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   /** Null until a request may be repeated. */
   private budgetOfRetries: RetryBudget | null = null;
   active = 0;
+  established = 0;
   /** For resilience/shedding.ts. */
   isBusy = false;
   private disposed = false;

@@ -1,7 +1,6 @@
 // The rows of docs/reference/limits.md about HTTP/3.
 
 import { maxHandshakes, maxUnvalidated } from '#proxy/features/http3/transport/endpoint.ts';
-import { maxHandshakesUnderPressure } from '#proxy/protocols/exchange/pressure.ts';
 import { maxRelayedPaths } from '#proxy/features/http3/transport/peer-relay.ts';
 import { maxPeers } from '#proxy/features/http3/transport/peers.ts';
 import { maxQueued } from '#proxy/features/http3/transport/thread-relay.ts';
@@ -24,7 +23,7 @@ export const http3Rows = [
   ],
   [
     'HTTP/3: all handshakes in progress, per port and data thread',
-    `${maxHandshakes.toLocaleString('en')}, at most a quarter of the memory for clients, and ${maxHandshakesUnderPressure} while memory is short`,
+    `${maxHandshakes.toLocaleString('en')}, at most a quarter of the memory for clients, and a quarter of the free memory while memory is short`,
     'none',
     'refused; `easegress_http3_refused_total`',
   ],

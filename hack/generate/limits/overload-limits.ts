@@ -13,7 +13,7 @@ export const overloadRows = [
     counted,
   ],
   [
-    'memory of the container, without the pages of files',
+    'memory of the container, without what the kernel can reclaim',
     `${100 * shortMemoryShare} % of its limit`,
     'the memory limit',
     `idle connections close, and new requests to [the backends with the most requests in progress](../operations/overload.md#connections-and-memory) get ${counted}`,

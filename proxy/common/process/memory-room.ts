@@ -10,20 +10,13 @@ const fewestBytes = 4 * mebibyte;
 const ofLimit = 1 / 8;
 
 /** Bytes per data thread. If `configured` is 0 it is derived from `limit` (bytes; Infinity = none). */
-export function memoryFor(configured: number, limit: number, threads: number, log: Log): number {
+export function memoryFor(configured: number, limit: number, threads: number, log?: Log): number {
   if (configured > 0) return configured;
   const share = (limit * ofLimit) / Math.max(1, threads);
   const bytes = Math.min(maxBytes, Math.max(fewestBytes, Math.floor(share)));
   if (bytes < maxBytes) {
     const mebibytes = { limit: Math.round(limit / mebibyte), memoryBudget: Math.round(bytes / mebibyte) };
-    log.info(mebibytes, 'the memory limit of the process reduces the budget of each data thread (MiB)');
+    log?.info(mebibytes, 'the memory limit of the process reduces the budget of each data thread (MiB)');
   }
   return bytes;
-}
-
-/** The container's memory limit in bytes; Infinity = none or unknown. */
-export function memoryLimit(): number {
-  const bytes = process.constrainedMemory();
-  // Without a limit, the kernel reports an impossibly large number.
-  return bytes > 0 && bytes < 2 ** 53 ? bytes : Number.POSITIVE_INFINITY;
 }

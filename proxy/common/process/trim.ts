@@ -3,7 +3,7 @@
 
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { residentBytes } from './container-memory.ts';
+import { type MemoryUsage, residentBytes } from './container-memory.ts';
 import { releaseFreedMemory } from './system-calls.ts';
 
 const maxAttempts = 20;
@@ -154,24 +154,22 @@ const tightShare = 0.7;
  * thread does it, the data threads keep serving.
  */
 export class FreedMemory {
-  private readonly usedBytes: () => number;
-  private readonly limit: number;
+  private readonly readMemory: () => MemoryUsage;
   private smallest = Number.POSITIVE_INFINITY;
   private releasedAt = 0;
 
-  constructor(usedBytes: () => number, limit: number) {
-    this.usedBytes = usedBytes;
-    this.limit = limit;
+  constructor(readMemory: () => MemoryUsage) {
+    this.readMemory = readMemory;
   }
 
-  /** Call about once a second. Returns the bytes in use afterwards. */
-  release(now: number, releaseAll = releaseFreedMemory): number {
-    const used = this.usedBytes();
+  /** Call about once a second. Returns the usage afterwards. */
+  release(now: number, releaseAll = releaseFreedMemory): MemoryUsage {
+    const { used, limit } = this.readMemory();
     this.smallest = Math.min(this.smallest, used);
     const hasGrown = used - this.smallest > 4 * worthwhileBytes;
-    if (used < this.limit * tightShare && !(hasGrown && now - this.releasedAt >= restMs)) return used;
+    if (used < limit * tightShare && !(hasGrown && now - this.releasedAt >= restMs)) return { used, limit };
     this.releasedAt = now;
     releaseAll();
-    return this.usedBytes();
+    return this.readMemory();
   }
 }

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { readSettings } from '#proxy/common/process/flags.ts';
-import { memoryLimit } from '#proxy/common/process/memory-room.ts';
+import { memoryLimit } from '#proxy/common/process/container-memory.ts';
 import { listField } from '#proxy/common/process/list-flags.ts';
 import { addressField, numberField, proxySettingsSchema, switchField } from '#proxy/settings.ts';
 

@@ -64,7 +64,7 @@ export class TcpRoute implements StreamRoute, AwaitingCall {
     if (endpoints instanceof ProxyError) return connection.failed(endpoints);
     const load = loadOf(this.session.backend);
     // A route that has a port to itself may fill that port, because no other host would gain from a refusal.
-    const refusal = shedCall(load, this.session.sharesPort ? { client: connection.peer } : {});
+    const refusal = shedCall(load, this.session.sharesPort ? { client: connection.peer } : {}, true);
     if (refusal !== null) return connection.failed(refusal);
     load.active++;
     loads.set(load.name, load);

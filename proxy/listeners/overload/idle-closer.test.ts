@@ -47,6 +47,17 @@ describe('idle connections', () => {
     expect(harness.stats[statIndex.closedIdle]).toBe(1);
   });
 
+  it('free their place in the sweep that closes them, also if an HTTP/2 client no longer reads', async () => {
+    await using harness = await startHttp1({ handler });
+    const client = harness.http2().hello();
+    await client.headers(1, getFields).untilDone(1);
+    client.socket.pause();
+    pressure.excessDescriptors = 1;
+    await expect.poll(() => harness.stats[statIndex.closedIdle], { timeout: 10_000 }).toBe(1);
+    for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+    expect(harness.listener.counters.open).toBe(0);
+  });
+
   it.each([
     ['descriptors', { excessDescriptors: 100 }],
     ['memory', { memory: { resource: 'memory', leastCalls: 64, isCritical: true } }],

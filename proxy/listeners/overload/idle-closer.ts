@@ -14,15 +14,11 @@ const leastIdleMs = 1000;
 const leastIdleForMemoryMs = 5000;
 /** While memory is short, one sweep closes only this share of the connections, because their memory is freed later. */
 const shareForMemory = 0.05;
-/** A connection that is still open this long after it was asked to close has got a new request. */
-const closingMs = 3000;
 
 export class IdleCloser {
   private readonly open: ReadonlySet<ServedConnection>;
   private readonly options: ListenerOptions;
   private readonly stats: Int32Array;
-  /** When each connection was asked to close. HTTP/2 and HTTP/3 wait for requests that are already on their way. */
-  private readonly closing = new Map<ServedConnection, number>();
   private wasShort = false;
 
   constructor(open: ReadonlySet<ServedConnection>, options: ListenerOptions, stats: Int32Array) {
@@ -40,9 +36,6 @@ export class IdleCloser {
     if (shortage !== null) pressure.ports.set(port, shortage);
     else if (this.wasShort) pressure.ports.delete(port);
     this.wasShort = shortage !== null;
-    for (const [connection, since] of this.closing) {
-      if (!this.open.has(connection) || now - since > closingMs) this.closing.delete(connection);
-    }
     const waiting = Math.max(this.stats[statIndex.waiting] as number, sumOf(connections, statIndex.waiting));
     const share = Math.max(
       excessOf(used + waiting, max) / Math.max(1, used),
@@ -59,11 +52,10 @@ export class IdleCloser {
    * because after a pause of the thread a connection with an unread request looks idle.
    */
   private closeSoon(share: number, now: number, idleMs: number): void {
-    const count = Math.ceil(share * this.open.size) - this.closing.size;
+    const count = Math.ceil(share * this.open.size);
     const close = (): void => {
       const idle = [...this.open].filter((connection) => idleSinceOf(connection) <= now - idleMs);
       for (const connection of idle.sort((a, b) => idleSinceOf(a) - idleSinceOf(b)).slice(0, count)) {
-        this.closing.set(connection, now);
         this.stats[statIndex.closedIdle] = (this.stats[statIndex.closedIdle] as number) + 1;
         if (connection.closeIdle === undefined) connection.close();
         else connection.closeIdle();

@@ -15,7 +15,7 @@ it('does not let silent connections keep other clients from a handshake while me
   const { port, counters } = harness.listener;
   const silent = Array.from({ length: 128 }, () => clients.use(new RawClient(port)));
   await harness.until(() => counters.accepted === silent.length);
-  pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false };
+  pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false, maxHandshakes: silent.length };
   const response = async () => (await askTls({ port })).text;
   await expect.poll(response, { timeout: 8000, interval: 250 }).toContain('HTTP/1.1 200');
   await expect.poll(() => silent.filter(({ ended }) => ended).length).toBe(1);

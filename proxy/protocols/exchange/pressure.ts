@@ -19,6 +19,11 @@ export interface Shortage {
   readonly leastCalls: number;
   /** The resource is about to run out, so smaller backends give way too. */
   readonly isCritical: boolean;
+  /**
+   * For memory: the limit on unfinished TLS handshakes of a port, which follows the free memory. A handshake holds about
+   * as much memory as a waiting request, but belongs to no pool that could refuse it.
+   */
+  readonly maxHandshakes?: number;
 }
 
 /** One per thread. */
@@ -34,15 +39,10 @@ export const pressure = {
 
 /** Above this share of a limit on connections or descriptors, idle connections are closed. */
 const closingShare = 0.85;
-/** Above this share, closing idle connections has not been enough. */
-const refusingShare = 0.9;
+/** Above this share, closing idle connections has not been enough. The share also applies to the budget for clients. */
+export const refusingShare = 0.9;
 /** A thread with this many calls to one backend is still in ordinary use. */
 export const ordinaryCalls = 64;
-/**
- * The limit on unfinished TLS handshakes while memory is short. A handshake holds about as much memory as a waiting
- * request, but belongs to no pool that could refuse it.
- */
-export const maxHandshakesUnderPressure = 128;
 
 /** How many idle connections should close if `used` of `limit` connections or descriptors are in use. */
 export function excessOf(used: number, limit: number): number {

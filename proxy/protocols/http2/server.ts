@@ -106,6 +106,14 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
     this.deadline = deadlineIn(drainNoticeMs);
   }
 
+  /** Sends the final GOAWAY and frees the descriptor, without waiting for a client that may no longer read. */
+  closeIdle(): void {
+    const { connection } = this;
+    connection.end();
+    connection.sender.writer.flush();
+    connection.socket.destroySoon();
+  }
+
   get idleSince(): number {
     const { connection } = this;
     const isIdle = connection.streams.size === 0 && !this.draining && !connection.over && connection.buffered === 0;

@@ -7,9 +7,8 @@ import type { CacheManager, CacheUsage } from '#proxy/toolkit/cache/store/manage
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { type PurgeAnswer, purgeRequest } from '#proxy/common/contract/reports/purge.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
-import { openContainerMemory, residentBytes } from '#proxy/common/process/container-memory.ts';
+import { memoryLimit, openContainerMemory, residentBytes } from '#proxy/common/process/container-memory.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { memoryLimit } from '#proxy/common/process/memory-room.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { trimHeap } from '#proxy/common/process/trim.ts';
 import { shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
@@ -48,9 +47,11 @@ export function manageCache(
     log.info({ pipeline: request.pipeline, count: purged }, 'purged cached responses');
     return { purged };
   });
-  const containerBytes = openContainerMemory();
-  const usedMemory = (): number =>
-    memoryShare({ resident: residentBytes(), container: containerBytes(), limit: memoryLimit(), free: freemem() });
+  const readMemory = openContainerMemory();
+  const usedMemory = (): number => {
+    const { used, limit } = readMemory();
+    return memoryShare({ resident: residentBytes(), container: used, limit, free: freemem() });
+  };
   return repeatContained(pressureIntervalMs, () => {
     if (!cache.adapt(usedMemory)) return;
     log.warn({ bytes: cache.capacity }, 'memory is low; shrinking the cache');

@@ -8,7 +8,7 @@ function proxyWith(threads: number, limitMiB: number) {
   const warnings: Record<string, unknown>[] = [];
   const need = new MemoryNeed(
     threads,
-    limitMiB * mebibyte,
+    () => ({ limit: limitMiB * mebibyte }),
     logTo((_level, fields) => warnings.push(fields)),
   );
   let running = new Set<string>();

@@ -24,14 +24,14 @@ export class MemoryNeed {
   /** The estimate for the latest change, without connections, statistics and the cache. */
   bytes: number;
   private readonly threads: number;
-  private readonly limit: number;
+  private readonly readMemory: () => { readonly limit: number };
   private readonly log: Log;
   private warnedAtBytes = 0;
 
   /** `limit` is in bytes; Infinity = none. */
-  constructor(threads: number, limit: number, log: Log) {
+  constructor(threads: number, readMemory: () => { readonly limit: number }, log: Log) {
     this.threads = threads;
-    this.limit = limit;
+    this.readMemory = readMemory;
     this.log = log;
     this.bytes = neededBytes(0, threads);
   }
@@ -40,7 +40,8 @@ export class MemoryNeed {
   expect({ upserts, removes }: UnitChange, running: Pick<PackedUnits, 'size' | 'has'>): void {
     const added = upserts.filter(({ name }) => !running.has(name)).length;
     const units = running.size + added - removes.filter((name) => running.has(name)).length;
-    const { threads, limit } = this;
+    const { threads } = this;
+    const { limit } = this.readMemory();
     this.bytes = neededBytes(units, threads);
     if (this.bytes <= limit * shortMemoryShare || this.bytes < this.warnedAtBytes * repeatFactor) return;
     this.warnedAtBytes = this.bytes;

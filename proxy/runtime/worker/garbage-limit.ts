@@ -20,26 +20,27 @@ export interface Heap {
 }
 
 export class GarbageLimit {
-  private readonly maxGrowthBytes: number;
   private readonly heap: Heap;
   /** The smallest size of the old generation since the last full collection began. */
   private fewestBytes = 0;
   private collectingUntil = 0;
   private restUntil = 0;
 
-  constructor(memoryLimit: number, threads: number, heap: Heap = { lastingBytes, collectYoung, collectIncrementally }) {
-    this.maxGrowthBytes = (memoryLimit * garbageShare) / threads;
+  constructor(heap: Heap = { lastingBytes, collectYoung, collectIncrementally }) {
     this.heap = heap;
   }
 
-  /** Collects the thread's garbage if a collection is due. Call several times a second while memory is short. */
-  enforce(now: number, isCritical: boolean): void {
+  /**
+   * Collects the thread's garbage if a collection is due. Call several times a second while memory is short.
+   * `limitPerThread` is the container's limit in bytes, divided by the number of data threads.
+   */
+  enforce(now: number, limitPerThread: number, isCritical: boolean): void {
     if (now < this.collectingUntil) return;
     // Frequent collections keep the young generation from growing. Its pages that stay untouched do not count as memory.
     this.heap.collectYoung();
     const bytes = this.heap.lastingBytes();
     this.fewestBytes = Math.min(this.fewestBytes, bytes);
-    if (bytes - this.fewestBytes < this.maxGrowthBytes || (now < this.restUntil && !isCritical)) return;
+    if (bytes - this.fewestBytes < limitPerThread * garbageShare || (now < this.restUntil && !isCritical)) return;
     this.fewestBytes = bytes;
     const collectingMs = bytes * collectingMsPerByte;
     this.collectingUntil = now + collectingMs;

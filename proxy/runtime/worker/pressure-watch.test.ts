@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { Backlog } from '#proxy/listeners/overload/backlog.ts';
+import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { createThreadLoads, ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
 import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
@@ -29,8 +30,7 @@ it.each([
   using watch = new PressureWatch({
     index: 0,
     threads: 2,
-    memoryLimit: 320 * mebibyte,
-    usedMemory: () => (given.used ?? 100) * mebibyte,
+    readMemory: () => ({ used: (given.used ?? 100) * mebibyte, limit: 320 * mebibyte }),
     descriptors: 2000,
     clients,
     loads,
@@ -48,12 +48,13 @@ it.each([
 });
 
 function watchOfHeap() {
-  const state = { used: 100, lasting: 30, collections: [] as string[] };
+  Object.assign(memoryBudget, { limit: 4, share: 1 });
+  const state = { used: 100, limit: 400, lasting: 30, collections: [] as string[] };
   const watch = new PressureWatch({
     index: 0,
     threads: 2,
-    memoryLimit: 400 * mebibyte,
-    usedMemory: () => state.used * mebibyte,
+    budgetFollowsLimit: true,
+    readMemory: () => ({ used: state.used * mebibyte, limit: state.limit * mebibyte }),
     descriptors: Infinity,
     clients: new ClientSlots(1000),
     loads: new ThreadLoads(createThreadLoads(2)),
@@ -66,13 +67,27 @@ function watchOfHeap() {
       collectIncrementally: () => void state.collections.push('full'),
     },
   });
-  const collectionsAt = (second: number, mebibytes: { used?: number; lasting?: number }): string[] => {
+  const collectionsAt = (second: number, mebibytes: { used?: number; limit?: number; lasting?: number }): string[] => {
     Object.assign(state, mebibytes);
     watch.sweep(second * 1000);
     return state.collections.splice(0);
   };
   return { collectionsAt, [Symbol.dispose]: () => watch[Symbol.dispose]() };
 }
+
+it('follows a resized limit with its shortage, its room for handshakes and its budget for clients', () => {
+  using watch = watchOfHeap();
+  const found = [1024, 2048, 896].map((limit, second) => {
+    watch.collectionsAt(second, { used: 850, limit });
+    return [Math.round(pressure.memory?.maxHandshakes ?? Infinity), memoryBudget.limit / mebibyte];
+  });
+  expect(found).toEqual([
+    [428, 64],
+    [Infinity, 128],
+    [113, 56],
+  ]);
+  expect(memoryBudget.share).toBe(14 * mebibyte);
+});
 
 it('collects garbage only while memory is short, and fully whenever the old generations have grown by 2 % of the limit', () => {
   using watch = watchOfHeap();
@@ -100,7 +115,7 @@ it('pauses the optimiser for the first minute of each overload, and never leaves
   const watch = new PressureWatch({
     index: 0,
     threads: 1,
-    memoryLimit: Infinity,
+    readMemory: () => ({ used: 0, limit: Infinity }),
     descriptors: Infinity,
     clients: new ClientSlots(1000),
     loads: new ThreadLoads(createThreadLoads(1)),

@@ -2,12 +2,20 @@
 // result goes into `pressure`, on which listeners and pools act. Once a second, the main thread is told what was refused.
 // The watch also limits garbage while memory is short, and pauses V8's top-tier compiler while CPU is short.
 
-import { openContainerMemory } from '#proxy/common/process/container-memory.ts';
+import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/container-memory.ts';
 import { pauseOptimizer } from '#proxy/common/process/engine-flags.ts';
+import { memoryFor } from '#proxy/common/process/memory-room.ts';
 import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
 import type { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
-import { excessOf, ordinaryCalls, pressure, type Shortage, shortageOf } from '#proxy/protocols/exchange/pressure.ts';
+import {
+  excessOf,
+  ordinaryCalls,
+  pressure,
+  refusingShare,
+  type Shortage,
+  shortageOf,
+} from '#proxy/protocols/exchange/pressure.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
 import type { ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
 import type { IdleConnections } from '#proxy/upstream/connections/idle.ts';
@@ -25,9 +33,9 @@ export interface OverloadReport extends BacklogReport {
 export interface PressureDeps {
   readonly index: number;
   readonly threads: number;
-  /** In bytes. Both limits are infinite if there is none. */
-  readonly memoryLimit: number;
-  /** The file descriptors for clients and upstream servers together. */
+  /** No flag has set the budget for clients, so the budget changes with the container's memory limit. */
+  readonly budgetFollowsLimit?: boolean;
+  /** The file descriptors for clients and upstream servers together. Infinite if there is no limit. */
   readonly descriptors: number;
   readonly clients: ClientSlots;
   readonly loads: ThreadLoads;
@@ -35,7 +43,7 @@ export interface PressureDeps {
   readonly idle: IdleConnections;
   readonly report: (report: OverloadReport) => void;
   /** Default: reads the container's cgroup. */
-  readonly usedMemory?: () => number;
+  readonly readMemory?: () => MemoryUsage;
   /** Default: the thread's own heap. */
   readonly heap?: Heap;
   /** Default: sets the flags of V8. */
@@ -47,8 +55,6 @@ export const shortMemoryShare = 0.8;
 const criticalMemoryShare = 0.9;
 /** Measured for an HTTPS request that waits for its backend, with both of its connections. */
 const bytesOfCall = 52 * 1024;
-/** Addresses above their share give way at three quarters of the budget, and all requests above the whole budget. */
-const shortBudgetShare = 7 / 8;
 /** In a longer overload, faster code is worth the CPU that compiling takes. */
 const maxOptimizerPauseMs = 60_000;
 const reportMs = 1000;
@@ -57,7 +63,7 @@ const notableWaitMs = 100;
 
 export class PressureWatch implements Swept, Disposable {
   private readonly deps: PressureDeps;
-  private readonly usedMemory: (() => number) | null;
+  private readonly readMemory: () => MemoryUsage;
   private readonly pauseOptimizer: (isPaused: boolean) => void;
   private readonly garbage: GarbageLimit;
   private reportedAt = 0;
@@ -68,9 +74,9 @@ export class PressureWatch implements Swept, Disposable {
 
   constructor(deps: PressureDeps) {
     this.deps = deps;
-    this.usedMemory = Number.isFinite(deps.memoryLimit) ? (deps.usedMemory ?? openContainerMemory()) : null;
+    this.readMemory = deps.readMemory ?? openContainerMemory();
     this.pauseOptimizer = deps.pauseOptimizer ?? pauseOptimizer;
-    this.garbage = new GarbageLimit(deps.memoryLimit, deps.threads, deps.heap);
+    this.garbage = new GarbageLimit(deps.heap);
     watchClock(this);
   }
 
@@ -80,13 +86,12 @@ export class PressureWatch implements Swept, Disposable {
     const maxClients = clients.max || Number.POSITIVE_INFINITY;
     const sockets = clients.open + loads.originSockets;
     pressure.excessDescriptors = Math.max(excessOf(clients.open, maxClients), excessOf(sockets, descriptors));
-    pressure.memory = this.memoryShortage();
+    this.measureMemory(now);
     pressure.other =
       shortageOf('descriptors', clients.open, maxClients, threads) ??
       shortageOf('descriptors', sockets, descriptors, threads) ??
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
-    if (pressure.memory !== null) this.garbage.enforce(now, pressure.memory.isCritical);
     this.pauseOptimizerInRush(now);
     if (now - this.reportedAt >= reportMs) this.report(now);
   }
@@ -106,13 +111,18 @@ export class PressureWatch implements Swept, Disposable {
     this.mayHavePaused = isPaused;
   }
 
-  private memoryShortage(): Shortage | null {
-    const { memoryLimit, threads } = this.deps;
-    const share = (this.usedMemory?.() ?? 0) / memoryLimit;
-    if (share <= shortMemoryShare) return null;
+  private measureMemory(now: number): void {
+    const { threads, budgetFollowsLimit } = this.deps;
+    const { used, limit } = this.readMemory();
+    if (budgetFollowsLimit === true) resizeBudget(memoryFor(0, limit, threads));
+    pressure.memory = null;
+    if (used <= limit * shortMemoryShare) return;
+    const callsIn = (bytes: number): number => Math.max(ordinaryCalls, bytes / bytesOfCall / threads);
+    const isCritical = used > limit * criticalMemoryShare;
     // Calls that hold less than a twentieth of the memory are not the reason for the shortage.
-    const leastCalls = Math.max(ordinaryCalls, memoryLimit / 20 / bytesOfCall / threads);
-    return { resource: 'memory', leastCalls, isCritical: share > criticalMemoryShare };
+    const leastCalls = callsIn(limit / 20);
+    pressure.memory = { resource: 'memory', leastCalls, isCritical, maxHandshakes: callsIn((limit - used) / 4) };
+    this.garbage.enforce(now, limit / threads, isCritical);
   }
 
   private report(now: number): void {
@@ -122,7 +132,12 @@ export class PressureWatch implements Swept, Disposable {
   }
 }
 
+function resizeBudget(bytes: number): void {
+  memoryBudget.share *= bytes / memoryBudget.limit;
+  memoryBudget.limit = bytes;
+}
+
 function budgetShortage(): Shortage | null {
-  const isShort = keptBytes() > memoryBudget.limit * shortBudgetShare;
+  const isShort = keptBytes() > memoryBudget.limit * refusingShare;
   return isShort ? { resource: 'budget', leastCalls: ordinaryCalls, isCritical: false } : null;
 }

@@ -79,7 +79,11 @@ export interface ThreadStart extends ThreadSettings {
   /** The maximum number of client connections; 0 means unlimited. */
   readonly maxClients: number;
   /** The limits of the whole process, and the memory of thread-load.ts. Absent during the warm-up. */
-  readonly room?: { readonly memoryLimit: number; readonly descriptors: number; readonly loads: SharedArrayBuffer };
+  readonly room?: {
+    readonly budgetFollowsLimit: boolean;
+    readonly descriptors: number;
+    readonly loads: SharedArrayBuffer;
+  };
   /** Secret for session tickets, which all threads accept. */
   readonly ticketSecret: TicketSecret;
   /** Certificate for ports without one, the same in all threads. */

@@ -10,16 +10,20 @@ const callbacks: UpstreamCallbacks = { client, inform() {}, head() {}, error() {
 let pools: { name: string; title: string; content: { endpoints: string }; active: number }[] = [];
 
 /** `calls` is by the name of the pool, whose first letter stands for its Service. Returns the pools that are refused. */
-function refusedOf(calls: Readonly<Record<string, number>>, asking = callbacks): string[] {
+function refusedOf(
+  calls: Readonly<Record<string, number>>,
+  { asking = callbacks, areEstablished = false, isTunnel = false } = {},
+): string[] {
   pools = Object.entries(calls).map(([name, active]) => ({
     name,
     title: name,
     content: { endpoints: name.charAt(0) },
     active,
+    established: areEstablished ? active : 0,
   }));
-  for (const pool of pools) shedCall(pool, asking);
+  for (const pool of pools) shedCall(pool, asking, isTunnel);
   vi.advanceTimersByTime(tickMs);
-  return pools.filter((pool) => shedCall(pool, asking) !== null).map(({ name }) => name);
+  return pools.filter((pool) => shedCall(pool, asking, isTunnel) !== null).map(({ name }) => name);
 }
 
 beforeEach(() => void vi.useFakeTimers());
@@ -43,6 +47,13 @@ describe('new calls', () => {
       { a: 3000, c: 500, d: 90 },
       ['a', 'c'],
     ],
+    ['are not refused at many small backends at first', { ...short, leastCalls: 10 }, { a: 5, b: 5, c: 5 }, []],
+    [
+      'are refused at many small backends just before the limit, also beside a large one',
+      { ...short, leastCalls: 10, isCritical: true },
+      { a: 3000, b: 5, c: 5, d: 5, e: 1 },
+      ['a', 'b', 'c', 'd'],
+    ],
     ['are not refused if the backends hold too little to matter', short, { a: 150, b: 20 }, []],
     ['count together for all routes to one Service', short, { a1: 100, a2: 100, a3: 1, b: 99 }, ['a1', 'a2', 'a3']],
     [
@@ -65,8 +76,20 @@ describe('new calls', () => {
     expect(refusedOf({ a: 3000 })).toEqual(refused);
   });
 
+  it.each([
+    { isTunnel: false, isCritical: false, refused: [] },
+    { isTunnel: true, isCritical: false, refused: ['a'] },
+    { isTunnel: false, isCritical: true, refused: ['a'] },
+  ])(
+    'give way to established calls only as tunnels, or just before the limit: %o',
+    ({ isTunnel, isCritical, refused }) => {
+      pressure.memory = { ...short, isCritical };
+      expect(refusedOf({ a: 3000 }, { areEstablished: true, isTunnel })).toEqual(refused);
+    },
+  );
+
   it('go ahead if they must not be shed', () => {
     pressure.memory = short;
-    expect(refusedOf({ a: 3000 }, { ...callbacks, isNeverShed: true })).toEqual([]);
+    expect(refusedOf({ a: 3000 }, { asking: { ...callbacks, isNeverShed: true } })).toEqual([]);
   });
 });

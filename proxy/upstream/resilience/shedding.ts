@@ -1,7 +1,11 @@
 // While connections, descriptors or memory are short, refuses new calls to the backends that have most calls in progress
 // on this thread. A backend that hangs then costs only its own routes. There is no fixed cap, so any number of long polls
 // may wait for one backend while there is room. Calls in progress are never cut here.
+//
+// A refusal must free what is short. A short request to a healthy backend holds nothing for long, so established tunnels
+// and streams only count against new tunnels, until the shortage is critical.
 
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { pressure, type Resource, resourceNames, type Shortage } from '#proxy/protocols/exchange/pressure.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
@@ -13,6 +17,8 @@ export interface CallHolder {
   readonly content: { readonly endpoints: string | null };
   /** Calls in progress, including response bodies and tunnels. */
   readonly active: number;
+  /** The calls among `active` that have the head of their response. Absent if all calls are tunnels. */
+  readonly established?: number;
   /** Whether the holder is in `busyPools`, which saves a lookup for each call. Only this file sets it. */
   isBusy?: boolean;
 }
@@ -24,15 +30,32 @@ export interface PoolRefusals {
   count: number;
 }
 
-/** A backend with fewer calls is never refused. */
+/** A backend with fewer calls is only refused in a critical shortage. */
 const fewCalls = 16;
 
+/** Counts calls by backend, as of one sweep. */
+class CallCounts {
+  private readonly byBackend = new Map<string, number>();
+  /** The number of calls from which a backend gives way. */
+  private readonly thresholds = new Map<Shortage, number>();
+
+  add(pool: CallHolder, calls: number): void {
+    this.byBackend.set(backendOf(pool), this.of(pool) + calls);
+  }
+
+  givesWay(pool: CallHolder, shortage: Shortage): boolean {
+    const threshold = getOrInsert(this.thresholds, shortage, () => thresholdOf([...this.byBackend.values()], shortage));
+    return this.of(pool) >= threshold;
+  }
+
+  private of(pool: CallHolder): number {
+    return this.byBackend.get(backendOf(pool)) ?? 0;
+  }
+}
+
+let [allCalls, unansweredCalls] = [new CallCounts(), new CallCounts()];
 /** The pools that had a call at the last sweep, or have got one since. */
 const busyPools = new Set<CallHolder>();
-/** The calls in progress by backend, as of the last sweep. Backends with few calls are left out. */
-let callsByBackend = new Map<string, number>();
-/** Rebuilt after each sweep: the number of calls from which a backend gives way. */
-const thresholds = new Map<Shortage, number>();
 /** Since the last report, by the name of the pool. Each error is reused, because its stack trace is expensive. */
 const refusals = new Map<string, PoolRefusals & { readonly error: ProxyError }>();
 
@@ -40,6 +63,7 @@ const refusals = new Map<string, PoolRefusals & { readonly error: ProxyError }>(
 export function shedCall(
   pool: CallHolder,
   callbacks: Pick<UpstreamCallbacks, 'client' | 'isNeverShed'>,
+  isTunnel: boolean,
 ): ProxyError | null {
   if (pool.isBusy !== true) {
     pool.isBusy = true;
@@ -47,10 +71,11 @@ export function shedCall(
     watchClock(callCounter);
   }
   if (pressure.memory === null && pressure.other === null && pressure.ports.size === 0) return null;
-  const calls = callsByBackend.get(backendOf(pool));
-  if (calls === undefined || callbacks.isNeverShed === true) return null;
+  if (callbacks.isNeverShed === true) return null;
   const shortages = [pressure.memory, pressure.other, pressure.ports.get(callbacks.client?.localPort ?? 0)];
-  const shortage = shortages.find((each) => each && calls >= thresholdOf(each));
+  const shortage = shortages.find(
+    (each) => each && (isTunnel || each.isCritical ? allCalls : unansweredCalls).givesWay(pool, each),
+  );
   return shortage ? refuse(pool, shortage.resource) : null;
 }
 
@@ -67,19 +92,19 @@ function backendOf({ content, name }: CallHolder): string {
 }
 
 /**
- * Backends give way from half of the calls of the largest backend, or from an eighth in a critical shortage. None does
- * if those backends together hold too little for refusals to help.
+ * Backends give way from half of the calls of the largest backend, unless they together hold too little for refusals to
+ * help. A critical shortage spares only the smallest backends, as far as they together hold that little.
  */
-function thresholdOf(shortage: Shortage): number {
-  let threshold = thresholds.get(shortage);
-  if (threshold === undefined) {
-    const all = [...callsByBackend.values()];
-    const least = Math.max(...all) / (shortage.isCritical ? 8 : 2);
-    const held = all.reduce((sum, calls) => sum + (calls >= least ? calls : 0), 0);
-    threshold = held >= shortage.leastCalls ? least : Number.POSITIVE_INFINITY;
-    thresholds.set(shortage, threshold);
+function thresholdOf(counts: number[], { isCritical, leastCalls }: Shortage): number {
+  counts.sort((a, b) => a - b);
+  const half = (counts.at(-1) ?? 0) / 2;
+  const least = isCritical ? 0 : Math.max(fewCalls, half);
+  let held = 0;
+  for (const calls of counts) {
+    if (calls >= least) held += calls;
+    if (held >= leastCalls) return isCritical ? Math.min(calls, half) : least;
   }
-  return threshold;
+  return Number.POSITIVE_INFINITY;
 }
 
 function refuse({ name, title }: CallHolder, resource: Resource): ProxyError {
@@ -101,14 +126,13 @@ function refuse({ name, title }: CallHolder, resource: Resource): ProxyError {
 /** Sums up the calls by backend four times a second, while any pool has calls. */
 const callCounter: Swept = {
   sweep() {
-    const sums = new Map<string, number>();
+    [allCalls, unansweredCalls] = [new CallCounts(), new CallCounts()];
     for (const pool of busyPools) {
       pool.isBusy = pool.active !== 0;
       if (!pool.isBusy) busyPools.delete(pool);
-      else sums.set(backendOf(pool), (sums.get(backendOf(pool)) ?? 0) + pool.active);
+      allCalls.add(pool, pool.active);
+      unansweredCalls.add(pool, pool.active - (pool.established ?? pool.active));
     }
-    callsByBackend = new Map([...sums].filter(([, calls]) => calls >= fewCalls));
-    thresholds.clear();
     if (busyPools.size === 0) unwatchClock(callCounter);
   },
 };

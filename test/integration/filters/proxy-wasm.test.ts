@@ -1,9 +1,12 @@
 // Assembled proxy-wasm modules in a whole gateway. test/interop/tools has those of the real SDKs.
 
 import { X509Certificate } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { pluginSignatures } from '#proxy/filters/wasm-host/proxy-wasm/abi.ts';
 import { serialized } from '#proxy/filters/wasm-host/proxy-wasm/memory.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
+import { noCall } from '#proxy/upstream/upstream.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { assemble, call, type Code, drop, raw, returns, value } from '#test/support/fixtures/wasm-modules.ts';
@@ -19,10 +22,11 @@ const span =
     raw(value(assembly.stored(Buffer.from(data))), value(data.length))(assembly);
 const load = (address: number): Code => raw(value(address), 0x28, 0, 0);
 
-function plugin(callback: string, run: readonly Code[], more = {}) {
+function plugin(callback: string, run: readonly Code[], more = {}, ...later: Record<string, unknown>[]) {
   const module = assemble({ run, signatures, allocName: 'malloc', aliases: ['proxy_abi_version_0_2_1', callback] });
   return pipeline('app', [
     { name: 'plugin', kind: 'WasmHost', code: module.toString('base64'), timeout: '5s', ...more },
+    ...later,
   ]);
 }
 
@@ -43,6 +47,27 @@ it('sends the HTTP call of a starting module to the pool of the new configuratio
     );
     await expect.poll(() => keys.requests.length).toBe(1);
   }
+});
+
+it.each([
+  ['ConnectFailed', 200, null],
+  ['Overloaded', 503, '1'],
+] as const)('lets a module fail open after a failed call, but not after a shed one: %s', async (code, ...expected) => {
+  using _failing = vi.spyOn(UpstreamInstance.prototype, 'send').mockImplementation((_, callbacks) => {
+    callbacks.error(new ProxyError(code, 'no call'));
+    return noCall;
+  });
+  const port = await reservePort();
+  const head = serialized(Object.entries({ ':method': 'GET', ':path': '/', ':authority': 'auth' }));
+  const run = [drop(call('env.proxy_http_call', span('auth'), span(head), span(''), span(''), 0, 8)), returns(0)];
+  const pools = [{ name: 'auth', servers: [{ url: `http://127.0.0.1:${await reservePort()}` }] }];
+  const page = { name: 'page', kind: 'Mock', rules: [{ match: { pathPrefix: '/' }, code: 200 }] };
+  const app = plugin('proxy_on_request_headers', run, { pools }, page);
+  await using _world = await startWorld({
+    manifests: { 'all.yaml': manifest(server('web', port, [route('/', 'app')]), app) },
+  });
+  const { status, headers } = await fetch(`http://127.0.0.1:${port}/`);
+  expect([status, headers.get('retry-after')]).toEqual(expected);
 });
 
 it('gives properties in the formats of Envoy', async () => {

@@ -112,6 +112,12 @@ describe('a proxy that is short of memory', () => {
     expect(JSON.stringify(await gateway.world.logged(`/text/${host}`))).toContain('"Overloaded"');
   });
 
+  it('serves a backend again once its calls have become streams', async () => {
+    await hang(shop, 'open');
+    for (const index of held.keys()) (await shop.call(`GET /hold/${index}`)).response.write('event');
+    await expect.poll(async () => (await gateway.ask('open', '/text/1')).status, { timeout: 10_000 }).toBe(200);
+  });
+
   it('still checks logins while it refuses the calls to their backend', async () => {
     await hang(shop, 'open');
     expect((await gateway.ask('fail-open', '/status/401')).status).toBe(401);

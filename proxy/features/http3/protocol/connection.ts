@@ -274,6 +274,10 @@ export class Http3Connection implements ServedConnection, RequestOwner, MemoryHo
     this.sendControl(frameType.goaway, varints(unreachableStreamId));
   }
 
+  closeIdle(): void {
+    this.stopAccepting();
+  }
+
   countCut(cut: Cut): void {
     for (const { exchange } of this.requests.values()) if (exchange?.localDone === false) cut.requests++;
   }

@@ -9,7 +9,7 @@ import { contain, containBug } from '#proxy/common/process/contain.ts';
 import type { TransportOwner } from '#proxy/listeners/transport.ts';
 import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
-import { maxHandshakesUnderPressure, pressure } from '#proxy/protocols/exchange/pressure.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { http2Limits } from '#proxy/protocols/http2/limits.ts';
 import { Http3Connection } from '../protocol/connection.ts';
 import { errorCode } from '../protocol/frames.ts';
@@ -156,8 +156,8 @@ export class Endpoint implements QuicHost {
 
   admit(validated: boolean): number {
     const { owner, sockets, add } = this.deps;
-    const allowed = pressure.memory === null ? maxHandshakes : maxHandshakesUnderPressure;
-    const max = Math.min(allowed, memoryBudget.limit / 4 / bytesOfHandshake);
+    const allowed = pressure.memory?.maxHandshakes ?? maxHandshakes;
+    const max = Math.min(maxHandshakes, allowed, memoryBudget.limit / 4 / bytesOfHandshake);
     const lacksCpu = this.handshakesInTurn >= handshakesPerOverloadedTurn && owner.options.backlog?.isRefusing === true;
     if (this.tls === null || this.pending >= max || lacksCpu) {
       add('refused_total', 1);

@@ -10,7 +10,7 @@ import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import type { Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
-import { maxHandshakesUnderPressure, pressure } from '#proxy/protocols/exchange/pressure.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { threadGrowth } from '#proxy/protocols/http2/growing-windows.ts';
 import { Changes } from '#test/conformance/exchange-contract.ts';
 import { EndlessBody } from '#test/conformance/exchange-probe.ts';
@@ -245,11 +245,11 @@ describe('memory', () => {
 
   it('has as few open handshakes as TCP while the memory of the container is short', async () => {
     await using server = await startHttp3();
-    pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false };
+    pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false, maxHandshakes: 64 };
     // Each client gets nothing but a Retry packet, so it proves its address and never finishes.
     await using paths = new AsyncDisposableStack();
     using lost = new RawQuic();
-    for (let count = 0; count < maxHandshakesUnderPressure + 20; count++) {
+    for (let count = 0; count < 64 + 20; count++) {
       const relay = paths.use(createSocket('udp4').bind(0, '127.0.0.1'));
       await once(relay, 'listening');
       let client = 0;
@@ -262,7 +262,7 @@ describe('memory', () => {
       void lost.dial({ address: `127.0.0.1:${relay.address().port}` });
     }
     await expect.poll(() => server.stat('refused_total'), { timeout: 20_000 }).toBeGreaterThan(0);
-    expect(await server.stat('handshakes')).toBeLessThanOrEqual(maxHandshakesUnderPressure);
+    expect(await server.stat('handshakes')).toBeLessThanOrEqual(64);
   });
 
   it('closes an idle connection while memory is short, and keeps one with an open request', async () => {

@@ -1,6 +1,7 @@
 // The interfaces between the parts of the proxy-wasm host. A plug-in has instances, and an instance has a stream for
 // each request.
 
+import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { FilterScope, PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { DataTable } from '#proxy/toolkit/shared-data/table.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
@@ -55,5 +56,7 @@ export interface StreamHost {
   properties: Map<string, string> | null;
   headerBytes: number;
   respond(response: PipelineResponse, details: string): void;
+  /** Refuses the request, because the gateway has shed a call that the module made for it. */
+  refuse(error: ProxyError): void;
   fail(error: Error, status?: number): void;
 }

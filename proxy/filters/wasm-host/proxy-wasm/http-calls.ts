@@ -31,7 +31,7 @@ interface Caller {
     readonly pools: ReadonlyMap<string, Upstream>;
     readonly activation: Promise<void> | null;
   };
-  readonly stream: { readonly ctx: RequestContext } | null;
+  readonly stream: { readonly ctx: RequestContext; refuse(error: ProxyError): void } | null;
   readonly exports: Callbacks;
   call(stream: null, callbacks: () => void): void;
   later(step: () => void): void;
@@ -68,7 +68,7 @@ export class HttpCalls {
     // While the filter is being built, its pools do not exist yet, or are those of the previous version.
     const { stream, plugin } = this.instance;
     const activation = stream === null ? plugin.activation : null;
-    const options = { timeoutMs: call.timeoutMs || usualTimeoutMs, awaitsServers: activation !== null };
+    const options = { timeoutMs: call.timeoutMs || usualTimeoutMs, awaitsServers: activation !== null, stream };
     const send = (): void => {
       if (this.open.has(token)) this.send(token, stream?.ctx.upstreamOf(upstream) ?? upstream, request, options);
     };
@@ -87,7 +87,7 @@ export class HttpCalls {
     token: number,
     upstream: Upstream,
     request: UpstreamRequest,
-    { timeoutMs, awaitsServers }: { readonly timeoutMs: number; readonly awaitsServers: boolean },
+    { timeoutMs, awaitsServers, stream }: { timeoutMs: number; awaitsServers: boolean; stream: Caller['stream'] },
   ): void {
     const { scope } = this.instance.plugin;
     let call: UpstreamCall | null = null;
@@ -114,12 +114,17 @@ export class HttpCalls {
     const begin = (): void => {
       stopWatching?.();
       call = upstream.send(request, {
+        isNeverShed: stream?.ctx.isInBegunWorkflow === true,
         inform() {},
         head: (head, body) =>
           void readWhole(body ?? new BufferBody(Buffer.alloc(0)), maxWholeBody, (error, data, trailers) =>
             finish(error === null ? { head, body: data, trailers: trailers ?? new HeaderList() } : null),
           ),
-        error: () => finish(null),
+        error(cause) {
+          // A module cannot tell a shed call from a failed server, and might admit the request.
+          if (cause.code === 'Overloaded') stream?.refuse(cause);
+          finish(null);
+        },
       });
     };
     // At the start, the pool's names may not be resolved yet.

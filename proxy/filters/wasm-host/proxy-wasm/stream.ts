@@ -73,6 +73,12 @@ export class Stream implements StreamHost {
     this.stop({ status: error.status, reason: '', headers: new HeaderList(), body: null }, error, 'wasmError');
   }
 
+  /** The result is not `wasmError`, because a flow that jumps on errors would let anyone in who can cause a shortage. */
+  refuse(error: ProxyError): void {
+    const headers = HeaderList.of(['Retry-After', '1']);
+    this.stop({ status: error.status, reason: '', headers, body: null }, error, 'responded');
+  }
+
   private stop(response: PipelineResponse, error: ProxyError | null, result: StreamResult): void {
     if (!this.isLive) return;
     this.local = { response, error };

@@ -2,9 +2,8 @@
 // freed memory to the system. The data threads decide by themselves what to refuse.
 
 import { contain } from '#proxy/common/process/contain.ts';
-import { openContainerMemory, residentBytes } from '#proxy/common/process/container-memory.ts';
+import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/container-memory.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { memoryLimit } from '#proxy/common/process/memory-room.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { threadCell } from '#proxy/common/process/metrics/series.ts';
 import { FreedMemory } from '#proxy/common/process/trim.ts';
@@ -24,11 +23,10 @@ const maxHosts = 1000;
 export function watchOverload(serving: Serving, { log, metrics }: { log: Log; metrics: Metrics }): Disposable {
   const { runtime } = serving;
   const shortages = new Shortages(log);
-  const limit = memoryLimit();
-  const usedMemory = Number.isFinite(limit) ? openContainerMemory() : residentBytes;
-  const freed = new FreedMemory(usedMemory, limit);
+  const readMemory = openContainerMemory();
+  const freed = new FreedMemory(readMemory);
   const count = registerRefusalMetrics(metrics);
-  registerLoadMetrics(metrics, runtime, { usedMemory, limit });
+  registerLoadMetrics(metrics, runtime, readMemory);
   runtime.threads.listeners.set(overloadNotice, (report: OverloadReport) => {
     shortages.add(report);
     count(report);
@@ -46,7 +44,7 @@ export function watchOverload(serving: Serving, { log, metrics }: { log: Log; me
       const queues = readAcceptQueues();
       return ports.reduce((sum, { port }) => sum + (queues.get(port) ?? 0), 0);
     };
-    shortages.sample({ busy, ports, memory: { used: freed.release(totals.at), limit }, lost, unaccepted }, totals.at);
+    shortages.sample({ busy, ports, memory: freed.release(totals.at), lost, unaccepted }, totals.at);
   };
   const timer = setInterval(() => contain({ work: 'feature', feature: 'overload' }, sample), sampleMs).unref();
   return { [Symbol.dispose]: () => clearInterval(timer) };
@@ -101,11 +99,7 @@ function registerRefusalMetrics(metrics: Metrics): (report: OverloadReport) => v
   };
 }
 
-function registerLoadMetrics(
-  metrics: Metrics,
-  runtime: Runtime,
-  memory: { usedMemory(): number; limit: number },
-): void {
+function registerLoadMetrics(metrics: Metrics, runtime: Runtime, readMemory: () => MemoryUsage): void {
   metrics.gauge({ name: 'easegress_http_connections_limit', help: 'The maxConnections of the port.' }, () =>
     ofListeners(runtime, statIndex.limit),
   );
@@ -129,12 +123,15 @@ function registerLoadMetrics(
   metrics.gauge(
     {
       name: 'easegress_proxy_memory_bytes',
-      help: 'Memory of the container without the pages of files; without a memory limit, the resident size.',
+      help: 'Memory of the container that the kernel cannot reclaim; without a memory limit, the resident size.',
     },
-    () => memory.usedMemory(),
+    () => readMemory().used,
   );
   metrics.gauge(
     { name: 'easegress_proxy_memory_limit_bytes', help: 'The memory limit of the container. Absent if it has none.' },
-    () => (Number.isFinite(memory.limit) ? memory.limit : []),
+    () => {
+      const { limit } = readMemory();
+      return Number.isFinite(limit) ? limit : [];
+    },
   );
 }
