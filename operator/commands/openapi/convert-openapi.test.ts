@@ -118,6 +118,11 @@ it.each([
   ],
   ['JSON', swagger({ parameters: [field] }, { consumes: [json] }), [json, form, multipart]],
   ['JSON and one form', swagger({ parameters: [field], consumes: [json, `${form}; charset=utf-8`] }), [json, form]],
+  [
+    'a binary body',
+    swagger({ parameters: [{ name: 'a', in: 'body', schema: { type: 'string', format: 'binary' } }] }),
+    ['*/*'],
+  ],
   ['cleared types', swagger({ parameters: [{ name: 'a', in: 'body', schema: {} }], consumes: [] }), [json]],
 ])('accepts the right bodies for Swagger 2 with %s', async (_, document, types) => {
   const content = types.map((type) => [type, expect.any(Number)]);

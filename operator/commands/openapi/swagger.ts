@@ -25,10 +25,14 @@ export function upgradeSwagger(document: Mapping): unknown {
     Object.entries(mappingOf(item)).flatMap(([method, operation]) => {
       if (!isMapping(operation) || method.startsWith('x-')) return [];
       const declared = listOf(operation['consumes'] ?? root['consumes']).map((type) => mediaTypeOf(String(type)));
-      // An empty list only clears the document's types. The library would read it as a body that may be anything.
-      if (declared.length === 0) Object.assign(operation, { consumes: ['application/json'] });
-      const parameters = [item, operation].flatMap((holder) => mappingsIn(memberOf(holder, 'parameters')));
-      return parameters.some((one) => resolved(root, one)['in'] === 'formData') ? [{ path, method, declared }] : [];
+      const parameters = [item, operation]
+        .flatMap((holder) => mappingsIn(memberOf(holder, 'parameters')))
+        .map((one) => resolved(root, one));
+      const body = resolved(root, mappingOf(parameters.findLast((one) => one['in'] === 'body')?.['schema']));
+      const isFile = body['format'] === 'binary' || body['type'] === 'file';
+      // The library reads an empty list as a body that may be anything. That is right for a file, but would skip a schema.
+      if (declared.length === 0) Object.assign(operation, { consumes: isFile ? [] : ['application/json'] });
+      return parameters.some((one) => one['in'] === 'formData') ? [{ path, method, declared }] : [];
     }),
   );
   const upgraded: unknown = upgradeFromTwoToThree({ ...root, swagger: '2.0' });
