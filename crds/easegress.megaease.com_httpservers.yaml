@@ -217,6 +217,30 @@ spec:
                     description: An IP address or network.
                   description: 'Peers that start connections with a PROXY protocol header, version 1 or 2. Default: the setting of the proxy.'
                   x-kubernetes-list-type: atomic
+                optionalProxyProtocolFrom:
+                  maxItems: 1000
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
+                    description: An IP address or network.
+                  description: 'Peers that may start connections with a PROXY protocol header, or omit it. Default: the setting of the proxy.'
+                  x-kubernetes-list-type: atomic
+                realIpFrom:
+                  maxItems: 1000
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 64
+                    description: An IP address or network.
+                  description: 'Peers that may state the client''s address in `X-Forwarded-For`, and are not trusted otherwise. Default: the setting of the proxy.'
+                  x-kubernetes-list-type: atomic
+                trustedHops:
+                  type: integer
+                  description: 'With `realIpFrom`: the client''s position in `X-Forwarded-For`, from the right. Default, or 0: the nearest address outside `realIpFrom`.'
+                  format: int32
+                  minimum: 0
+                  maximum: 16
                 limits:
                   type: object
                   properties:

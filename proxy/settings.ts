@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
-import { oneOf, readSettings } from '#proxy/common/process/flags.ts';
+import { oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
 import { memoryLimit } from '#proxy/common/process/container-memory.ts';
 import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import { listField, networksField } from '#proxy/common/process/list-flags.ts';
@@ -62,12 +62,23 @@ export const proxySettingsSchema = z.strictObject({
   trustedPeers: networksField()
     .default([])
     .describe('CIDRs of peers whose forwarding headers are trusted, comma-separated'),
+  realIpFrom: networksField()
+    .default([])
+    .describe("CIDRs of peers that may only state the client's address, in X-Forwarded-For, comma-separated"),
+  trustedHops: numberField(0, 16)
+    .prefault('0')
+    .describe(
+      "the client's position in X-Forwarded-For, from the right; 0: the nearest address outside --real-ip-from",
+    ),
   requestIds: switchField
     .prefault('true')
     .describe('set X-Request-Id on requests and log it; false: forward the header unchanged'),
   proxyProtocolFrom: networksField()
     .default([])
     .describe('CIDRs of peers whose connections start with a PROXY header, comma-separated'),
+  optionalProxyProtocolFrom: networksField()
+    .default([])
+    .describe('CIDRs of peers that may send a PROXY header, except on the ports of TCP routes, comma-separated'),
   maxConnectionsPerAddress: numberField(0, 1_000_000)
     .prefault('0')
     .describe('maximum number of connections per client address; 0: unlimited'),
@@ -178,6 +189,8 @@ export function readProxySettings(
   };
   const { defaults, ...otel } = readOtelVariables(env, readSettings(proxySettingsSchema, argv, env));
   const configured = readSettings(proxySettingsSchema, argv, { ...usual, ...defaults, ...env });
+  if (configured.trustedHops > 0 && configured.realIpFrom.length === 0)
+    throw new SettingsError('--trusted-hops needs --real-ip-from; list your load balancers there');
   // If people other than the process owner write pipelines, they must not be able to serve its tokens and keys.
   const isShared = configured.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
   const fileRoots = configured.fileRoots ?? (isShared ? [] : null);

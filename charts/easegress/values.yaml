@@ -447,7 +447,8 @@ proxy:
   # Ports that clients connect to, for Service, containers, NetworkPolicy and operator. Each port has a name, port,
   # bindPort (which the process listens on; default: port), https, nodePort, hostPort (default: port), appProtocol and
   # expose (false: not in the Service). These settings apply to all HTTPServers on the port: address, keepAlive,
-  # keepAliveTimeout, maxConnections, caCertBase64, tls, trustedPeers, proxyProtocolFrom, limits.
+  # keepAliveTimeout, maxConnections, caCertBase64, tls, trustedPeers, realIpFrom, trustedHops, proxyProtocolFrom,
+  # optionalProxyProtocolFrom, limits.
   ports:
     - { name: http, port: 80 }
     - { name: https, port: 443, https: true }
@@ -560,8 +561,14 @@ proxy:
     trustIncoming: true
   # CIDRs of peers whose forwarding headers are trusted.
   trustedPeers: []
+  # CIDRs of peers that may state the client's address in X-Forwarded-For, and are not trusted otherwise.
+  realIpFrom: []
+  # The client's position in X-Forwarded-For, from the right. 0: the nearest address outside realIpFrom.
+  trustedHops: 0
   # CIDRs of peers whose connections start with a PROXY header.
   proxyProtocolFrom: []
+  # CIDRs of peers that may send a PROXY header or omit it. It does not apply to the ports of TCP routes.
+  optionalProxyProtocolFrom: []
   # Refuse upstream addresses that are loopback, link-local, or the API server's (KUBERNETES_SERVICE_HOST).
   restrictUpstreams: true
   # CIDRs that are allowed despite restrictUpstreams, and for server URLs despite tenancy strict.

@@ -5,6 +5,7 @@
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { configOptions } from '#operator/dialects/ingress/nginx/annotations/config.ts';
+import { peerSettings } from '#operator/resources/http-server/peers.ts';
 import { fleetPortSchema } from '#operator/resources/http-server/fleet-port.ts';
 
 type Json = { [key: string]: unknown };
@@ -196,6 +197,9 @@ const rules: Readonly<Record<string, Json>> = {
   'proxy.tracing.headerFormat': oneOf('trace-context', 'b3', 'b3-multi'),
   'proxy.trustedPeers': texts(cidr),
   'proxy.proxyProtocolFrom': texts(cidr),
+  'proxy.optionalProxyProtocolFrom': texts(cidr),
+  'proxy.realIpFrom': texts(cidr),
+  'proxy.trustedHops': { type: 'integer', minimum: 0, maximum: 16 },
   'proxy.allowUpstreams': texts(cidr),
   'proxy.clusterNetworks': texts(cidr),
   'proxy.graceSeconds': number(0, 3600),
@@ -247,8 +251,7 @@ const ofFleet = [
   'priorityClassName',
   'podLabels',
   'podAnnotations',
-  'trustedPeers',
-  'proxyProtocolFrom',
+  ...peerSettings,
 ];
 
 /** An entry of `gatewayAPI.fleets`. */

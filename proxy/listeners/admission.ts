@@ -2,7 +2,8 @@
 //
 //   file descriptors ─▶ limit of the port ─▶ PROXY header, from a relay ─▶ limit of the address ─▶ owner.begin()
 //
-// A relay is a load balancer that must start its connections with a PROXY header.
+// A relay is a load balancer that must start its connections with a PROXY header. An optional relay may omit the header,
+// and is then an ordinary client with the limits of its address.
 
 import type { Socket } from 'node:net';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
@@ -52,6 +53,7 @@ export class Admission implements AddressLimiterOwner {
   private ready: boolean;
   private maxConnections = 0;
   private relays: CidrSet = CidrSet.empty;
+  private optionalRelays: CidrSet = CidrSet.empty;
   private trustedPeers: CidrSet = CidrSet.empty;
   private readonly addresses: AddressLimiter;
   private readonly clients: ClientSlots;
@@ -77,8 +79,12 @@ export class Admission implements AddressLimiterOwner {
     return this.relays.size > 0;
   }
 
-  update({ limits, maxConnections, proxyProtocolFrom, trustedPeers }: ListenerContent): void {
+  update(content: ListenerContent): void {
+    const { limits, maxConnections, proxyProtocolFrom, trustedPeers, streams } = content;
     const { options } = this;
+    // The server of a TCP route may speak first, so its client would never send the bytes that show whether there is a header.
+    const optional = streams === 'tcp' ? [] : content.optionalProxyProtocolFrom;
+    this.optionalRelays = optional === undefined ? (options.optionalRelays ?? CidrSet.empty) : new CidrSet(optional);
     this.relays = proxyProtocolFrom === undefined ? (options.relays ?? CidrSet.empty) : new CidrSet(proxyProtocolFrom);
     this.trustedPeers =
       trustedPeers === undefined ? (options.trustedPeers ?? CidrSet.empty) : new CidrSet(trustedPeers);
@@ -178,7 +184,9 @@ export class Admission implements AddressLimiterOwner {
   private admit(pending: PendingConnection): void {
     this.owner.open.add(pending);
     if (this.relays.size > 0 && this.relays.has(addressOf(pending.socket))) {
-      pending.awaitRelayed(this.owner.context.limits.headerTimeout);
+      pending.awaitRelayed(this.owner.context.limits.headerTimeout, 'required');
+    } else if (this.optionalRelays.size > 0 && this.optionalRelays.has(addressOf(pending.socket))) {
+      pending.awaitRelayed(this.owner.context.limits.headerTimeout, 'optional');
     } else {
       this.addresses.enter(pending, null);
     }
@@ -187,7 +195,7 @@ export class Admission implements AddressLimiterOwner {
   onRelayed(pending: PendingConnection, relayed: ProxyHeaderAddresses | null, rest: Buffer): void {
     if (relayed !== null) setClientAddress(pending.socket, relayed);
     // Health checks of a load balancer do not count as a client.
-    if (relayed === null) this.begin(pending, rest);
+    if (relayed === null && this.relays.has(addressOf(pending.socket))) this.begin(pending, rest);
     else this.addresses.enter(pending, rest);
   }
 

@@ -40,8 +40,10 @@ export interface ListenerOptions {
   readonly hostTls?: HostTlsSource;
   /** A malformed request was answered with `cause.status`, without creating an exchange. */
   readonly onRefused?: (cause: ProxyError, peer: Peer) => void;
-  /** Peers whose connections must start with a PROXY header. Others must not send one. */
+  /** Peers whose connections must start with a PROXY header. */
   readonly relays?: CidrSet;
+  /** Peers whose connections may start with a PROXY header. Peers in neither list must not send one. */
+  readonly optionalRelays?: CidrSet;
   /** Peers that forward requests of many clients. */
   readonly trustedPeers?: CidrSet;
   /** Connections per client address on all ports. */

@@ -7,10 +7,10 @@ import type { ServedConnection } from '#proxy/protocols/http/server-context.ts';
 import { ownSocket, resetSocket, type SocketOwner } from '#proxy/protocols/http/socket-events.ts';
 import { preface } from '#proxy/protocols/http2/frames.ts';
 import type { ProtocolName } from './protocols.ts';
-import { readProxyHeader, type ProxyHeaderAddresses } from './proxy-header.ts';
+import { readProxyHeader, startsLikeProxyHeader, type ProxyHeaderAddresses } from './proxy-header.ts';
 
 export interface PendingConnectionOwner {
-  /** The PROXY header was read. `rest` is the data after it. The client is null if the peer itself is the client. */
+  /** The PROXY header was read, or was optional. `rest` is the other data. The client is null if the peer itself is the client. */
   onRelayed(pending: PendingConnection, relayed: ProxyHeaderAddresses | null, rest: Buffer): void;
   /** The PROXY header is missing or invalid; the connection is closed. */
   onUnrelayed(): void;
@@ -36,7 +36,7 @@ export class PendingConnection implements ServedConnection, SocketOwner {
   private deadline = 0;
   private admittedAt = Number.POSITIVE_INFINITY;
   private stallsAt = 0;
-  private relaying = false;
+  private awaitedHeader: 'required' | 'optional' | null = null;
   private secured = false;
   private onPeeked: ((data: Buffer) => void) | null = null;
 
@@ -54,9 +54,9 @@ export class PendingConnection implements ServedConnection, SocketOwner {
     this.socket.resume();
   }
 
-  /** A PROXY header must arrive within `timeout` milliseconds. */
-  awaitRelayed(timeout: number): void {
-    this.relaying = true;
+  /** A PROXY header, or other data if the header is optional, must arrive within `timeout` milliseconds. */
+  awaitRelayed(timeout: number, header: 'required' | 'optional'): void {
+    this.awaitedHeader = header;
     this.admit(timeout);
   }
 
@@ -97,7 +97,7 @@ export class PendingConnection implements ServedConnection, SocketOwner {
     // The new owner reads from the socket, whose events also reach this object.
     if (this.secured) return;
     this.first = this.first === null ? data : Buffer.concat([this.first, data]);
-    if (this.relaying) {
+    if (this.awaitedHeader !== null) {
       this.readRelayed(this.first);
       return;
     }
@@ -127,14 +127,15 @@ export class PendingConnection implements ServedConnection, SocketOwner {
   }
 
   private readRelayed(first: Buffer): void {
-    const header = readProxyHeader(first);
+    const isOmitted = this.awaitedHeader === 'optional' && !startsLikeProxyHeader(first);
+    const header = isOmitted ? { size: 0, relayed: null } : readProxyHeader(first);
     if (header === null) return;
     if (header === 'malformed') {
       this.owner.onUnrelayed();
       this.socket.destroy();
       return;
     }
-    this.relaying = false;
+    this.awaitedHeader = null;
     this.first = null;
     this.owner.onRelayed(this, header.relayed, first.subarray(header.size));
   }

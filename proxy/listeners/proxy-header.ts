@@ -32,6 +32,11 @@ export function readProxyHeader(first: Buffer): ProxyHeader | 'malformed' | null
   return startsLike(first, prefix) ? readLine(first) : 'malformed';
 }
 
+/** Whether the bytes so far agree with the signature of either version. */
+export function startsLikeProxyHeader(first: Buffer): boolean {
+  return startsLike(first, prefix) || startsLike(first, signature);
+}
+
 function startsLike(first: Buffer, expected: Buffer): boolean {
   const size = Math.min(first.length, expected.length);
   return first.compare(expected, 0, size, 0, size) === 0;

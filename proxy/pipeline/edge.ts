@@ -8,6 +8,8 @@ export interface Edge {
   readonly mergeSlashes: boolean;
   /** What happens to a header with an underscore in its name. */
   readonly underscores: 'allow' | 'drop' | 'reject';
+  /** Trusted peers may send the headers that otherwise only Envoy sets. */
+  readonly keepPeerHeaders?: boolean | undefined;
   /** Changes the headers that the router and all filters see. */
   readonly editHeaders: ((headers: HeaderList) => void) | null;
   /** A later edge of the same route that is not overridable replaces this edge. */

@@ -4,6 +4,8 @@
 //
 // The specification does not define where expressions rank. If they came after prefixes, a rule for `/` would hide all
 // of them. A lookup costs one map access per path segment. Expressions are tried one by one.
+//
+// The paths of a Gateway with Envoy Gateway's order have `matchOrder`, which replaces method, headers and queries.
 
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -138,11 +140,29 @@ export function compareConditions<T>(a: CompiledPath<T>, b: CompiledPath<T>): nu
 function compare<T>(a: Entry<T>, b: Entry<T>): number {
   return (
     b.rank - a.rank ||
-    compareConditions(a.path, b.path) ||
+    compareWithinRank(a.path, b.path) ||
     comparePrecedence(a.owner.precedence, b.owner.precedence) ||
     a.owner.ruleNames.indexOf(a.rule.name) - b.owner.ruleNames.indexOf(b.rule.name) ||
     a.path.index - b.path.index
   );
+}
+
+function compareWithinRank<T>(a: CompiledPath<T>, b: CompiledPath<T>): number {
+  if (a.matchOrder === null && b.matchOrder === null) return compareConditions(a, b);
+  const [first, second] = [matchOrderOf(a), matchOrderOf(b)];
+  return first.reduce((order, weight, at) => order || (second[at] ?? 0) - weight, 0);
+}
+
+/** Greater than any number of headers. */
+const methodWeight = 2 ** 17;
+
+/**
+ * The weights are: extra length, headers, exact headers, queries, exact queries. Gateways with both orders can share a host,
+ * so a path without `matchOrder` gets weights that agree with compareConditions().
+ */
+function matchOrderOf<T>({ matchOrder, methods, headers, queries }: CompiledPath<T>): readonly number[] {
+  const weight = Math.sign(methods.length) * methodWeight + countOf(headers);
+  return matchOrder ?? [0, weight, weight, countOf(queries), countOf(queries)];
 }
 
 function firstAccepting<T>(entries: readonly Entry<T>[] | undefined, asked: Asked): Entry<T> | null {

@@ -30,6 +30,7 @@ export interface CompiledPath<T = unknown> {
   readonly regexpLiteral: string;
   /** The length at which `regexp` ranks under longest-match routing. */
   readonly regexpLength: number;
+  readonly matchOrder: readonly number[] | null;
   /** Null = any caller. */
   readonly callers: ReadonlySet<string> | null;
   readonly methods: readonly string[];
@@ -217,6 +218,7 @@ function compilePath<T>(
     regexp: pathRegexp === '' ? null : buildAt(unit, `${at}.pathRegexp`, () => compile(pathRegexp)),
     regexpLiteral: anchoredLiteral(pathRegexp),
     regexpLength: content.pathLength ?? 0,
+    matchOrder: content.matchOrder ?? null,
     callers: content.callers === undefined ? null : new Set(content.callers),
     methods: content.methods,
     headers: compileConditions(unit, `${at}.headers`, headers, content.matchAllHeader),

@@ -94,7 +94,12 @@
 {{- end -}}
 {{- if include "easegress.private" . -}}
 {{- /* Its clients reach it directly, so the settings for load balancers in front of the proxies do not apply. */ -}}
-{{- $ports = append $ports (dict "name" "private" "port" (include "easegress.private.port" . | int) "trustedPeers" list "proxyProtocolFrom" list) -}}
+{{- $private := dict "name" "private" "port" (include "easegress.private.port" . | int) "trustedPeers" list "proxyProtocolFrom" list -}}
+{{- /* Proxies before 0.7 refuse these fields, so they are only set where they are needed. */ -}}
+{{- range list "realIpFrom" "optionalProxyProtocolFrom" -}}
+{{- if get $.Values.proxy . -}}{{- $_ := set $private . list -}}{{- end -}}
+{{- end -}}
+{{- $ports = append $ports $private -}}
 {{- end -}}
 {{- toJson $ports -}}
 {{- end -}}

@@ -37,9 +37,12 @@ export interface PortSettings {
   readonly clientAuth: string;
   /** TLS settings as in the unit, in canonical JSON; `` without TLS. */
   readonly tls: string;
-  /** The next three fields are as in the unit, in canonical JSON; `` if not set. */
+  /** The remaining fields are as in the unit, in canonical JSON; `` if not set. */
   readonly trustedPeers: string;
   readonly proxyProtocolFrom: string;
+  readonly optionalProxyProtocolFrom: string;
+  readonly realIpFrom: string;
+  readonly trustedHops: string;
   readonly limits: string;
 }
 

@@ -4,6 +4,7 @@ import type { ListenerContent, PortLimits, TlsContent } from '#proxy/common/cont
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { durationMs, formatDuration } from '#proxy/common/primitives/schema/duration.ts';
 import type { HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
+import { peerLists, type PeerSetting, peerSettings } from '#operator/resources/http-server/peers.ts';
 import { portLimitsOf } from '#operator/resources/http-server/port-limits.ts';
 import { intermediateCiphers, intermediateCurves } from '#operator/resources/http-server/tls.ts';
 import { digest } from '../engine/emit.ts';
@@ -17,8 +18,7 @@ type PortFields = Pick<
   | 'keepAlive'
   | 'keepAliveTimeout'
   | 'maxConnections'
-  | 'trustedPeers'
-  | 'proxyProtocolFrom'
+  | PeerSetting
   | 'limits'
   | 'tls'
   | 'clientCa'
@@ -39,9 +39,18 @@ export function portSettingsOf(fields: PortFields): PortSettings {
     caCertBase64: tls === null ? '' : tls.ca,
     clientAuth: tls === null ? 'none' : tls.clientAuth,
     tls: tls === null ? '' : canonicalJson(tls),
+    ...peerSettingsOf(fields),
+    limits: textOf(limits === undefined ? undefined : portLimitsOf(limits)),
+  };
+}
+
+export function peerSettingsOf(fields: Pick<PortFields, PeerSetting>): Pick<PortSettings, PeerSetting> {
+  return {
     trustedPeers: textOf(fields.trustedPeers),
     proxyProtocolFrom: textOf(fields.proxyProtocolFrom),
-    limits: textOf(limits === undefined ? undefined : portLimitsOf(limits)),
+    optionalProxyProtocolFrom: textOf(fields.optionalProxyProtocolFrom),
+    realIpFrom: textOf(fields.realIpFrom),
+    trustedHops: textOf(fields.trustedHops),
   };
 }
 
@@ -55,8 +64,7 @@ export const settingNames = [
   'caCertBase64',
   'clientAuth',
   'tls',
-  'trustedPeers',
-  'proxyProtocolFrom',
+  ...peerSettings,
   'limits',
 ] as const;
 
@@ -78,9 +86,9 @@ export function listenerContent(port: number, settings: PortSettings, certificat
   };
   if (settings.https) content.tls = { ...(JSON.parse(settings.tls) as TlsPolicy), defaultCertificate: certificate };
   if (settings.http3) content.http3 = true;
-  const { trustedPeers, proxyProtocolFrom, limits } = settings;
-  if (trustedPeers !== '') content.trustedPeers = JSON.parse(trustedPeers) as string[];
-  if (proxyProtocolFrom !== '') content.proxyProtocolFrom = JSON.parse(proxyProtocolFrom) as string[];
+  const { trustedHops, limits } = settings;
+  for (const name of peerLists) if (settings[name] !== '') content[name] = JSON.parse(settings[name]) as string[];
+  if (trustedHops !== '') content.trustedHops = Number(trustedHops);
   if (limits !== '') content.limits = JSON.parse(limits) as PortLimits;
   return content;
 }
@@ -126,7 +134,7 @@ function shown(name: keyof PortSettings, settings: PortSettings): string {
   const value = settings[name];
   if (name === 'keepAliveTimeout') return formatDuration(settings.keepAliveTimeout);
   if (name === 'caCertBase64') return settings.caCertBase64 === '' ? 'none' : digest(settings.caCertBase64);
-  if (name === 'trustedPeers' || name === 'proxyProtocolFrom' || name === 'limits') {
+  if (name === 'limits' || peerSettings.some((setting) => setting === name)) {
     const text = String(value);
     if (text.length > maxShownLength) return digest(text);
     return text === '' ? 'not set' : text;

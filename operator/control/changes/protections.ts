@@ -2,6 +2,7 @@
 // intended, and a rollback could reopen what was closed on purpose. So a doubtful change counts as protective. Filters
 // are judged only by what their schemas declare, never by their kind.
 
+import { peerSettings } from '#operator/resources/http-server/peers.ts';
 import type { AccessFields, AccessGroup } from '#proxy/common/contract/access.ts';
 import { type AnyUnit, type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -88,13 +89,18 @@ function protectsDifferently(old: Route, now: Route, units: UnitVersions): boole
  */
 function restrictionsOf({ owner, rule, path, pipelines }: Route, lookup: UnitLookup): unknown {
   const listener = lookup(owner.content.listener)?.unit;
-  const { tls, trustedPeers } = listener?.kind === 'listener' ? listener.content : {};
+  const port = listener?.kind === 'listener' ? listener.content : undefined;
   const flows = pipelines.flatMap((name) => {
     const pipeline = pipelineOf(lookup, name);
     return pipeline?.filters.some(isGuard) === true ? [pipeline.flow] : [];
   });
-  const addresses = [owner.content.ipFilter, rule.content.ipFilter, path.ipFilter, trustedPeers];
-  const encryption = [tls, owner.content.tls, owner.content.certificates, path.redirect];
+  const addresses = [
+    owner.content.ipFilter,
+    rule.content.ipFilter,
+    path.ipFilter,
+    peerSettings.map((name) => port?.[name]),
+  ];
+  const encryption = [port?.tls, owner.content.tls, owner.content.certificates, path.redirect];
   const bodyLimit = path.clientMaxBodySize || owner.content.clientMaxBodySize;
   const order = [listenerPipelinesOf(rule, lookup), flows, owner.content.fallthrough];
   return [addresses, encryption, path.callers, bodyLimit, order];

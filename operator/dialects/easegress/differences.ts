@@ -1,6 +1,7 @@
 // Reports where an object in Easegress format behaves differently here. Objects in Kubernetes format are skipped, since
 // their authors do not expect Easegress's behaviour. Rejected and ineffective fields have their own findings.
 
+import { peerLists } from '#operator/resources/http-server/peers.ts';
 import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { type FieldPath, formatPath, splitPath } from '#operator/resources/validation/finding.ts';
 import type { HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
@@ -40,7 +41,7 @@ function ofFilter(kind: string, spec: Readonly<Record<string, unknown>>, at: Fie
 
 function ofServer(spec: HttpServerSpec): Difference[] {
   const found: Difference[] = [];
-  const knowsClients = spec.trustedPeers !== undefined || spec.proxyProtocolFrom !== undefined;
+  const knowsClients = peerLists.some((name) => spec[name] !== undefined);
   const [first] = knowsClients ? [] : usesOfAddress(spec);
   // Report it only once, because the remedy is the same for all fields.
   if (first !== undefined) {

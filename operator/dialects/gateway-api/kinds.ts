@@ -10,7 +10,7 @@ import { terminatesTls } from './compile/gateways/listener-rules.ts';
 import { whyNotOurGatewayApi } from './not-ours.ts';
 import { backendTlsPolicyKind } from './resources/backend-tls-policy.ts';
 import { gatewayClassKind } from './resources/gateway-class.ts';
-import { gatewayKind, type GatewayListener } from './resources/gateway.ts';
+import { gatewayKind, type GatewayListener, matchOrderAnnotation } from './resources/gateway.ts';
 import { listenerSetKind } from './resources/listener-set.ts';
 import { isGatewayService, placementAnnotations, selectsAddress } from './resources/placement.ts';
 import { readBackendTlsPolicy, readListenerSet, readGateway, readGatewayClass } from './resources/read-gateway.ts';
@@ -42,13 +42,20 @@ const shared = {
 
 /** The annotation becomes a TLS option of each listener that has a hostname and needs a certificate. */
 function autoCertified(
-  read: (spec: Mapping) => Reading<{ readonly listeners: readonly GatewayListener[] }>,
+  read: (
+    spec: Mapping,
+    annotations: RawObject['annotations'],
+  ) => Reading<{ readonly listeners: readonly GatewayListener[] }>,
 ): Pick<ResourceKind, 'read' | 'usedAnnotations'> {
   return {
     usedAnnotations: (all) =>
-      Object.fromEntries(Object.entries(all).filter(([key]) => key === autoCertAnnotation || selectsAddress(key))),
+      Object.fromEntries(
+        Object.entries(all).filter(
+          ([key]) => key === autoCertAnnotation || key === matchOrderAnnotation || selectsAddress(key),
+        ),
+      ),
     read({ spec, annotations }) {
-      const { value, findings } = read(spec);
+      const { value, findings } = read(spec, annotations);
       const manager = autoCertOf(annotations);
       if (value === null || manager === null) return { value, findings };
       const listeners = value.listeners.map((listener) => {

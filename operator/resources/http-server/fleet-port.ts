@@ -8,6 +8,7 @@ import { integer, list, requiredText } from '#proxy/common/primitives/schema/fie
 import { formatPath } from '../validation/finding.ts';
 import { httpServerSchema } from './http-server.ts';
 import { readClientPolicy } from './read-certificates.ts';
+import { peerFindings } from './peers.ts';
 import { readFields } from '../validation/read-fields.ts';
 
 export const fleetPortSchema = httpServerSchema
@@ -21,6 +22,9 @@ export const fleetPortSchema = httpServerSchema
     tls: true,
     trustedPeers: true,
     proxyProtocolFrom: true,
+    optionalProxyProtocolFrom: true,
+    realIpFrom: true,
+    trustedHops: true,
     limits: true,
   })
   .extend({
@@ -79,7 +83,7 @@ export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | 
   const ports = value.ports.map((port, index): FleetPort => {
     const clients = readClientPolicy(port);
     // These findings have the paths of an HTTPServer, which start with `spec`.
-    for (const { path, message } of clients.findings) {
+    for (const { path, message } of [...clients.findings, ...peerFindings(port)]) {
       faults.push(`${formatPath(['ports', index, ...path.slice(1)])}: ${message}`);
     }
     if (!port.https && (port.tls !== undefined || port.caCertBase64 !== undefined)) {
@@ -88,6 +92,11 @@ export function readFleetPorts(text: string): { ports: readonly FleetPort[] } | 
     if (port.stream === undefined ? port.gatewayNamespace !== undefined : port.https) {
       faults.push(
         `ports[${index}]: \`gatewayNamespace\` requires \`stream\`, which excludes \`https\`; TLSRoutes use ports with \`https\``,
+      );
+    }
+    if (port.stream !== undefined && (port.optionalProxyProtocolFrom?.length ?? 0) > 0) {
+      faults.push(
+        `ports[${index}]: \`stream\` excludes \`optionalProxyProtocolFrom\`, because the server may speak first; use \`proxyProtocolFrom\``,
       );
     }
     if (port.mqttNamespace !== undefined) {

@@ -254,6 +254,27 @@ const fields = z.strictObject({
   )
     .optional()
     .meta({ restricts: true }),
+  optionalProxyProtocolFrom: list(
+    cidrField('An IP address or network.'),
+    1000,
+    'Peers that may start connections with a PROXY protocol header, or omit it. Default: the setting of the proxy.',
+  )
+    .optional()
+    .meta({ restricts: true }),
+  realIpFrom: list(
+    cidrField('An IP address or network.'),
+    1000,
+    "Peers that may state the client's address in `X-Forwarded-For`, and are not trusted otherwise. Default: the setting of the proxy.",
+  )
+    .optional()
+    .meta({ restricts: true }),
+  trustedHops: integer(
+    "With `realIpFrom`: the client's position in `X-Forwarded-For`, from the right. Default, or 0: the nearest address outside `realIpFrom`.",
+    0,
+    16,
+  )
+    .optional()
+    .meta({ restricts: true }),
   limits: portLimitsSchema.optional(),
   cacheSize: integer('Has no effect: routing needs no cache.', 0, 4_294_967_295).default(0),
   tracing: tracingSchema.optional(),

@@ -15,6 +15,7 @@
 //
 // Other parts, and rules before an invalid one, are not affected.
 
+import { peerFindings } from './peers.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
 import { accessLogFindings } from './access-log.ts';
 import { closedRules, rulesFault } from './closed-rules.ts';
@@ -56,7 +57,8 @@ export function readHttpServer(
   // TLS is explicitly off. Certificates may stay in the object in case it is enabled again.
   const own = raw['https'] === false ? { ...fields, ...noCertificates } : fields;
   const tls = readCertificates(own, unreadable, defaultCertificate);
-  refused.server ||= tls.refused;
+  const peers = unreadable.has('realIpFrom') ? [] : peerFindings(fields);
+  refused.server ||= tls.refused || peers.length > 0;
   const crossed = crossFindings(fields, refused);
   // With RadixTree, a path with an unknown condition could be the most specific one for any request.
   if (fields.routerKind === 'RadixTree') for (const rule of refused.unclear) refused.rules.add(rule);
@@ -66,6 +68,7 @@ export function readHttpServer(
     findings: [
       ...first.findings,
       ...tls.findings,
+      ...peers,
       ...crossed,
       ...addressFindings(fields.address),
       ...literalFindings(fields),

@@ -24,6 +24,11 @@ const spec = z.strictObject({
     .default('reject')
     .meta(since23),
   header: headerEditSchema.optional().meta({ protects: true }),
+  keepPeerHeaders: flag(
+    'Keeps `X-Forwarded-Client-Cert` and `X-Envoy-*` from `trustedPeers`, which must remove the values of clients.',
+  )
+    .optional()
+    .meta({ since: 24 }),
   overridable: flag('A later EnvoyEdge of the route replaces this filter.').default(false).meta(since23),
 });
 
@@ -38,6 +43,7 @@ export const envoyEdgeSchema = defineFilterSchema({
     underscores: (_, after) => weakerIf(after === 'allow'),
     mergeSlashes: weakerIfUnset,
     header: headerEditAccess,
+    keepPeerHeaders: weakerIfSet,
     overridable: weakerIfSet,
   },
   status: 'beta',

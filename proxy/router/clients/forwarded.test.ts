@@ -5,6 +5,7 @@ import { Draw } from '#test/conformance/http/draw.ts';
 import { noTrust } from '#test/support/fixtures/routes.ts';
 import { readForwarded } from './forwarded-elements.ts';
 import { type Hop, writeForwarded } from './forwarded.ts';
+import { statedAddress } from './real-ip.ts';
 
 const trusted = new CidrSet(['10.0.0.0/8', 'fd00::/8']);
 const client: Hop = { peer: '203.0.113.9', scheme: 'http', host: 'a.test', requestId: '' };
@@ -344,4 +345,17 @@ describe('the count of fields that the parser has validated', () => {
     expect(headers.checked).toBe(2);
     expect(headers.names.slice(0, 4)).toEqual(['A', 'B', 'C', 'X-Forwarded-For']);
   });
+});
+
+it('drops whatever a client has sent before the entries of believed hops', () => {
+  const draw = new Draw(24);
+  const invented = ['8.8.8.8', '10.0.0.1', '192.0.2.7', '', ' ', '"', '[::1]:80', 'unknown'];
+  for (let round = 0; round < 500; round++) {
+    const real = ['192.0.2.7', ...Array.from({ length: draw.below(4) }, (_, at) => `10.1.0.${at}`)];
+    const sent = [...Array.from({ length: draw.below(80) }, () => draw.pick(invented)), ...real];
+    const headers = HeaderList.of(['X-Forwarded-For', sent.join(',')]);
+    const realIp = statedAddress(headers, proxy.peer, { peers: trusted, hops: draw.pick([0, real.length]) });
+    writeForwarded(headers, { ...proxy, realIp }, noTrust);
+    expect(headers.joined('x-forwarded-for')).toBe([...real, proxy.peer].join(', '));
+  }
 });

@@ -1,7 +1,7 @@
 // Tells the upstream where a request came from. X-Forwarded-For, -Proto, -Host, -Port and Forwarded (RFC 7239) are
 // always written; the request ID is written if enabled. Values from a trusted peer are kept and extended. From any
 // other peer, all forwarding headers are removed, including those we never write, because upstreams assume that the
-// gateway set them.
+// gateway set them. A peer that may only state the client's address keeps X-Forwarded-For from that address on.
 //
 // Forwarded always says the same as the X-Forwarded-* fields, because Spring and Rack prefer it. Only its first element
 // has `proto` and `host`, since some servers read the first value and others the last. If a route or a filter sets an
@@ -19,6 +19,8 @@ import { parseForwardedNode, parseForwardedAddress } from './forwarded-address.t
 /** One hop of a request: the peer that sent it and what it asked for. */
 export interface Hop {
   readonly peer: string;
+  /** The client's address. It only differs from `peer` if the port believes that peer. */
+  readonly realIp?: string;
   readonly scheme: Scheme;
   /** Authority as received, with its port; `` when there was none. */
   readonly host: string;
@@ -29,7 +31,8 @@ export interface Hop {
 export function writeForwarded(headers: HeaderList, hop: Hop, trusted: CidrSet): void {
   headers.watch(null);
   if (trusted.size > 0 && trusted.has(hop.peer)) addTo(headers, hop, trusted);
-  else replace(headers, hop);
+  else if (hop.realIp === hop.peer || hop.realIp === undefined) replace(headers, hop);
+  else replaceExceptAddresses(headers, hop, hop.realIp);
   headers.watch(followChange);
 }
 
@@ -65,6 +68,19 @@ function replace(headers: HeaderList, hop: Hop): void {
   headers.appendValid('X-Forwarded-Port', portOf(hop.host, hop.scheme));
   headers.appendValid('Forwarded', element(hop));
   if (hop.requestId !== '') headers.appendValid('X-Request-Id', hop.requestId);
+}
+
+/** Entries of X-Forwarded-For to the left of the client's address are dropped, because the client may have invented them. */
+function replaceExceptAddresses(headers: HeaderList, hop: Hop, realIp: string): void {
+  const sent = headers
+    .joined('x-forwarded-for')
+    .split(',')
+    .slice(-maxElements)
+    .map((entry) => unmapped(parseForwardedAddress(entry.trim())) || 'unknown');
+  const proxies = sent.slice(sent.lastIndexOf(realIp) + 1);
+  replace(headers, hop);
+  headers.set('X-Forwarded-For', [realIp, ...proxies, hop.peer].join(', '));
+  alignForwarded(headers);
 }
 
 /** Appends a trusted peer to the chain that it sent. */

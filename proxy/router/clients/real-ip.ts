@@ -24,6 +24,31 @@ export function realIp(head: { readonly headers: HeaderList }, peer: string, tru
   return sent === '' ? peer : unmapped(sent);
 }
 
+/** Peers that may state the client's address in X-Forwarded-For, and nothing else. */
+export interface AddressTrust {
+  readonly peers: CidrSet;
+  /** The client's position in X-Forwarded-For, from the right. With 0, the client is the nearest address outside `peers`. */
+  readonly hops: number;
+}
+
+/** Returns null if no peer is listed. */
+export function addressTrustOf({
+  realIpFrom = [],
+  trustedHops = 0,
+}: {
+  readonly realIpFrom?: readonly string[] | undefined;
+  readonly trustedHops?: number | undefined;
+}): AddressTrust | null {
+  return realIpFrom.length === 0 ? null : { peers: new CidrSet(realIpFrom), hops: trustedHops };
+}
+
+/** The client's address according to one of `peers`. As in Envoy, a request with too few hops gets the address of its peer. */
+export function statedAddress(headers: HeaderList, peer: string, { peers, hops }: AddressTrust): string {
+  const list = headers.joined('x-forwarded-for');
+  if (hops === 0) return nearestUntrusted(list, peer, peers);
+  return unmapped(parseForwardedAddress(list.split(',').at(-hops)?.trim() ?? '')) || peer;
+}
+
 function nearestUntrusted(list: string, peer: string, trusted: CidrSet): string {
   let nearest = peer;
   let to = list.length;

@@ -60,8 +60,9 @@ function cleanHeaders(run: RequestRun, edge: Edge): boolean {
     const normal = normalName(name);
     // Even a trusted peer cannot make a request internal, and it only vouches for the usual spelling of a name.
     const isVouchedFor = isTrusted && normal === name && !/^x-envoy-(?:internal|external-address)$/.test(name);
-    const isOwned = envoyHeader.test(normal) || (normal === 'x-request-id' && run.requestId === '');
-    return isOwned && !isVouchedFor;
+    if (normal === 'x-request-id') return run.requestId === '' && !isVouchedFor;
+    // Most load balancers do not know Envoy's headers, and pass on what clients send.
+    return envoyHeader.test(normal) && !(isVouchedFor && edge.keepPeerHeaders === true);
   };
   // If the request has been cleaned before, any such header was set by the filters of a listener, and stays.
   const isFirst = run.edge === null;

@@ -7,6 +7,7 @@ import type { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import type { RequestCount } from '#proxy/listeners/stats.ts';
 import type { Transport } from '#proxy/listeners/transport.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import type { AddressTrust } from '#proxy/router/clients/real-ip.ts';
 import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
 import type { HostTable } from '#proxy/router/hosts/host-table.ts';
@@ -77,5 +78,6 @@ export interface PortState {
   /** 0 means unlimited. */
   readonly maxInFlight: number;
   readonly trustedPeers: CidrSet;
+  readonly addressTrust?: AddressTrust | null;
   readonly transport?: Pick<Transport, 'announce'> | undefined;
 }

@@ -37,7 +37,7 @@ export function prepareRequest<T>(
 /** The request with forwarding headers, but without the changes of a route. */
 export function forwardedRequest(
   exchange: Exchange,
-  { requestId, rerouting, edge }: RequestIdentity,
+  { realIp, requestId, rerouting, edge }: RequestIdentity,
   trusted: CidrSet,
 ): PipelineRequest {
   const { head, peer, tunnel } = exchange;
@@ -57,7 +57,7 @@ export function forwardedRequest(
   if (head.isForApplication === true) writeMeshCaller(headers, peer);
   // Intercepting sidecars add no forwarding headers: an application that counts its proxies does not expect them.
   if (head.destination === undefined)
-    writeForwarded(headers, { peer: peer.address, scheme: received, host, requestId }, trusted);
+    writeForwarded(headers, { peer: peer.address, realIp, scheme: received, host, requestId }, trusted);
   else if (requestId !== '' && !headers.has('x-request-id')) headers.set('X-Request-Id', requestId);
   edge?.editHeaders?.(headers);
   return request;

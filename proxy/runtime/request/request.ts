@@ -28,7 +28,7 @@ import { hostOf } from '#proxy/router/hosts/host.ts';
 import { preflightRoute } from '#proxy/router/preflight-route.ts';
 import { RouteMatch } from '#proxy/router/route-match.ts';
 import { forwardedHost } from '#proxy/router/clients/forwarded.ts';
-import { realIp } from '#proxy/router/clients/real-ip.ts';
+import { realIp, statedAddress } from '#proxy/router/clients/real-ip.ts';
 import { newRequestId, requestIdOf } from '#proxy/router/clients/request-id.ts';
 import { applyRoute, laterRewrite } from '#proxy/router/apply.ts';
 import { AttachedPipelines } from './attached-pipelines.ts';
@@ -76,7 +76,11 @@ function startRun(listener: ListenerRuntime, exchange: Exchange): RequestRun {
   const { port } = listener;
   const { head, peer } = exchange;
   if (peer.tls?.meshId !== undefined) head.caller = peer.tls.meshId;
-  const run = new RequestRun(listener, exchange, realIp(head, peer.address, port.trustedPeers));
+  const address =
+    port.addressTrust?.peers.has(peer.address) === true
+      ? statedAddress(head.headers, peer.address, port.addressTrust)
+      : realIp(head, peer.address, port.trustedPeers);
+  const run = new RequestRun(listener, exchange, address);
   if (listener.requestIds) {
     const trusted = port.trustedPeers.size > 0 && port.trustedPeers.has(peer.address);
     run.requestId = trusted ? requestIdOf(head.headers) : newRequestId();

@@ -22,6 +22,7 @@ import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { HostTlsSource } from '#proxy/listeners/tls/tls-dispatcher.ts';
 import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
+import { type AddressTrust, addressTrustOf } from '#proxy/router/clients/real-ip.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
@@ -58,10 +59,12 @@ export interface PortDeps {
   readonly failuresOf?: ((listener: string) => DescribeFailure) | undefined;
   readonly interceptOf?: ((listener: string) => ListenerOptions['intercept']) | undefined;
   readonly trustedPeers: CidrSet;
+  readonly addressTrust?: AddressTrust | null;
   /** Default: true. */
   readonly requestIds?: boolean;
   /** Peers whose connections start with a PROXY protocol header. */
   readonly relays?: CidrSet;
+  readonly optionalRelays?: CidrSet;
   readonly addressSlots?: AddressSlots;
   readonly clients?: ClientSlots;
   readonly backlog?: Backlog;
@@ -111,15 +114,24 @@ export class Ports {
     if (content.placement === 'one' && this.deps.index > 0) return nothing;
     const block = blockOf(shared, connectionsKey + name);
     if (block === null) throw new Error(`no counter of connections for ${name}`);
-    const { relays, addressSlots, clients, onShed, index } = this.deps;
+    const {
+      relays,
+      optionalRelays = CidrSet.empty,
+      addressTrust = null,
+      addressSlots,
+      clients,
+      onShed,
+      index,
+    } = this.deps;
     const words = new Int32Array(block);
-    const usual = { requests: new RequestCount(words, index), trustedPeers: this.deps.trustedPeers };
+    const usual = { requests: new RequestCount(words, index), trustedPeers: this.deps.trustedPeers, addressTrust };
     const port: Port = new Port(name, (made) => this.handlerOf(made), usual);
     const tls = this.deps.tls.depsOf(name, this.scope.certificates.source(name));
     const alpn = this.scope.serviceOf(name, content)?.alpn;
     try {
       const listener = await openListener({
         ...(relays === undefined ? {} : { relays }),
+        optionalRelays,
         // The sender of a datagram can be forged, and would use up the connections of that address.
         ...(addressSlots === undefined || content.streams === 'udp' ? {} : { addressSlots }),
         ...(clients === undefined ? {} : { clients }),
@@ -251,7 +263,9 @@ class Port implements PortState {
   maxInFlight = 0;
   hadHostTls = false;
   trustedPeers: CidrSet;
+  addressTrust: AddressTrust | null = null;
   private readonly usualTrust: CidrSet;
+  private readonly usualAddressTrust: AddressTrust | null;
   listener: Listener | null = null;
   content: ListenerContent | null = null;
   transport: Transport | undefined = undefined;
@@ -264,11 +278,12 @@ class Port implements PortState {
   constructor(
     name: string,
     serve: (port: Port) => ExchangeHandler,
-    { requests, trustedPeers }: Pick<PortState, 'requests' | 'trustedPeers'>,
+    { requests, trustedPeers, addressTrust = null }: Pick<PortState, 'requests' | 'trustedPeers' | 'addressTrust'>,
   ) {
     this.name = name;
     this.requests = requests;
     this.usualTrust = trustedPeers;
+    this.usualAddressTrust = addressTrust;
     this.trustedPeers = trustedPeers;
     this.serve = serve(this);
     this.current = (exchange) => this.park(exchange);
@@ -282,6 +297,7 @@ class Port implements PortState {
     this.content = content;
     this.maxInFlight = content.limits?.requestsInFlight ?? 0;
     this.trustedPeers = content.trustedPeers === undefined ? this.usualTrust : new CidrSet(content.trustedPeers);
+    this.addressTrust = content.realIpFrom === undefined ? this.usualAddressTrust : addressTrustOf(content);
     this.listener?.update(content);
     this.transport = this.listener?.transport;
     const waiting = this.parked;

@@ -27,6 +27,9 @@ export interface ThreadSettings extends AccessLogStart, Locality {
   readonly requestIds?: boolean;
   readonly tracing?: ProxyTracing;
   readonly proxyProtocolFrom?: readonly string[];
+  readonly optionalProxyProtocolFrom?: readonly string[];
+  readonly realIpFrom?: readonly string[];
+  readonly trustedHops?: number;
   /** 0 means unlimited. */
   readonly maxConnectionsPerAddress?: number;
   /** Share of the budget per client address, in percent. */

@@ -14,6 +14,7 @@ import { Backlog } from '#proxy/listeners/overload/backlog.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
+import { addressTrustOf } from '#proxy/router/clients/real-ip.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import { type Log, logTo } from '#proxy/common/process/log.ts';
 import { framesOf, isBug } from '#proxy/common/process/stacks.ts';
@@ -199,6 +200,8 @@ function assemblePlane(
       trustedPeers: new CidrSet(start.trustedPeers),
       requestIds: start.requestIds ?? true,
       relays: new CidrSet(start.proxyProtocolFrom ?? []),
+      optionalRelays: new CidrSet(start.optionalProxyProtocolFrom ?? []),
+      addressTrust: addressTrustOf(start),
       addressSlots: new AddressSlots(start.maxConnectionsPerAddress ?? 0, start.addresses, start.index),
       clients: new ClientSlots(start.maxClients, start.clients, start.index),
       backlog,

@@ -99,7 +99,12 @@ beforeAll(async () => {
   ask = (host, target, ...fields) => world.ask(port, get(target, host, ...fields));
   const annotations = { 'easegress.ingress.kubernetes.io/filters': 'Filter/edge' };
   behindBalancer = stack.use(
-    await startNginxWorld([own('Filter', 'edge', { kind: 'EnvoyEdge' }), nginxIngress('shop', {}, { annotations })]),
+    await startNginxWorld([
+      own('Filter', 'edge', { kind: 'EnvoyEdge' }),
+      nginxIngress('shop', {}, { annotations }),
+      own('Filter', 'trusting', { kind: 'EnvoyEdge', keepPeerHeaders: true }),
+      nginxIngress('trusting', {}, { annotations: { 'easegress.ingress.kubernetes.io/filters': 'Filter/trusting' } }),
+    ]),
   );
 });
 
@@ -169,12 +174,15 @@ it('refuses or drops what its settings name', async () => {
   expect(seenBy(await ask('keep', '/', 'X_User: a')).headers).not.toHaveProperty('x_user');
 });
 
-it("keeps a trusted peer's headers, but never calls a request internal", async () => {
+it.each([
+  ['shop', []],
+  ['trusting', ['x-forwarded-client-cert']],
+])("on %s keeps %j of a trusted peer's headers, and never calls a request internal", async (host, kept) => {
   const fields = ['X-Forwarded-For: 192.0.2.1', 'X-Envoy-External-Address: 10.0.0.1', 'X-Envoy-Internal: true'];
-  const { url, headers } = seenBy(await behindBalancer.ask('shop', '/%61', ...fields, 'X-Forwarded-Client-Cert: By=a'));
+  const { url, headers } = seenBy(await behindBalancer.ask(host, '/%61', ...fields, 'X-Forwarded-Client-Cert: By=a'));
   expect([url, headers['x-envoy-external-address'], ownedIn(headers).toSorted()]).toEqual([
     '/a',
     '192.0.2.1',
-    ['x-envoy-external-address', 'x-forwarded-client-cert'],
+    ['x-envoy-external-address', ...kept],
   ]);
 });

@@ -135,6 +135,16 @@ spec:
             {{- with $proxy.proxyProtocolFrom }}
             - --proxy-protocol-from={{ join "," . }}
             {{- end }}
+            {{- with $proxy.optionalProxyProtocolFrom }}
+            - --optional-proxy-protocol-from={{ join "," . }}
+            {{- end }}
+            {{- with $proxy.realIpFrom }}
+            - --real-ip-from={{ join "," . }}
+            {{- end }}
+            {{- with $proxy.trustedHops }}
+            {{- if not $proxy.realIpFrom }}{{ fail "proxy.trustedHops needs proxy.realIpFrom; list your load balancers there" }}{{ end }}
+            - --trusted-hops={{ . }}
+            {{- end }}
             - --restrict-upstreams={{ $proxy.restrictUpstreams }}
             {{- with $proxy.allowUpstreams }}
             - --allow-upstreams={{ join "," . }}

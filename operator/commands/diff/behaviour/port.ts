@@ -1,6 +1,7 @@
 // One port in one state: its real routing table, and what becomes of a request there.
 
 import { X509Certificate } from 'node:crypto';
+import { peerLists } from '#operator/resources/http-server/peers.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { allowedNetworks } from '#proxy/common/contract/access.ts';
 import { isSidecar } from '#proxy/common/contract/sidecar.ts';
@@ -257,14 +258,15 @@ export class Port {
   differencesTo(after: Port): Difference[] {
     if (this.listener === null || after.listener === null) return [];
     const [old, now] = [this.listener, after.listener];
-    const widened = (['trustedPeers', 'proxyProtocolFrom'] as const).filter(
-      (field) => allowedNetworks(old[field], now[field], [old, now]) === 'weaker',
-    );
+    const widened = peerLists.filter((field) => allowedNetworks(old[field], now[field], [old, now]) === 'weaker');
     return [
       ...widened.map((field) => ({
         kind: 'less-protected' as const,
         text: `${field} lets more peers state a client's address`,
       })),
+      ...(believesMoreHops(old, now)
+        ? [{ kind: 'less-protected' as const, text: 'trustedHops believes more entries of X-Forwarded-For' }]
+        : []),
       ...differencesOf(this.ownSettings(old), after.ownSettings(now)),
     ];
   }
@@ -287,6 +289,14 @@ export class Port {
   }
 }
 
+/** Without a number of hops, a port believes one entry, and one more for each entry that is in `realIpFrom`. */
+function believesMoreHops(
+  { trustedHops: old = 0 }: ListenerContent,
+  { trustedHops: now = 0, realIpFrom = [] }: ListenerContent,
+): boolean {
+  return realIpFrom.length > 0 && (now === 0 ? old > 0 : now > Math.max(old, 1));
+}
+
 /** The unit of a default certificate lists no names, because it is not selected by name. */
 function namesIn({ names, certificate }: CertificateContent): readonly string[] {
   if (names.length > 0 || certificate === '') return names;
@@ -302,6 +312,7 @@ export function conditionsOf(path: PathContent): string {
     pathPrefix,
     pathRegexp,
     pathLength,
+    path.matchOrder,
     ipFilter,
     methods,
     headers,
@@ -340,7 +351,7 @@ function addPath(treatment: Treatment, { owner, path, fraction, filters }: Weigh
       ? { setHeaders, rewrite: usesCaptures ? [pattern, rewriteTarget] : null }
       : { [`backend#${backend}`]: { setHeaders, rewriteTarget } },
   );
-  treatment.add('other-protection', { tls });
+  treatment.add('other-protection', { tls, 'match-order': path.matchOrder && 'envoy-gateway' });
   treatment.add('other-settings', {
     clientMaxBodySize: path.clientMaxBodySize || owner.clientMaxBodySize || 4 * 1024 * 1024,
     accessLog: { format: owner.accessLogFormat, ...owner.accessLog, ofPath: path.accessLog },

@@ -49,7 +49,7 @@ export type Settings = Map<string, Setting>;
 const limit =
   /timeout|timeLimit|\b(?:client|server)?max(?!Version|Age)|\b(?:limits|rate|breaker)\b|PerSecond|concurrency/i;
 const harmless =
-  /\b(?:address|algorithms?|allowedOrigins|audiences|balancer|clientAuth|copyHeaders|exact|issuers?|\w*[mM]ethods?|m..Version|mode|prefix|protocol|proxyProtocol\w*|scope|trustedPeers|within)$/;
+  /\b(?:address|algorithms?|allowedOrigins|audiences|balancer|clientAuth|copyHeaders|exact|issuers?|\w*[mM]ethods?|m..Version|mode|prefix|protocol|\w*[pP]roxyProtocol\w*|realIpFrom|match-order|scope|trustedPeers|within)$/;
 
 /** Adds every leaf of `value`. `redacted` is the same value without what its schema marks as secret. */
 export function addSettings(

@@ -116,7 +116,11 @@ export type GatewayListener = z.infer<typeof listenerSchema> & {
 /** With a `fault`, the Gateway keeps its class and has no listeners. */
 export interface GatewaySpec extends Omit<z.infer<typeof gatewaySchema>, 'listeners'>, Faulty {
   readonly listeners: GatewayListener[];
+  readonly hasEnvoyOrder?: true;
 }
+
+/** On a Gateway: `default`, or `envoy-gateway` to order the matches of its routes as Envoy Gateway does. */
+export const matchOrderAnnotation = 'easegress.megaease.com/match-order';
 
 export const gatewayKind = {
   ...gatewayApi,

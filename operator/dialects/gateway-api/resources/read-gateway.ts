@@ -3,11 +3,11 @@
 
 import type { z } from 'zod';
 import { isMapping, listOf } from '#proxy/common/primitives/mapping.ts';
-import { type Finding, formatPath, type Reading } from '#operator/resources/validation/finding.ts';
+import { type Finding, formatPath, invalidField, type Reading } from '#operator/resources/validation/finding.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { backendTlsPolicySchema, type BackendTlsPolicySpec, policyTargetSchema } from './backend-tls-policy.ts';
 import { gatewayClassSchema, type GatewayClassSpec } from './gateway-class.ts';
-import { type GatewayListener, gatewaySchema, type GatewaySpec } from './gateway.ts';
+import { type GatewayListener, gatewaySchema, type GatewaySpec, matchOrderAnnotation } from './gateway.ts';
 import { checkListenerFilters, hasFilterField } from './listener-filters.ts';
 import { listenerSetSchema, type ListenerSetSpec, parentGatewaySchema } from './listener-set.ts';
 import { faultOf, readableEntries, readStrictly } from './read-strictly.ts';
@@ -17,9 +17,17 @@ export function readGatewayClass(spec: RawObject['spec']): Reading<GatewayClassS
   return { value: known && { ...known, fault: faultOf(findings) }, findings };
 }
 
-export function readGateway(spec: RawObject['spec']): Reading<GatewaySpec> {
-  const { value, fault, findings } = readWithListeners(gatewaySchema, spec);
-  if (value !== null) return { value: { ...value, fault }, findings };
+export function readGateway(spec: RawObject['spec'], annotations: RawObject['annotations'] = {}): Reading<GatewaySpec> {
+  const { value, ...read } = readWithListeners(gatewaySchema, spec);
+  const order = annotations[matchOrderAnnotation]?.trim().toLowerCase() ?? 'default';
+  // In another order, an open route could take the requests of a protected route. So a misspelt order is a fault.
+  const message = `is ${JSON.stringify(order.slice(0, 80))}; expected \`envoy-gateway\` or \`default\``;
+  const misspelt = ['default', 'envoy-gateway'].includes(order)
+    ? []
+    : [invalidField(['metadata', 'annotations', matchOrderAnnotation], message)];
+  const [findings, fault] = [[...read.findings, ...misspelt], read.fault ?? faultOf(misspelt)];
+  if (value !== null && fault === null)
+    return { value: { ...value, fault, ...(order === 'envoy-gateway' && { hasEnvoyOrder: true }) }, findings };
   const { gatewayClassName } = spec;
   if (typeof gatewayClassName !== 'string') return { value: null, findings };
   return { value: { gatewayClassName, listeners: [], addresses: [], fault }, findings };

@@ -99,10 +99,16 @@ const listenerContent = z.strictObject({
   streams: listenerStreams.optional().meta({ since: 19, protects: true }),
   /** `namespace/name` of the Gateway that has the port for itself. */
   gateway: z.string().optional().meta({ since: 19 }),
-  /** Networks whose forwarding headers are trusted. This and the next field default to the process settings. */
+  /** Networks whose forwarding headers are trusted. All lists of peers default to the process settings. */
   trustedPeers: strings.optional(),
   /** Peers whose connections begin with a PROXY header. */
   proxyProtocolFrom: strings.optional(),
+  // The next fields protect: without them, an address list would test the address of the load balancer.
+  optionalProxyProtocolFrom: strings.optional().meta({ since: 24, protects: true }),
+  /** Peers that may only state the client's address (router/clients/real-ip.ts). */
+  realIpFrom: strings.optional().meta({ since: 24, protects: true }),
+  /** Only with `realIpFrom`. */
+  trustedHops: z.number().int().min(0).optional().meta({ since: 24, protects: true }),
   limits: portLimits.optional(),
 });
 
@@ -205,6 +211,8 @@ export const pathContent = z.strictObject({
   pathRegexp: z.string(),
   /** With longest-path matching: the length that `pathRegexp` counts as. With 0 it comes after all other paths. */
   pathLength: z.number().int().min(0).optional().meta({ since: 12, protects: true }),
+  /** In a merged owner: orders paths of the same rank, in place of their conditions (router/match-index.ts). */
+  matchOrder: z.array(z.number().int()).length(5).optional().meta({ since: 24, protects: true }),
   ipFilter: ipFilterContent.nullable(),
   /** Empty = any. */
   methods: strings,

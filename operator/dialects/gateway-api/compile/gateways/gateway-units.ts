@@ -15,7 +15,7 @@ import { type CellKind, levels, type Reader } from '#operator/compile/engine/gra
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
 import { namedDefault } from '#operator/compile/listeners/listeners.ts';
-import { listenerContent, listenerOf } from '#operator/compile/listeners/port-settings.ts';
+import { listenerContent, listenerOf, peerSettingsOf } from '#operator/compile/listeners/port-settings.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { allGateways } from '../claims.ts';
 import { classOf, missingClassRemedy } from './classes.ts';
@@ -195,7 +195,7 @@ function ownPorts(read: Reader, listeners: readonly ListenerState[], source: Sou
     if (placement.kind === 'shared' || bindPort === null) return [];
     const inherited = ownPortSettings(read, served.scheme === 'https', clients);
     // Other fleets have different peers, which their proxies' flags specify.
-    const peers = placement.fleet === defaultFleet ? {} : { trustedPeers: '', proxyProtocolFrom: '' };
+    const peers = placement.fleet === defaultFleet ? {} : peerSettingsOf({});
     const servesRequests = onPort.some((each) => each.served?.stream === undefined);
     const settings = { ...inherited, ...peers, http3: inherited.http3 && servesRequests };
     const content = isRaw

@@ -293,6 +293,7 @@ function validateListener(
           narrower: narrowerThan(listener, rivals),
           ...(!isolatesTenants && hasRivalsBelow(read, gateway, listener) && { yieldsToSets: true }),
           ...(hasFilters(listener) && { hasFilters: true }),
+          ...(validation.spec.hasEnvoyOrder === true && { hasEnvoyOrder: true }),
         };
   return { spec: listener, facts, served, bindPort, clients, secrets };
 }

@@ -40,6 +40,8 @@ export interface ServedListener {
   readonly yieldsToSets?: true;
   /** Requests must pass the listener's filters before a route is chosen (gateways/listener-filters.ts). */
   readonly hasFilters?: true;
+  /** Matches are ordered as in Envoy Gateway (envoy-order.ts). */
+  readonly hasEnvoyOrder?: true;
 }
 
 export interface AttachedListener {

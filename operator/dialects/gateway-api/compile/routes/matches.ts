@@ -17,6 +17,7 @@ type Conditions = Place & Pick<PathContent, 'methods' | 'headers' | 'queries'>;
 export interface Match {
   readonly rule: number;
   readonly field: string;
+  readonly written: HttpMatch | GrpcMatch;
   readonly conditions: Conditions;
 }
 
@@ -50,7 +51,12 @@ function readMatches({ kind, namespace, name, spec }: RouteObject): RouteMatches
     for (const [index, match] of configured.entries()) {
       const field = `spec.rules[${rule}].matches[${index}]`;
       try {
-        matches.push({ rule, field, conditions: 'path' in match ? httpConditions(match) : grpcConditions(match) });
+        matches.push({
+          rule,
+          field,
+          written: match,
+          conditions: 'path' in match ? httpConditions(match) : grpcConditions(match),
+        });
       } catch (error) {
         if (!(error instanceof InvalidMatch)) throw error;
         const message = `${error.message}; this match gets no requests until it is corrected`;

@@ -24,6 +24,7 @@ import { backendIdentity } from '../gateways/client-certificate.ts';
 import { listenerFiltersOwner } from '../gateways/listener-filters.ts';
 import { serviceParents, type ServiceParents } from '../hooks.ts';
 import { hostMatchOf } from '../hostnames.ts';
+import { inEnvoyOrder } from './envoy-order.ts';
 import { foreignFindings } from './foreign.ts';
 import { claimKeys, olderRoute } from './match-claims.ts';
 import { matchesOf, type RouteObject } from './matches.ts';
@@ -228,7 +229,9 @@ function pathsOf(
   const { scheme, port } = listener;
   const gateway = backendIdentity(read, listener.gateway);
   const place = { scheme, port, gateway, targets: targetsWithPolicies(read, listenerTargets(listener)) };
-  return matchesOf(route).matches.flatMap(({ rule, conditions }, index) => {
+  return matchesOf(route).matches.flatMap((match, index) => {
+    const { rule } = match;
+    const conditions = listener.hasEnvoyOrder === true ? inEnvoyOrder(match) : match.conditions;
     const path: PathContent = { ...openPath, ...conditions, matchAllHeader: true, matchAllQuery: true };
     if (share.yielding.includes(index)) path.yields = true;
     const targets = actions.of(rule, place);
