@@ -39,7 +39,8 @@ type Reader = (value: string, draft: Draft) => KeyFacts;
 export function chartValues(data: Annotations, nginxClass: Fields = {}): ChartValues {
   const names = Object.keys(data).toSorted();
   const config = Object.fromEntries(Object.entries(data).filter(([name]) => configOptions.has(name)));
-  const snippets = parseFlag(data['allow-snippet-annotations']?.trim() ?? '') === true;
+  if (!isOn(data, 'use-forwarded-headers')) delete config['compute-full-forwarded-for'];
+  const snippets = isOn(data, 'allow-snippet-annotations');
   const faults = configVerdicts(config, snippets);
   const draft: Draft = { data, proxy: {}, port: {}, limits: {}, tls: {}, tracing: {} };
   const factsOf = (name: string, value: string): KeyFacts => {
@@ -76,6 +77,10 @@ function carried(name: string, value: string): KeyFacts {
   if (name === 'brotli-level' && Number(value) > 6) return differs('the highest level is 6');
   if (name === 'proxy-buffering' && parseFlag(value) === true) return differs('responses are always streamed');
   const keep = `; keep a ConfigMap ${value} when you uninstall ingress-nginx, or all paths answer 503`;
+  if (name === 'add-headers' && value !== '')
+    return differs(
+      `the 404 for unknown hosts lacks these headers, unless an Ingress has only a \`defaultBackend\`${keep}`,
+    );
   return works(`\`nginxClass.config\`${configMapOptions.includes(name) ? keep : ''}`);
 }
 
@@ -123,15 +128,27 @@ function inSeconds(then: (seconds: number, draft: Draft) => KeyFacts): Reader {
   };
 }
 
-function peers(field: string): Reader {
-  return ifOn((draft) => {
-    const configured = parseList(draft.data['proxy-real-ip-cidr'] ?? '');
-    if (!configured.every(isNetwork))
-      return unsupported('`proxy-real-ip-cidr` is not a list of networks; correct it', protects);
-    const { note } = set(draft, 'proxy', field, configured.length === 0 ? ['0.0.0.0/0'] : configured);
-    const open = '; as in ingress-nginx, any peer can set the client address, so narrow it to your load balancer';
-    return works(configured.length === 0 ? note + open : note);
-  });
+function isOn(data: Annotations, option: string): boolean {
+  return parseFlag(data[option]?.trim() ?? '') === true;
+}
+
+/** `ofOthers`: how peers outside `proxy-real-ip-cidr` are treated differently than in ingress-nginx. */
+function peers(draft: Draft, field: string, ofOthers?: string): KeyFacts {
+  const configured = parseList(draft.data['proxy-real-ip-cidr'] ?? '');
+  if (!configured.every(isNetwork))
+    return unsupported('`proxy-real-ip-cidr` is not a list of networks; correct it', protects);
+  const { note } = set(draft, 'proxy', field, configured.length === 0 ? ['0.0.0.0/0'] : configured);
+  if (configured.length === 0)
+    return works(
+      `${note}; as in ingress-nginx, any peer can set the client address, so narrow it to your load balancer`,
+    );
+  return ofOthers === undefined ? works(note) : differs(`${note} must contain your load balancer, because ${ofOthers}`);
+}
+
+/** With either of the other options, ingress-nginx ignores `enable-real-ip` for HTTP. */
+function readRealIp(draft: Draft): KeyFacts {
+  const other = ['use-forwarded-headers', 'use-proxy-protocol'].find((option) => isOn(draft.data, option));
+  return other === undefined ? peers(draft, 'realIpFrom') : works(`\`${other}\` decides the client address`);
 }
 
 function readProtocols(value: string, draft: Draft): KeyFacts {
@@ -195,9 +212,18 @@ const noAccessLog = ifOn((draft) => set(draft, 'proxy', 'accessLog', 'off'));
 const readers: ReadonlyMap<string, Reader> = new Map(
   Object.entries<Reader>({
     'allow-snippet-annotations': ifOn(() => works('`nginxSnippets`')),
-    'use-forwarded-headers': peers('trustedPeers'),
-    'enable-real-ip': peers('trustedPeers'),
-    'use-proxy-protocol': peers('proxyProtocolFrom'),
+    'use-forwarded-headers': ifOn((draft) =>
+      peers(draft, 'trustedPeers', 'the `X-Forwarded-Proto` and `-Host` of other peers are ignored'),
+    ),
+    'compute-full-forwarded-for': ifOn(({ data }) =>
+      isOn(data, 'use-forwarded-headers')
+        ? works('`nginxClass.config`')
+        : meaningless('it needs `use-forwarded-headers`'),
+    ),
+    'enable-real-ip': ifOn(readRealIp),
+    'use-proxy-protocol': ifOn((draft) =>
+      peers(draft, 'proxyProtocolFrom', 'a PROXY header from any other peer gets 400'),
+    ),
     'proxy-real-ip-cidr': () =>
       works('the networks for `use-forwarded-headers`, `enable-real-ip` and `use-proxy-protocol`'),
     'ssl-protocols': readProtocols,

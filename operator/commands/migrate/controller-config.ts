@@ -1,10 +1,11 @@
-// Finds the ConfigMap of the ingress-nginx controller, in files or in the cluster.
+// Finds the ConfigMap of the ingress-nginx controller and what its TCP and UDP services refer to, in files or in the cluster.
 
 import { z } from 'zod';
 import type { StreamProtocol } from '#operator/dialects/ingress/compile/stream-ports.ts';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { troubleOf } from '#operator/kubernetes/watch/trouble.ts';
 import type { Annotations } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import type { CommandArguments } from '../input/arguments.ts';
 import { readRepository } from '../input/read-files.ts';
 import { openClientOrExplain } from '../input/read-input.ts';
@@ -68,6 +69,29 @@ function streamConfigs(all: readonly ConfigMap[]): StreamConfig[] {
     );
     return one === undefined ? [] : [{ protocol, title: titleOf(one), data: one.data ?? {} }];
   });
+}
+
+/** The `type` of each of these Services, by `namespace/name`. A Service that cannot be read has no entry. */
+export async function serviceTypes(
+  titles: readonly string[],
+  asked: CommandArguments,
+  terminal: Terminal,
+): Promise<Map<string, unknown>> {
+  const types = new Map<string, unknown>();
+  if (titles.length === 0) return types;
+  if (!asked.cluster) {
+    for (const event of (await readRepository(asked, terminal)).events)
+      if (event.type === 'upsert' && event.object.kind === 'Service')
+        types.set(`${event.object.namespace}/${event.object.name}`, event.object.spec['type']);
+    return types;
+  }
+  using client = await openClientOrExplain(asked, terminal);
+  for (const title of new Set(titles)) {
+    const path = `/api/v1/namespaces/${title.replace('/', '/services/')}`;
+    const service = await client.request({ path }).catch(() => null);
+    if (service !== null) types.set(title, memberOf(memberOf(service, 'spec'), 'type'));
+  }
+  return types;
 }
 
 /** Finds `tcp-services` and `udp-services` by name, because ConfigMaps that no chart created have no labels. */

@@ -72,6 +72,14 @@ const differences: readonly Rule[] = [
     'slow-uploads',
     'an upload that averages less than 240 bytes a second gets 408; `limits.minBodyRate` of the port sets that rate',
   ],
+  [
+    'default-timeouts',
+    "unless the ConfigMap says otherwise, a request's head must arrive in 15 s instead of 60 s, and a stopping proxy ends requests after 30 s instead of 240 s; see `limits.headerTimeout` and `proxy.deadlineSeconds`",
+  ],
+  [
+    'default-backend-limits',
+    'without `proxy-next-upstream`, a request that a Pod has received is not retried; without `proxy-connect-timeout` and `proxy-read-timeout`, connecting may take 10 s, and streams may be idle for longer than 60 s',
+  ],
   ['error-pages', "the gateway's own error pages have another text"],
   [
     'large-uploads',
@@ -132,7 +140,7 @@ const checks: readonly Rule[] = [
   ['network-policies', 'NetworkPolicies that admit ingress-nginx to your Pods must also admit the proxies'],
   [
     'controller',
-    "carry over the controller's flags and the settings of its Service; a load balancer that probes `/healthz` on port 80 gets 404 here",
+    "carry over the controller's flags and the settings of its Service; Ingresses that `--disable-catch-all` or `--watch-namespace-selector` kept unpublished are served here; a load balancer that probes `/healthz` on port 80 gets 404 here",
   ],
   [
     'dns-target',

@@ -236,3 +236,35 @@ it('turns the options for OpenTelemetry into values', () => {
     proxy: { tracing: { endpoint: 'http://otel.ops:4317', protocol: 'grpc', routes: 'selected', sampleRate: 0.01 } },
   });
 });
+
+it.each([
+  [{}, 'realIpFrom', []],
+  [{ 'use-proxy-protocol': 'true' }, 'proxyProtocolFrom', ['use-proxy-protocol']],
+  [{ 'use-forwarded-headers': 'true' }, 'trustedPeers', ['use-forwarded-headers']],
+])('gives `enable-real-ip` with %j no more trust than it had', (more, list, differing) => {
+  const { values, options, config } = chartValues({
+    'enable-real-ip': 'true',
+    'compute-full-forwarded-for': 'true',
+    'proxy-real-ip-cidr': '10.0.0.0/8',
+    ...more,
+  });
+  expect(values['proxy']).toEqual({ [list]: ['10.0.0.0/8'] });
+  expect('compute-full-forwarded-for' in config).toBe(list === 'trustedPeers');
+  expect(options.filter(({ verdict }) => verdict === 'differs').map(({ option }) => option)).toEqual(differing);
+});
+
+it('reports the TCP ports that would disappear', async () => {
+  const external = {
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata: { name: 'db' },
+    spec: { type: 'ExternalName', externalName: 'db.test' },
+  };
+  const objects = [
+    configMap({ 'stream-snippet': 'server { listen 22; }' }),
+    configMap({ 5432: 'default/db:5432' }, 'tcp-services'),
+    external,
+  ];
+  const { code, err } = await migrate(manifest(...objects), '--configmap');
+  expect([code, err]).toEqual([1, expect.stringMatching(/stream-snippet.*not served.*\n.*5432.*ExternalName/)]);
+});

@@ -13,7 +13,7 @@ import type { Input } from '../input/read-input.ts';
 import type { Terminal } from '../terminal.ts';
 import { assess, type Assessment, canMove, nginxIngresses } from './assess.ts';
 import { type ChartValues, chartValues } from './chart-values.ts';
-import { type ControllerConfig, findControllerConfig } from './controller-config.ts';
+import { type ControllerConfig, findControllerConfig, serviceTypes } from './controller-config.ts';
 import { type Remark, remarksOn } from './differences.ts';
 import { readNginxInput } from './nginx-input.ts';
 import { ingressReport, optionLine, valuesFile } from './report.ts';
@@ -44,12 +44,14 @@ export async function migrateCommand(argv: readonly string[], given: Terminal): 
   return asked.settings.configmap === '' ? printIngresses(found, asked, terminal) : printValues(found, asked, terminal);
 }
 
-function printValues(found: ControllerConfig, { settings }: Asked, terminal: Terminal): number {
+async function printValues(found: ControllerConfig, asked: Asked, terminal: Terminal): Promise<number> {
   if ('problem' in found)
     throw new Error(`${found.problem}; name it with --configmap NAMESPACE/NAME, or its file with -f`);
-  const { nginxClass: name, nginxClassless: classless, output } = settings;
+  const { nginxClass: name, nginxClassless: classless, output } = asked.settings;
   const nginxClass = { ...(name === '' ? {} : { name }), ...(classless ? { classless } : {}) };
-  const chart = withStreamServices(chartValues(found.data, nginxClass), found.streams);
+  const chart = await withStreamServices(chartValues(found.data, nginxClass), found.streams, (titles) =>
+    serviceTypes(titles, asked, terminal),
+  );
   const { values, options } = chart;
   terminal.out(printed(output, { configMap: found.title, values, options }, () => valuesFile(found.title, chart)));
   // Standard output usually goes to a file.

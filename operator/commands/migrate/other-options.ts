@@ -15,6 +15,13 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
     /^(main|http)-snippet$/,
     unsupported('it may restrict access; move its directives to `server-snippet` in `nginxClass.config`', protects),
   ],
+  [
+    /^stream-snippet$/,
+    unsupported(
+      'its ports are not served, and it may restrict TCP and UDP services; replace it with TCPRoutes or UDPRoutes',
+      protects,
+    ),
+  ],
   [/^global-(auth|rate-limit)-/, unsupported('set the corresponding annotations on the Ingresses', protects)],
   [
     /^forwarded-for-header$/,
@@ -61,7 +68,6 @@ const table: readonly (readonly [names: RegExp, facts: KeyFacts, sameIf?: boolea
   [/^use-http2$/, differs('ports with TLS always offer HTTP/2'), true],
   [/^server-tokens$/, differs('the gateway does not reveal its version'), false],
   [/^generate-request-id$/, differs('requests always get an ID'), true],
-  [/^compute-full-forwarded-for$/, differs('X-Forwarded-For keeps the addresses that trusted peers have sent'), true],
   [/^forwarded-(host|for-proxy-protocol)-header$/, unsupported('only the standard forwarding headers are used')],
   [/^(enable-ocsp|ssl-early-data)$/, unsupported('clients connect without this TLS extension'), false],
   [/^ssl-session-/, differs('sessions resume with tickets, whose keys the operator rotates')],

@@ -34,6 +34,7 @@ async function startStore(): Promise<number> {
     const { url = '', headers } = request;
     started.push(url);
     if (url === '/check') return void response.writeHead(headers['proxy-authorization'] === 'open' ? 200 : 401).end();
+    if (url === '/git') return void response.writeHead(401, { 'WWW-Authenticate': 'Basic realm=git' }).end();
     if (url === '/flaky' && started.indexOf(url) === started.length - 1) response.statusCode = 502;
     buffer(request).then(
       (body) => response.end(`${headers['content-length']} ${digestOf(body)}`),
@@ -77,6 +78,7 @@ beforeAll(async () => {
       toStore,
     ),
     nginxIngress('login', { 'auth-url': `http://127.0.0.1:${store}/check` }),
+    nginxIngress('paged', { 'custom-http-errors': '401', 'default-backend': 'app' }, toStore),
     nginxIngress('forced', { 'force-ssl-redirect': 'true' }),
     nginxIngress('old', {}, { paths: { '/': 'old' } }),
     server('own', ports.own, [route('/', 'parallel'), route('/cached', 'cached')].toReversed()),
@@ -247,4 +249,9 @@ it('a response with bare LF is served, and a counter and one log line name its s
   await expect.poll(() => metric('easegress_upstream_repaired_responses_total{'), { timeout: 10_000 }).toBe(2);
   const lines = world.logs.filter(({ message }) => message.includes('malformed responses'));
   expect(lines.map(({ fields }) => fields['endpoint'])).toEqual([expect.stringMatching(/^127\.0\.0\.1:/)]);
+});
+
+it("an error page keeps the backend's challenge", async () => {
+  const page = await world.ask(ports.http, get('/git', 'paged'));
+  expect([seenBy(page).headers['x-code'], page.headers.get('www-authenticate')]).toEqual(['401', ['Basic realm=git']]);
 });

@@ -16,7 +16,7 @@ import { errorChoice, errorRequest } from './groups/error-pages.ts';
 import { sharedBy } from './groups/limits.ts';
 import { Flow } from './flow.ts';
 import { rewriteSteps } from './rewrite.ts';
-import { bufferingOf, type Fields, type FilterFields, type Route, timeoutsOf } from './route.ts';
+import { bufferingOf, type Fields, type FilterFields, requestHeader, type Route, timeoutsOf } from './route.ts';
 import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase, handOver } from '../snippets/phases.ts';
 import type { PathLocation } from '../snippets/search.ts';
 import { fromPcre } from './values.ts';
@@ -61,7 +61,10 @@ export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
   addRules(flow, route, place);
   const isChecked = place.part === 'rest' && !accessNeedsSnippets(route);
   const removals = isChecked ? [] : addLimitsAndAccess(flow, route, place);
-  flow.steps('headers', [{ do: [...removals, ...passwordRemoval(route, place), ...route.requestHeaders] }]);
+  flow.steps('headers', [
+    ...addressSteps(route),
+    { do: [...removals, ...passwordRemoval(route, place), ...route.requestHeaders] },
+  ]);
   addContentPhase(flow, route, place.pools);
   for (const filter of route.beforeProxy) flow.filter(filter);
   if (place.handsOver === true) flow.endByPassing();
@@ -167,7 +170,7 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
     flow.steps('errors', [...route.errorSteps, ...errorChoice(route, fallback !== undefined)], { result0: 'END' });
   }
   if (fallback === undefined) return;
-  flow.steps('error-request', errorRequest(route));
+  flow.steps('error-request', [...addressSteps(route), ...errorRequest(route)]);
   flow.filter(proxyFilter('default-backend', { ...fallback, ...bufferingOf(route), ...timeoutsOf(route) }, {}));
 }
 
@@ -197,15 +200,28 @@ function wwwSteps({ wwwRedirect: status }: Readonly<Route>, { www }: Place): Ste
 }
 
 /** A backend that ends strings at NUL would read `/admin%00` as `/admin`, which another Ingress may protect. */
-const nulRefusal: Step = {
-  when: [{ value: '$uri', matches: '\0' }],
-  do: [{ respond: { status: 400, reason: 'the path contains a NUL byte' } }],
-};
+function escapeRefusal(refused: 'nul' | 'invalid'): Step {
+  const matches = refused === 'nul' ? '^[^?]*%00' : '^[^?]*%(?:00|[0-9A-Fa-f]?(?:[^0-9A-Fa-f]|$))';
+  return {
+    // The first condition spares most requests the slower second one.
+    when: [
+      { value: '$request_uri', matches: '%' },
+      { value: '$request_uri', matches },
+    ],
+    do: [{ respond: { status: 400, reason: 'the path contains a NUL byte or an invalid escape' } }],
+  };
+}
+
+/** Only a request that has come through a load balancer has other addresses, so other requests need no edit. */
+function addressSteps({ forwardsOneAddress }: Readonly<Route>): Step[] {
+  const when = [{ value: '$http_x_forwarded_for', equals: '$remote_addr', not: true }];
+  return forwardsOneAddress ? [{ when, do: [requestHeader('X-Forwarded-For', '$remote_addr')] }] : [];
+}
 
 function pathSteps(route: Readonly<Route>, place: Place): Step[] {
   const { folder } = place;
   const all: Step[] = [];
-  if (route.refusesNul) all.push(nulRefusal);
+  if (route.refusedEscapes !== 'none') all.push(escapeRefusal(route.refusedEscapes));
   if (folder !== undefined) {
     const respond = { status: 301, location: '$uri/$is_args$args' };
     all.push({ when: [{ value: '$uri', equals: literal(folder) }], do: [{ respond }] });

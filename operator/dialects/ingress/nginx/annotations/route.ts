@@ -53,8 +53,10 @@ export interface Route {
   responseHeaders: Action[];
   /** These apply only to a backend's response, before the gateway adds headers. */
   backendHeaders: Action[];
-  /** Paths with a NUL byte get 400. Unlike a refusal in `steps`, this does not make the route a restricted one. */
-  refusesNul: boolean;
+  /** Paths with these escapes get 400. `invalid` includes `nul`. */
+  refusedEscapes: 'none' | 'nul' | 'invalid';
+  /** Backends only get the client's address in X-Forwarded-For. */
+  forwardsOneAddress: boolean;
   steps: Step[];
   /** Comes after `steps`, and is skipped if one of them yields a result. */
   redirect: Action | null;
@@ -109,7 +111,8 @@ export function emptyRoute(): Route {
     hostResponseSteps: [],
     responseHeaders: [],
     backendHeaders: [],
-    refusesNul: false,
+    refusedEscapes: 'none',
+    forwardsOneAddress: false,
     steps: [],
     redirect: null,
     rewriteTarget: '',

@@ -51,7 +51,12 @@ const keepChallenge: Step['do'] = [
 
 /** Yields `result0` for responses that need no error page. Without a default backend, the steps write the page. */
 export function errorChoice({ errorCodes }: Readonly<Route>, hasBackend: boolean): Step[] {
-  if (hasBackend) return [{ when: [{ ...isListed(errorCodes), not: true }], do: [{ result: 'result0' }] }];
+  if (hasBackend) {
+    const challenge = errorCodes.includes(401)
+      ? [{ when: [isListed([401]), { value: '$sent_http_www_authenticate' }], do: keepChallenge }]
+      : [];
+    return [{ when: [{ ...isListed(errorCodes), not: true }], do: [{ result: 'result0' }] }, ...challenge];
+  }
   return errorCodes.map((status) => ({
     when: [{ value: '$status', equals: String(status) }],
     do: [

@@ -31,6 +31,9 @@ export const headers: Feature = {
     'ignore-invalid-headers': 'true',
     'proxy-add-original-uri-header': 'false',
     'use-forwarded-headers': 'false',
+    'compute-full-forwarded-for': 'false',
+    // ingress-nginx lacks this option, and always refuses a path such as `/a%`.
+    'allow-invalid-escapes': 'false',
     // ingress-nginx lacks this option, and always uses port 443.
     'proxy-protocol-https-port': '443',
   },
@@ -68,7 +71,8 @@ function readDefaults(keys: Keys, route: Route): void {
     requestHeader('*.*', ''),
   ];
   if (keys.flag('ignore-invalid-headers') !== false) route.steps.unshift({ do: ambiguous });
-  route.refusesNul = true;
+  route.refusedEscapes = keys.flag('allow-invalid-escapes') === true ? 'nul' : 'invalid';
+  route.forwardsOneAddress = keys.flag('compute-full-forwarded-for') !== true;
   route.requestHeaders.push(
     requestHeader('X-Real-IP', '$remote_addr'),
     requestHeader('X-Forwarded-Scheme', '$scheme'),
