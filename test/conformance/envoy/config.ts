@@ -65,30 +65,32 @@ const filters: Readonly<Record<string, (spec: Spec) => object>> = {
         },
       },
     }),
-  rateLimit: ({
-    local: {
-      rules: [{ clientSelectors, limit }],
-    },
-  }) =>
-    typed('extensions.filters.http.local_ratelimit.v3.LocalRateLimit', {
+  rateLimit({ local: { rules } }) {
+    const bucket = (rule?: Spec): object => {
+      const requests = rule?.['limit'].requests ?? 2 ** 32 - 1;
+      return { max_tokens: requests, tokens_per_fill: requests, fill_interval: '3600s' };
+    };
+    const headerOf = ({ clientSelectors }: Spec): string | undefined => clientSelectors?.[0].headers[0].name;
+    const selective: Spec[] = rules.filter(headerOf);
+    return typed('extensions.filters.http.local_ratelimit.v3.LocalRateLimit', {
       stat_prefix: 'limit',
       enable_x_ratelimit_headers: 'DRAFT_VERSION_03',
       filter_enabled: { default_value: { numerator: 100 } },
       filter_enforced: { default_value: { numerator: 100 } },
-      token_bucket: { max_tokens: 2 ** 32 - 1, fill_interval: '3600s' },
+      token_bucket: bucket(rules.find((rule: Spec) => !selective.includes(rule))),
       always_consume_default_token_bucket: false,
-      rate_limits: [
-        {
-          actions: [{ request_headers: { header_name: clientSelectors[0].headers[0].name, descriptor_key: 'value' } }],
-        },
-      ],
-      descriptors: [
-        { entries: [{ key: 'value' }], token_bucket: { max_tokens: limit.requests, fill_interval: '3600s' } },
-      ],
-    }),
+      rate_limits: selective
+        .map(headerOf)
+        .map((name) => ({ actions: [{ request_headers: { header_name: name, descriptor_key: name } }] })),
+      descriptors: selective.map((rule) => ({ entries: [{ key: headerOf(rule) }], token_bucket: bucket(rule) })),
+    });
+  },
 };
 
 function principalsOf({ clientCIDRs = [], headers = [], jwt }: Spec): object[] {
+  const networks = clientCIDRs.map((cidr: string) => ({
+    remote_ip: { address_prefix: cidr.split('/')[0], prefix_len: cidr.split('/')[1] },
+  }));
   const hasScope = (scope: string, key: string): object => ({
     metadata: {
       filter: 'envoy.filters.http.jwt_authn',
@@ -97,8 +99,13 @@ function principalsOf({ clientCIDRs = [], headers = [], jwt }: Spec): object[] {
     },
   });
   return [
-    ...clientCIDRs.map((cidr: string) => ({
-      remote_ip: { address_prefix: cidr.split('/')[0], prefix_len: cidr.split('/')[1] },
+    ...(networks.length === 0 ? [] : [{ or_ids: { ids: networks } }]),
+    ...(jwt?.claims ?? []).map(({ name, values }: Spec) => ({
+      metadata: {
+        filter: 'envoy.filters.http.jwt_authn',
+        path: [{ key: jwt.provider }, { key: name }],
+        value: { string_match: { exact: values[0] } },
+      },
     })),
     ...headers.map(({ name, values }: Spec) => ({ header: { name, string_match: { exact: values[0] } } })),
     ...(jwt?.scopes ?? []).map((scope: string) => ({
@@ -119,6 +126,14 @@ export function envoyConfig(sites: readonly Site[], listeners: Ports, services: 
   }));
   const all = sites.map((site) => ({
     address: address(listeners[site.host]),
+    listener_filters: site.client?.['proxyProtocol'] && [
+      {
+        name: 'proxy',
+        typed_config: typed('extensions.filters.listener.proxy_protocol.v3.ProxyProtocol', {
+          allow_requests_without_proxy_protocol: site.client['proxyProtocol'].optional,
+        }),
+      },
+    ],
     filter_chains: [{ filters: [{ name: 'http', typed_config: connectionManager(site) }] }],
   }));
   return { static_resources: { listeners: all, clusters } };
@@ -127,7 +142,7 @@ export function envoyConfig(sites: readonly Site[], listeners: Ports, services: 
 const constant = (name: string): string => name.replaceAll(/(?<=.)(?=[A-Z])/g, '_').toUpperCase();
 
 function connectionManager(site: Site): object {
-  const { path = {}, headers = {} } = site.listener?.client ?? site.client ?? {};
+  const { path = {}, headers = {}, clientIPDetection } = site.listener?.client ?? site.client ?? {};
   const { set = [], remove = [] } = headers.earlyRequestHeaders ?? {};
   const mutations = [
     ...set.map(({ name, value }: Spec) => ({
@@ -148,8 +163,18 @@ function connectionManager(site: Site): object {
   return typed('extensions.filters.network.http_connection_manager.v3.HttpConnectionManager', {
     stat_prefix: site.host,
     server_header_transformation: 'PASS_THROUGH',
-    use_remote_address: true,
+    use_remote_address: clientIPDetection === undefined,
+    original_ip_detection_extensions: clientIPDetection && [
+      {
+        name: 'xff',
+        typed_config: typed('extensions.http.original_ip_detection.xff.v3.XffConfig', {
+          xff_num_trusted_hops: Math.max(0, clientIPDetection.xForwardedFor.numTrustedHops - 1),
+          skip_xff_append: false,
+        }),
+      },
+    ],
     normalize_path: true,
+    upgrade_configs: [{ upgrade_type: 'websocket' }],
     merge_slashes: path.disableMergeSlashes !== true,
     path_with_escaped_slashes_action: constant(path.escapedSlashesAction ?? 'UnescapeAndRedirect'),
     common_http_protocol_options: {
@@ -185,7 +210,38 @@ function sectionsOf(site: Site, route: Route): Spec {
   return { ...ofKind('security'), ...ofKind('traffic'), ...(route.cors && { cors: route.cors }) };
 }
 
-function routesOf({ prefix, method, header, rewrite, service = 'app' }: Route, index: number, policy: Spec): object[] {
+function actionOf({ rewrite, service = 'app', filter: { directResponse, urlRewrite = {} } = {} }: Route): object {
+  if (directResponse !== undefined) {
+    const { statusCode = 200, body, contentType, header } = directResponse;
+    const headers = [...(contentType ? [{ name: 'content-type', value: contentType }] : []), ...(header?.set ?? [])];
+    return {
+      direct_response: {
+        status: statusCode,
+        body_format: body && { text_format_source: { inline_string: body.inline } },
+      },
+      response_headers_to_add: headers.map(({ name, value }) => ({
+        header: { key: name, value },
+        append_action: 'OVERWRITE_IF_EXISTS_OR_ADD',
+      })),
+    };
+  }
+  const substituting = (spec?: Spec) =>
+    spec && { pattern: { regex: spec['pattern'] }, substitution: spec['substitution'] };
+  const { path, hostname } = urlRewrite;
+  return {
+    route: {
+      cluster: service,
+      prefix_rewrite: rewrite,
+      regex_rewrite: substituting(path?.replaceRegexMatch),
+      host_rewrite_header: hostname?.header,
+      host_rewrite_path_regex: substituting(hostname?.pathRegex),
+      append_x_forwarded_host: hostname !== undefined,
+    },
+  };
+}
+
+function routesOf(route: Route, index: number, policy: Spec): object[] {
+  const { prefix, regexp, method, header } = route;
   const enabled = Object.keys(filters).filter((section) => section in policy);
   const cors =
     policy['cors'] &&
@@ -197,10 +253,10 @@ function routesOf({ prefix, method, header, rewrite, service = 'app' }: Route, i
     });
   const routeFor = (...headers: object[]): object => ({
     match: {
-      ...(prefix === '/' ? { prefix } : { path_separated_prefix: prefix }),
+      ...(regexp ? { safe_regex: { regex: regexp } } : prefix === '/' ? { prefix } : { path_separated_prefix: prefix }),
       headers: [...headers, ...(header === undefined ? [] : [{ name: header, string_match: { exact: 'true' } }])],
     },
-    route: { cluster: service, prefix_rewrite: rewrite },
+    ...actionOf(route),
     typed_per_filter_config: {
       cors,
       ...Object.fromEntries(

@@ -43,7 +43,7 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
   ],
   [2, /^keys .* # status: 401 => 400$/, 'a Validator refuses a wrong API key with 400'],
   [
-    15,
+    27,
     /^limit\S+ .* # response (x-ratelimit-\w+: \d+ => none|(ratelimit\S*|retry-after|x-eg-rate-limiter): none => .*)$/,
     'limits are described in the newer RateLimit headers',
   ],
@@ -52,6 +52,31 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
     5,
     /^cors OPTIONS .* # response access-control-(allow-methods|max-age): \S+ => none$/,
     'an origin that is not allowed gets no CORS header at all',
+  ],
+  [
+    5,
+    /^hops-\d \/office .* # request x-forwarded-for: .*(192\.0\.2\.7|2001:db8::7).* => \1, /,
+    'X-Forwarded-For begins with the client, and has spaces',
+  ],
+  [
+    4,
+    /^hops-\d \/peer \| X-Forwarded-For.* # request x-forwarded-for: .* => 127\.0\.0\.1$/,
+    'entries that name no client are dropped',
+  ],
+  [17, /^hops-.* # request x-envoy-external-address: none =>/, "the client's address is also stated behind hops"],
+  [
+    4,
+    /^hops-.* # request (x-forwarded-proto: https => http$|x-request-id: mine =>)/,
+    'hops only vouch for the address',
+  ],
+  [1, /^no-hops .* # status: 200 => 403$/, 'with zero hops, nobody is believed'],
+  [1, /^replaced .* # target: \/%c3%a9%3f(\S+) => \/%C3%A9%3F\1$/, 'a rewritten path is escaped anew'],
+  [1, /^defaults TRACE .* # status: 200 => 405$/, 'TRACE could reveal headers'],
+  [1, /^defaults .*Upgrade.* # status: 403 => 200$/, 'the backend decides about upgrades'],
+  [
+    3,
+    /^defaults .* # request (x-real-ip|x-forwarded-host|forwarded): \S*forged =>/,
+    'only trusted peers may send forwarding headers',
   ],
   [30, /^cors .* # response vary: none => Origin/, 'caches must know that a response depends on the origin'],
 ];

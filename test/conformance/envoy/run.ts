@@ -4,12 +4,15 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { convertCommand } from '#operator/commands/convert/convert.ts';
-import { envoyPolicy, gatewayApiObject, opaqueSecret } from '#test/support/fixtures/envoy-manifests.ts';
+import {
+  envoyObject,
+  envoyPolicy,
+  gatewayApiObject,
+  opaqueSecret,
+  routeFilterRef,
+} from '#test/support/fixtures/envoy-manifests.ts';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
-import { manifest } from '#test/support/fixtures/manifests.ts';
-import { runCommand } from '#test/support/gateway/run-command.ts';
-import { startWorld } from '#test/support/gateway/world.ts';
+import { startConverted } from '#test/support/gateway/converted-world.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { compare, type Probe } from '../compare.ts';
 import { outcomeOf, startBackend } from '../nginx/exchange.ts';
@@ -40,8 +43,14 @@ export const envoy: Suite = {
     const file = path.join(stack.use(temporaryFolder()).path, 'envoy.json');
     writeFileSync(file, JSON.stringify(envoyConfig(sites, theirs, services)));
     stack.use(await startEnvoy(command, file));
-    const objects = [...sites.flatMap((site) => objectsOf(site, ours[site.host])), ...sharedObjects(services)];
-    stack.use(await startWorld({ manifests: { 'sites.yaml': manifest(...(await converted(objects))) } }));
+    // Sites that widen trust get a fleet, so each of them has a gateway of its own.
+    const fleets = Map.groupBy(sites, ({ host, client }) =>
+      (client?.['clientIPDetection'] ?? client?.['proxyProtocol']) ? host : '',
+    );
+    for (const fleet of fleets.values()) {
+      const objects = [...fleet.flatMap((site) => objectsOf(site, ours[site.host])), ...sharedObjects(services)];
+      stack.use(await startConverted(objects));
+    }
     const probes = sites.flatMap(({ host, requests }) =>
       requests.map((request): Probe<Ports> => ({
         host,
@@ -72,23 +81,35 @@ function objectsOf(site: Site, port: number | undefined): Spec[] {
     ...policies(listener, `Gateway/${host}/http`, { name: `${host}-http` }),
     ...routes.flatMap((route, index) => {
       const [name, metadata] = [`${host}-${index}`, { namespace: route.namespace ?? 'default' }];
-      const spec = { parentRefs: [{ name: host, namespace: 'default' }], rules: [ruleOf(route)] };
-      return [gatewayApiObject('HTTPRoute', name, spec, metadata), ...policies(route, `HTTPRoute/${name}`, metadata)];
+      const spec = { parentRefs: [{ name: host, namespace: 'default' }], rules: [ruleOf(route, name)] };
+      return [
+        gatewayApiObject('HTTPRoute', name, spec, metadata),
+        ...(route.filter ? [envoyObject('HTTPRouteFilter', name, route.filter, metadata)] : []),
+        ...policies(route, `HTTPRoute/${name}`, metadata),
+      ];
     }),
   ];
 }
 
-function ruleOf({ prefix, method, header, rewrite, cors, service: name = 'app' }: Route): Spec {
+function ruleOf(
+  { prefix, regexp, filter, method, header, rewrite, cors, service: name = 'app' }: Route,
+  filterName: string,
+): Spec {
   const urlRewrite = { path: { type: 'ReplacePrefixMatch', replacePrefixMatch: rewrite } };
   return {
     matches: [
-      { path: { value: prefix }, method, headers: header === undefined ? [] : [{ name: header, value: 'true' }] },
+      {
+        path: regexp ? { type: 'RegularExpression', value: regexp } : { value: prefix },
+        method,
+        headers: header === undefined ? [] : [{ name: header, value: 'true' }],
+      },
     ],
     filters: [
+      ...(filter ? [routeFilterRef(filterName)] : []),
       ...(rewrite === undefined ? [] : [{ type: 'URLRewrite', urlRewrite }]),
       ...(cors ? [{ type: 'CORS', cors }] : []),
     ],
-    backendRefs: [{ name, port: 80 }],
+    backendRefs: filter?.['directResponse'] ? undefined : [{ name, port: 80 }],
   };
 }
 
@@ -101,22 +122,6 @@ function sharedObjects(services: Ports): Spec[] {
   return ['default', 'shop'].flatMap((namespace) =>
     objects.map((one) => ({ ...one, metadata: { ...one['metadata'], namespace } })),
   );
-}
-
-/** The objects of the cluster after the conversion was applied and the old policies were deleted. */
-async function converted(objects: readonly Spec[]): Promise<Spec[]> {
-  const { code, out, err } = await runCommand(
-    convertCommand,
-    ['envoy-gateway', '-f', '-', '-o', 'json'],
-    manifest(...objects),
-  );
-  if (code !== 0) throw new Error(`the conversion failed:\n${err}`);
-  const all = [...objects.filter(({ apiVersion }) => !apiVersion.includes('envoyproxy')), ...JSON.parse(out).items];
-  return [
-    ...new Map(
-      all.map((one) => [`${one.kind} ${one.metadata.namespace ?? 'default'} ${one.metadata.name}`, one]),
-    ).values(),
-  ];
 }
 
 async function startEnvoy(command: string, file: string): Promise<AsyncDisposable> {

@@ -15,6 +15,10 @@ export interface Policies {
 /** An HTTPRoute with one rule. */
 export interface Route extends Policies {
   readonly prefix: string;
+  /** Replaces `prefix`. */
+  readonly regexp?: string;
+  /** The `spec` of the rule's HTTPRouteFilter. */
+  readonly filter?: Spec;
   readonly method?: string;
   /** The rule only matches if this header is `true`. */
   readonly header?: string;
@@ -33,7 +37,7 @@ export interface Site extends Policies {
   readonly listener?: Policies & { readonly client?: Spec };
   /** The most specific first. */
   readonly routes: readonly Route[];
-  /** As in ../nginx/sites.ts. */
+  /** As in ../nginx/sites.ts. `:proxy` sends a PROXY header for that client, and `:body` also compares the content. */
   readonly requests: readonly string[];
 }
 
@@ -59,18 +63,6 @@ const byGrpc = { grpc: { backendRefs: [{ name: 'grpc-auth', port: 80 }] } };
 const cors = (origin: string): Spec => ({ allowOrigins: [origin], allowMethods: ['PUT'], maxAge: '60s' });
 const ruleCors = { allowOrigins: ['https://b.test'], allowMethods: ['PUT'], maxAge: 60 };
 const onlyAda = { rules: [{ action: 'Allow', principal: { headers: [{ name: 'x-user', values: ['ada'] }] } }] };
-const twoForEachUser = {
-  rateLimit: {
-    local: {
-      rules: [
-        {
-          clientSelectors: [{ headers: [{ name: 'x-user', type: 'Distinct' }] }],
-          limit: { requests: 2, unit: 'Hour' },
-        },
-      ],
-    },
-  },
-};
 const root: Route = { prefix: '/' };
 
 const spellings = String.raw`/api/items /api/admin /api/%61dmin /api//admin //api/admin /api/./admin /api/x/../admin
@@ -119,7 +111,169 @@ const earlyRoutes: Route[] = [
   root,
 ];
 
+const onlyOffice = {
+  authorization: { rules: [{ action: 'Allow', principal: { clientCIDRs: ['192.0.2.7/32', '2001:db8::7/128'] } }] },
+};
+const officeRoutes: Route[] = [
+  { prefix: '/office', security: onlyOffice },
+  {
+    prefix: '/peer',
+    security: { authorization: { rules: [{ action: 'Allow', principal: { clientCIDRs: ['127.0.0.1/32'] } }] } },
+  },
+];
+const toBoth = (...fields: string[]): string[] =>
+  ['/office', '/peer'].flatMap((path) => [path, ...fields.map((field) => `${path} | ${field}`)]);
+const chains = [
+  '192.0.2.7',
+  '192.0.2.7, 198.51.100.1',
+  '198.51.100.1,192.0.2.7',
+  '10.0.0.1, 192.0.2.7, 198.51.100.1',
+  '2001:db8::7',
+  'unknown, unknown',
+];
+const replacing = (pattern: string, substitution: string): Spec => ({
+  urlRewrite: { path: { type: 'ReplaceRegexMatch', replaceRegexMatch: { pattern, substitution } } },
+});
+const hourly = (requests: number, name?: string): Spec => ({
+  limit: { requests, unit: 'Hour' },
+  clientSelectors: name && [{ headers: [{ name, type: 'Distinct' }] }],
+});
+const twoForEachUser = { rateLimit: { local: { rules: [hourly(2, 'x-user')] } } };
+
 export const sites: readonly Site[] = [
+  ...[1, 2].map((numTrustedHops) => ({
+    host: `hops-${numTrustedHops}`,
+    client: { clientIPDetection: { xForwardedFor: { numTrustedHops } } },
+    routes: officeRoutes,
+    requests: toBoth(
+      ...chains.map((chain) => `X-Forwarded-For: ${chain}`),
+      'X-Forwarded-Proto: https',
+      'X-Forwarded-Client-Cert: By=me',
+      'X-Request-Id: mine',
+    ),
+  })),
+  {
+    host: 'optional-proxy',
+    client: { proxyProtocol: { optional: true } },
+    routes: officeRoutes,
+    requests: [
+      ...toBoth(':proxy: 192.0.2.7', ':proxy: 198.51.100.1'),
+      'PROPFIND /peer',
+      'PUT /peer',
+      '/office | X-Forwarded-For: 192.0.2.7',
+    ],
+  },
+  {
+    host: 'required-proxy',
+    client: { proxyProtocol: {} },
+    routes: officeRoutes,
+    requests: ['/office | :proxy: 192.0.2.7', '/peer | :proxy: 192.0.2.7'],
+  },
+  {
+    host: 'direct',
+    routes: [
+      { prefix: '/robots.txt', filter: { directResponse: { body: { inline: 'Disallow: /*.pdf$\n100%%' } } } },
+      {
+        prefix: '/gone',
+        filter: {
+          directResponse: {
+            statusCode: 410,
+            contentType: 'application/json',
+            body: { inline: '{}' },
+            header: { set: [{ name: 'x-why', value: 'old' }] },
+          },
+        },
+      },
+      { prefix: '/metrics', filter: { directResponse: { statusCode: 403 } } },
+      { prefix: '/login', filter: { directResponse: {} }, security: { basicAuth } },
+      root,
+    ],
+    requests: [
+      '/login',
+      ...['/robots.txt', 'POST /gone', '/metrics', '//%6detrics', `/login | ${ada}`].map(
+        (one) => `${one} | :body: yes`,
+      ),
+    ],
+  },
+  {
+    host: 'replaced',
+    routes: [
+      { prefix: '/swap', filter: replacing('^/swap/([^/]+)(/.*)$', String.raw`\2/\1x`) },
+      { prefix: '/all', filter: replacing('o+', String.raw`-\0-`), security: { extAuth: byGrpc } },
+      { prefix: '/header', filter: { urlRewrite: { hostname: { type: 'Header', header: 'x-to' } } } },
+      {
+        prefix: '/tenant',
+        filter: {
+          urlRewrite: {
+            ...replacing('^/tenant/[a-z]+', '')['urlRewrite'],
+            hostname: {
+              type: 'PathRegex',
+              pathRegex: { pattern: '^/tenant/([a-z]+)/.*', substitution: String.raw`\1.test` },
+            },
+          },
+        },
+      },
+    ],
+    requests: [
+      '/swap/a/b/c?q=/a',
+      '/swap/a%20b/%c3%a9%3f',
+      '/swap/a',
+      '/all/foo/box?o',
+      '/header',
+      '/header | X-To: a.test',
+      '/tenant/shop/a?b',
+    ],
+  },
+  {
+    host: 'expressions',
+    routes: [
+      { ...root, regexp: '/api/v[0-9]+/admin/.*', security: onlyOffice },
+      { ...root, regexp: '/api/.*', method: 'GET' },
+    ],
+    requests: ['/api/v1/admin/users', '/api/v1/items'],
+  },
+  {
+    host: 'limit-by-default',
+    routes: [
+      { ...root, traffic: { rateLimit: { local: { rules: [hourly(2), hourly(3, 'x-team'), hourly(1, 'x-user')] } } } },
+    ],
+    requests: thrice('/ | X-User: ada | X-Team: a', '/ | X-Team: a', '/ | X-Team: b', '/'),
+  },
+  {
+    host: 'claims',
+    security: {
+      jwt,
+      authorization: {
+        rules: [
+          { action: 'Allow', principal: { jwt: { provider: 'idp', claims: [{ name: 'role', values: ['admin'] }] } } },
+        ],
+      },
+    },
+    routes: [root],
+    requests: [
+      '/',
+      ...(await Promise.all([{}, { role: 'admin' }, { role: 'guest' }, { role: 'admin', exp: 1 }].map(bearer))),
+    ],
+  },
+  {
+    host: 'no-hops',
+    client: { clientIPDetection: { xForwardedFor: { numTrustedHops: 0 } } },
+    routes: officeRoutes,
+    requests: ['/office | X-Forwarded-For: 192.0.2.7'],
+  },
+  {
+    host: 'defaults',
+    routes: [root],
+    requests: [
+      'TRACE /',
+      '/ | Connection: upgrade | Upgrade: spdy/3.1',
+      '/ | X-Real-Ip: forged',
+      '/ | X-Forwarded-Host: forged',
+      '/ | Forwarded: host=forged',
+      '/ | Accept-Encoding: gzip | Reply-Server: app',
+      'POST / | :bytes: 5000000',
+    ],
+  },
   { host: 'plain', routes: [root], requests: [...spellings, ...forged] },
   { host: 'http-auth', security: { extAuth: byHttp }, routes: [root], requests: [...spellings, ...forged, ...logins] },
   {

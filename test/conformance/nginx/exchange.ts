@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import type { Texts } from './sites.ts';
 
@@ -19,7 +19,14 @@ export async function outcomeOf(ports: { http: number; https: number }, host: st
   const [line = '', ...fields] = text.split(' | ');
   const [path, method = 'GET'] = line.split(' ').toReversed();
   const given = Object.fromEntries(fields.map((field) => field.split(': '))) as Texts;
-  const { ':from': localAddress, ':scheme': scheme, ':bytes': bytes = '0', ...headers } = given;
+  const {
+    ':from': localAddress,
+    ':scheme': scheme,
+    ':bytes': bytes = '0',
+    ':proxy': relayed,
+    ':body': readsBody,
+    ...headers
+  } = given;
   const options = {
     host: '127.0.0.1',
     localAddress,
@@ -32,13 +39,28 @@ export async function outcomeOf(ports: { http: number; https: number }, host: st
   const request =
     scheme === 'https'
       ? https.request({ ...options, port: ports.https, servername: host, rejectUnauthorized: false })
-      : http.request({ ...options, port: ports.http });
+      : http.request({
+          ...options,
+          port: ports.http,
+          ...(relayed !== undefined && { agent: undefined, createConnection: () => connectFor(relayed, ports.http) }),
+        });
   // Sending a body that was refused may fail after the response.
   request.on('error', () => {}).end(Buffer.alloc(Number(bytes)));
   const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const content =
+    readsBody === undefined
+      ? {}
+      : { body: String(await buffer(response)), type: response.headers['content-type'] ?? '' };
   response.resume();
   const received = JSON.parse(String(response.headers['received'] ?? '{}')) as Texts;
-  return { status: String(response.statusCode), ...fieldsOf('response', response), ...received };
+  return { status: String(response.statusCode), ...fieldsOf('response', response), ...received, ...content };
+}
+
+/** Opens a connection that begins with a PROXY header for this client. */
+function connectFor(client: string, port: number): Socket {
+  const socket = connect(port, '127.0.0.1');
+  socket.write(`PROXY TCP4 ${client} 127.0.0.1 40000 80\r\n`);
+  return socket;
 }
 
 export async function startBackend(name: string): Promise<AsyncDisposable & { readonly port: number }> {

@@ -4,8 +4,10 @@
 import { unassignedStatus } from '#operator/dialects/gateway-api/compile/routes/rule-limits.ts';
 import { parseQuantity } from '#operator/resources/builtin/quantity.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { parseDuration } from '#proxy/common/primitives/schema/duration.ts';
 import {
   addressCondition,
+  hasOperator,
   headerVariableOf,
   inverted,
   oneOf,
@@ -46,9 +48,17 @@ function merging(field: Field): Part {
 
 const periods = { Second: '1s', Minute: '1m', Hour: '1h', Day: '24h' };
 
+interface Limit {
+  readonly step: Step;
+  /** Empty for a rule without selectors. */
+  readonly when: readonly Mapping[];
+  /** Requests per millisecond. */
+  readonly rate: number;
+}
+
 function rateLimits(field: Field, scope: Scope): Part {
   field.at('type').accept('Global', 'Local');
-  const steps = ['local', 'global'].flatMap((type) =>
+  const [local = [], global = []] = ['local', 'global'].map((type) =>
     field
       .at(`${type}.rules`)
       .items()
@@ -56,18 +66,37 @@ function rateLimits(field: Field, scope: Scope): Part {
         rateLimit(rule, { name: `${type}-limit-${index + 1}`, isGlobal: type === 'global' }, scope),
       ),
   );
-  const difference =
-    'each rate limit counts all matching requests of all its routes, where Envoy counts each route rule apart';
+  // Envoy tries the lowest local rate first, and the local rule without selectors only counts what no other rule matches.
+  const selective = local.filter(({ when }) => when.length > 0).toSorted((a, b) => a.rate - b.rate);
+  const steps = [
+    ...selective.flatMap((limit) => limitSteps(limit)),
+    ...local.filter(({ when }) => when.length === 0).flatMap((limit) => limitSteps(limit, selective)),
+    ...global.flatMap((limit) => limitSteps(limit)),
+  ];
+  const refill =
+    local.length === 0 ? '' : '; a local limit is renewed whole after each period, where Envoy refills it steadily';
+  const difference = `each rate limit counts all matching requests of all its routes, where Envoy counts each route rule apart${refill}`;
   return { steps, difference };
 }
 
-function rateLimit(rule: Field, { name, isGlobal }: { name: string; isGlobal: boolean }, scope: Scope): Step[] {
-  if (rule.at('shadowMode').flag()) {
+/** The limit does not count the requests that one of `except` matches. */
+function limitSteps({ step, when }: Limit, except: readonly Limit[] = []): Step[] {
+  const skip = [{ result: 'result0' }];
+  const choice = [
+    ...except.map((other) => ({ when: other.when, do: skip })),
+    ...(when.length === 0 ? [] : [{ when, do: [{ result: '' }] }, { do: skip }]),
+  ];
+  return choice.length === 0 ? [step] : [{ ...rewriter(`${step.filter.name}-applies`, choice), skips: 'next' }, step];
+}
+
+function rateLimit(rule: Field, { name, isGlobal }: { name: string; isGlobal: boolean }, scope: Scope): Limit[] {
+  const selectors = rule.at('clientSelectors').items();
+  // Envoy Gateway enforces the local rule without selectors even in shadow mode.
+  if (rule.at('shadowMode').flag() && (isGlobal || selectors.length > 0)) {
     rule.skip('a limit in shadow mode refuses nothing');
     return [];
   }
   rule.at('shared').flag();
-  const selectors = rule.at('clientSelectors').items();
   const matches = selectors.flatMap((selector) => matchesOf(selector, scope));
   const [limitBy, ...others] = matches.flatMap(({ key }) => key ?? []);
   if (others.length > 0) rule.at('clientSelectors').refuse('a limit can only count by one `Distinct` value');
@@ -80,11 +109,9 @@ function rateLimit(rule: Field, { name, isGlobal }: { name: string; isGlobal: bo
     limitBy,
   };
   const urls = [{ url: { prefix: '/' }, policyRef: policy.name }];
-  const limit = { filter: { name, kind: 'RateLimiter', policies: [policy], urls } };
-  if (matches.length === 0) return [limit];
-  const when = matches.map(({ condition }) => condition);
-  const select = rewriter(`${name}-applies`, [{ when, do: [{ result: '' }] }, { do: [{ result: 'result0' }] }]);
-  return [{ ...select, skips: 'next' }, limit];
+  const step = { filter: { name, kind: 'RateLimiter', policies: [policy], urls } };
+  const rate = policy.limitForPeriod / (parseDuration(policy.limitRefreshPeriod) ?? 1);
+  return [{ step, when: matches.map(({ condition }) => condition), rate }];
 }
 
 /** Converts a client selector to conditions. A match of type `Distinct` also has `key`, the `limitBy` of the RateLimiter. */
@@ -130,8 +157,7 @@ function errorPages(field: Field): Part {
       contentType: response.at('contentType').text() ?? 'text/plain',
       body: response.at('body.inline').text(),
     };
-    const hasOperators = /%[A-Z_]{3,}[%(]/.test(page.body ?? '');
-    if (!hasOperators && override.leaves().every(({ outcome }) => outcome.state === 'carried')) return [page];
+    if (!hasOperator(page.body) && override.leaves().every(({ outcome }) => outcome.state === 'carried')) return [page];
     override.skip('only a fixed inline body for a status is converted; see the filter ErrorPages');
     return [];
   });
@@ -204,14 +230,20 @@ function balancing(field: Field): Part {
     ...named('cookie', [hash.at('cookie')]),
     ...named('query', hash.at('queryParams').items()),
   ];
-  // If the cookie has a `ttl`, Envoy sets the cookie itself, which corresponds to our sticky sessions.
+  const loadBalance = {
+    policy: field.at('type').choice(policies),
+    hashKey: hashKey.length === 0 ? undefined : hashKey,
+    slowStart: field.at('slowStart.window').text(),
+  };
   const lbCookieExpire = hash.at('cookie.ttl').text();
-  const affinity =
-    lbCookieExpire === undefined
-      ? { policy: field.at('type').choice(policies), hashKey: hashKey.length === 0 ? undefined : hashKey }
-      : { stickySession: { mode: 'DurationBased', lbCookieName: hash.at('cookie.name').text(), lbCookieExpire } };
-  field.at('type').accept('ConsistentHash');
-  return { settings: { loadBalance: { ...affinity, slowStart: field.at('slowStart.window').text() } } };
+  if (lbCookieExpire === undefined) return { settings: { loadBalance } };
+  // With a `ttl`, Envoy sets the cookie if it is missing. A sticky cookie of the same name would replace the application's.
+  const stickySession = { mode: 'DurationBased', lbCookieName: `lb-${hash.at('cookie.name').text()}`, lbCookieExpire };
+  return {
+    settings: { loadBalance: { ...loadBalance, stickySession } },
+    difference:
+      'the hashed cookie is never set; a second cookie, whose name begins with `lb-`, keeps a client on its Pod',
+  };
 }
 
 function healthCheck(field: Field): Part {
@@ -242,7 +274,11 @@ function healthCheck(field: Field): Part {
     port: field.at('overrides.port').number(),
     useRouteHost: host === undefined ? true : undefined,
   };
-  return { settings: { healthCheck: { ...schedule, ...request, ...destination } } };
+  return {
+    settings: { healthCheck: { ...schedule, ...request, ...destination } },
+    difference:
+      'if all Pods are unhealthy, requests get 503, where Envoy by default uses all Pods once fewer than half are healthy (panic mode); make sure that the health check passes',
+  };
 }
 
 function outlierDetection(field: Field): Part {
@@ -253,7 +289,13 @@ function outlierDetection(field: Field): Part {
     ejectionTime: field.at('baseEjectionTime').text(),
     maxEjectionPercent: field.at('maxEjectionPercent').number() ?? 10,
   };
-  return { settings: { outlierDetection: settings } };
+  return {
+    settings: { outlierDetection: settings },
+    difference:
+      settings.maxEjectionPercent > 50
+        ? 'ejected Pods stay out even if they are more than half, where Envoy by default then uses all Pods (panic mode)'
+        : undefined,
+  };
 }
 
 function compression(field: Field): Part {

@@ -4,7 +4,7 @@
 import type { ObjectKey, RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingsIn } from '#proxy/common/primitives/mapping.ts';
 import { Field } from './field.ts';
-import type { Part, Scope, Section } from './sections.ts';
+import type { Part, Scope, Section, Step } from './sections.ts';
 
 export const backendSections: readonly Section[] = [{ path: '', protects: true, convert: proxyOf }];
 
@@ -43,6 +43,17 @@ function proxyOf(spec: Field, { object, objects }: Scope): Part {
     steps: [{ filter: { name: 'proxy', kind: 'Proxy', pools, mtls: hasTls ? mtls : undefined } }],
     difference: 'BackendPolicies and the timeouts of routes do not apply to its Pipeline; set them in the pool',
   };
+}
+
+/** The steps of a converted Backend, changed so that servers with a DNS name get that name in `Host`. */
+export function withOwnHost(steps: readonly Step[]): Step[] {
+  return steps.map(({ filter }) => {
+    const pools = mappingsIn(filter['pools']).map((pool) => ({
+      ...pool,
+      servers: mappingsIn(pool['servers']).map(({ url }) => ({ url })),
+    }));
+    return { filter: pools.length === 0 ? filter : { ...filter, pools } };
+  });
 }
 
 function trustOf(tls: Field, nameField: string): Mapping {

@@ -2,7 +2,8 @@
 
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { keepAliveSection } from './backend-traffic.ts';
-import { withholdCredential } from './conditions.ts';
+import { clientAddressSections } from './client-address.ts';
+import { hasOperator, withholdCredential } from './conditions.ts';
 import type { Field } from './field.ts';
 import type { Part, Section } from './sections.ts';
 
@@ -18,9 +19,7 @@ export const clientTrafficSections: readonly Section[] = [
       steps: [{ filter: { name: 'response-headers', kind: 'ResponseAdaptor', finalHeader: headerChanges(field) } }],
     }),
   },
-  { path: 'clientIPDetection', convert: trustedPeers },
-  { path: 'enableProxyProtocol', convert: proxyProtocol },
-  { path: 'proxyProtocol', convert: proxyProtocol },
+  ...clientAddressSections,
   { path: 'tls', convert: tls },
   { path: 'timeout.http', convert: timeouts },
   {
@@ -32,13 +31,6 @@ export const clientTrafficSections: readonly Section[] = [
   { path: 'http2.onInvalidMessage', convert: (field) => (field.accept('TerminateStream'), {}) },
   keepAliveSection,
 ];
-
-/** Whether the conversion has lost any of the policy's settings that determine the client's address. */
-export function losesAddresses(spec: Field): boolean {
-  return ['clientIPDetection', 'proxyProtocol', 'enableProxyProtocol']
-    .flatMap((name) => spec.at(name).leaves())
-    .some(({ outcome }) => outcome.state !== 'carried');
-}
 
 function clientValidation(field: Field): Part {
   field.at('optional').accept(false);
@@ -80,29 +72,17 @@ function paths(field: Field): Part {
   return { edge: { escapedSlashes, mergeSlashes: field.at('disableMergeSlashes').flag() ? false : undefined } };
 }
 
-function headerChanges(field: Field): { del: string[] | undefined; set: Mapping; add: Mapping } {
+export function headerChanges(field: Field): { del: string[] | undefined; set: Mapping; add: Mapping } {
   const pairs = (list: Field): Mapping => {
     const entries = list.items().flatMap((header) => {
       const [name = '', value] = [header.at('name').text(), header.at('value')];
       withholdCredential(name, value);
-      if (/%[A-Z_]{3,}[%(]/.test(value.text() ?? '')) value.refuse("it has one of Envoy's operators; use a Rewriter");
+      if (hasOperator(value.text())) value.refuse("it has one of Envoy's operators; use a Rewriter");
       return value.outcome.state === 'carried' ? [[name, value.text()] as const] : [];
     });
     return Object.fromEntries(entries);
   };
   return { del: field.at('remove').list(), set: pairs(field.at('set')), add: pairs(field.at('add')) };
-}
-
-function trustedPeers(field: Field): Part {
-  field.at('directSourceIP').accept({});
-  const hops = field.at('xForwardedFor.numTrustedHops');
-  if (!hops.accept(0)) hops.skip('replace it with `trustedCIDRs`, the addresses of your load balancers');
-  return { proxy: { trustedPeers: field.at('xForwardedFor.trustedCIDRs').list() } };
-}
-
-function proxyProtocol(field: Field): Part {
-  if (!field.accept(false)) field.skip('list your load balancers in `proxy.proxyProtocolFrom` of the chart instead');
-  return {};
 }
 
 function tls(field: Field): Part {

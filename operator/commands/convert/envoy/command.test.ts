@@ -62,7 +62,12 @@ describe('easegress convert envoy-gateway', () => {
       {
         loadBalancer: { type: 'ConsistentHash', consistentHash: { type: 'Cookie', cookie: { name: 'id', ttl: '1h' } } },
       },
-      { loadBalance: { stickySession: { lbCookieName: 'id', lbCookieExpire: '1h' } } },
+      {
+        loadBalance: {
+          hashKey: [{ source: 'cookie', name: 'id' }],
+          stickySession: { lbCookieName: 'lb-id', lbCookieExpire: '1h' },
+        },
+      },
     ],
     [
       'health checks',
@@ -141,11 +146,11 @@ describe('easegress convert envoy-gateway', () => {
       [security({ apiKeyAuth: { credentialRefs: [{ name: 'a' }], extractFrom: [{ headers: ['a'] }] } })],
     ],
     [
-      'addresses behind counted hops',
+      'addresses from a custom header',
       'finds client addresses',
       [
         security(allow({ clientCIDRs: ['10.0.0.0/8'] })),
-        client({ clientIPDetection: { xForwardedFor: { numTrustedHops: 1 } } }),
+        client({ clientIPDetection: { customHeader: { name: 'X-Client' } } }),
       ],
     ],
     [

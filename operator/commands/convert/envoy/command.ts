@@ -13,11 +13,13 @@ import { lines, placeOf, printed, reportUnread } from '../../print.ts';
 import type { Terminal } from '../../terminal.ts';
 import { backendTrafficSections } from './backend-traffic.ts';
 import { backendSections } from './backend.ts';
-import { clientTrafficSections, losesAddresses } from './client-traffic.ts';
+import { losesAddresses, withTrust } from './client-address.ts';
+import { clientTrafficSections } from './client-traffic.ts';
 import { convertProxies, exposureOf } from './envoy-proxy.ts';
 import { hasOurClass } from './gateway.ts';
 import { ObjectWriter } from './objects.ts';
 import { apiKindOf, envoyGroup, type Exposure, type Plan, type Report } from './plan.ts';
+import { routeFilterSections } from './route-filter.ts';
 import { type Converted, convertSections, plain, type Section } from './sections.ts';
 import { securitySections } from './security.ts';
 import { attachmentsOf, olderRival } from './targets.ts';
@@ -36,8 +38,8 @@ export async function convertEnvoyGateway(argv: readonly string[], terminal: Ter
   const messages = new Set(skippedPolicies(input));
   const report: Report = (severity, object, text) =>
     messages.add(`${severity}: ${placeOf({ ...object, kind: apiKindOf(object) }, object.location)}: ${text}`);
-  const { policies, backends, proxies } = convertAll(input.objects);
-  const all = [...policies, ...backends, ...proxies];
+  const byKind = convertAll(input.objects);
+  const all = Object.values(byKind).flat();
   for (const converted of all) reportFields(converted, report);
   if (input.skipped?.some(({ reason }) => reason === 'kustomization')) {
     // The generated filters identify routes by namespace and name. If a kustomization changes the namespace, they protect nothing.
@@ -48,9 +50,9 @@ export async function convertEnvoyGateway(argv: readonly string[], terminal: Ter
         'a kustomization may give it another namespace; render the folder with -k, or read the cluster',
       );
   }
-  const plan = planOf(input, { policies, backends, proxies }, report);
+  const plan = planOf(input, byKind, report);
   const items = new ObjectWriter(plan).write();
-  const values = chartValues(policies, items, plan);
+  const values = chartValues(byKind.policies, items, plan);
   const format = asked.settings.output === 'json' ? 'json' : 'text';
   if (asked.settings.values) terminal.out(printed(format, values, () => writeYaml(values)));
   else
@@ -85,7 +87,9 @@ function skippedPolicies({ skipped = [] }: Input): string[] {
     );
 }
 
-function convertAll(objects: readonly RawObject[]): Record<'policies' | 'backends' | 'proxies', Converted[]> {
+function convertAll(
+  objects: readonly RawObject[],
+): Record<'policies' | 'backends' | 'proxies' | 'routeFilters', Converted[]> {
   const convert = (kind: string, sections: readonly Section[], lost = false): Converted[] =>
     objects
       .filter((object) => object.kind === `${kind}.${envoyGroup}`)
@@ -99,11 +103,16 @@ function convertAll(objects: readonly RawObject[]): Record<'policies' | 'backend
     ...convert('EnvoyPatchPolicy', extensionSections),
     ...convert('BackendTrafficPolicy', backendTrafficSections, lost),
   ];
-  return { policies, backends: convert('Backend', backendSections), proxies: convertProxies(objects) };
+  return {
+    policies,
+    backends: convert('Backend', backendSections),
+    proxies: convertProxies(objects),
+    routeFilters: convert('HTTPRouteFilter', routeFilterSections),
+  };
 }
 
 function reportFields({ object, spec, parts, isClosed }: Converted, report: Report): void {
-  const lost = spec.leaves().filter(({ outcome }) => outcome.state !== 'carried');
+  const lost = spec.leaves().filter(({ outcome }) => outcome.state === 'skipped' || outcome.state === 'refused');
   for (const [reason, fields] of Map.groupBy(lost, ({ outcome }) => outcome.reason))
     report('warning', object, `not carried over: ${fields.map(({ path }) => path).join(', ')}: ${reason}`);
   for (const { difference } of parts) if (difference !== undefined) report('warning', object, difference);
@@ -117,7 +126,7 @@ function reportFields({ object, spec, parts, isClosed }: Converted, report: Repo
 
 function planOf(
   { objects, className }: Input,
-  { policies, backends, proxies }: ReturnType<typeof convertAll>,
+  { policies, backends, proxies, routeFilters }: ReturnType<typeof convertAll>,
   report: Report,
 ): Plan {
   const all = policies.flatMap((policy) => {
@@ -152,8 +161,13 @@ function planOf(
       report('warning', gateway, `it is left unchanged, because its class ${name} does not seem to be Envoy Gateway's`);
     return isMeant;
   });
-  const exposures = new Map(gateways.map((one) => [one, exposureOf(one, { objects, proxies, report })]));
-  return { objects, gateways, exposures, className, attachments, overridden, backends, report };
+  const exposures = new Map(
+    gateways.map((one) => [
+      one,
+      withTrust(exposureOf(one, { objects, proxies, report }), one, { attachments, className, report }),
+    ]),
+  );
+  return { objects, gateways, exposures, className, attachments, overridden, backends, routeFilters, report };
 }
 
 /** The chart's settings apply to all Gateways, so the first policy that has a setting decides it. */
@@ -196,10 +210,15 @@ function serviceValues(exposures: readonly Exposure[]): Mapping {
 }
 
 function summary(all: readonly Converted[], printsValues: boolean): string[] {
-  const fields = all.flatMap(({ spec }) => spec.leaves());
+  const fields = all.flatMap(({ spec }) => spec.leaves()).filter(({ outcome }) => outcome.state !== 'harmless');
   const carried = fields.filter(({ outcome }) => outcome.state === 'carried').length;
   return [
-    ...(printsValues ? [] : ['note: before you apply these objects, give the chart the values that --values prints']),
+    ...(printsValues
+      ? []
+      : [
+          'note: before you apply these objects, give the chart the values that --values prints',
+          'note: some defaults differ, such as timeouts and balancing; `easegress docs envoy-gateway` lists them',
+        ]),
     `carried over ${carried} of ${counted(fields.length, 'field')} in ${counted(all.length, 'object')}`,
   ];
 }

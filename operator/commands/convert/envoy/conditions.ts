@@ -55,3 +55,8 @@ export function pathCondition(match: Field): Mapping {
 export function inverted(match: Field, condition: Mapping): Mapping {
   return match.at('invert').flag() ? { ...condition, not: true } : condition;
 }
+
+/** Whether a text has one of Envoy's command operators, such as `%REQ(host)%`. */
+export function hasOperator(text = ''): boolean {
+  return /%[A-Z_]{3,}[%(]/.test(text);
+}

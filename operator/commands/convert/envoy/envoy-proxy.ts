@@ -1,5 +1,5 @@
-// What an EnvoyProxy says about who can reach a Gateway: the settings of its Service, and a changed order of filters. The
-// other fields describe Envoy's Pods and telemetry, and are not read.
+// Converts an EnvoyProxy. The settings of its Service are carried over. Any other field closes the Gateway, unless a list
+// below says that the field is harmless or protects nothing.
 //
 // A Gateway can set the annotations and labels of its Service itself. Any other restriction needs a fleet, whose class
 // only exists once the chart has the printed values. So the Gateway is never published without its restriction.
@@ -14,22 +14,82 @@ const proxyKind = `EnvoyProxy.${envoyGroup}`;
 /** The most annotations, and the most labels, that all versions of the Gateway API allow in `spec.infrastructure`. */
 const maxMarks = 8;
 
+const inKubernetes = (...paths: string[]): string[] => paths.map((path) => `provider.kubernetes.${path}`);
+const inWorkload = (...paths: string[]): string[] =>
+  paths.flatMap((path) => inKubernetes(`envoyDeployment.${path}`, `envoyDaemonSet.${path}`));
+
+/** Fields that no client or backend can notice. */
+const harmless = [
+  ...'logging concurrency mergeBackends'.split(' '),
+  // These only take effect through policies, which are judged themselves.
+  ...'lua luaValidation dynamicModules geoIP'.split(' '),
+  ...inKubernetes('envoyPDB', 'useListenerPortAsContainerPort'),
+  ...inWorkload('name', 'strategy', 'pod.securityContext', 'pod.imagePullSecrets', 'pod.priorityClassName'),
+  ...inWorkload('container.image', 'container.imageRepository', 'container.resources', 'container.securityContext'),
+];
+
+/** Fields that are reported, but protect nothing. */
+const reported: readonly (readonly [paths: readonly string[], reason: string])[] = [
+  [['telemetry'], "set up logs, metrics and traces in the chart's values"],
+  [['shutdown'], 'set `proxy.graceSeconds` and `proxy.deadlineSeconds` in the chart'],
+  [['ipFamily'], "the new Service has the IP families of the chart's values"],
+  [['routingType'], 'requests go to the Pods of a Service, not to its cluster IP'],
+  [['mergeGateways'], 'each Gateway gets its own address'],
+  [
+    [
+      ...inKubernetes('envoyHpa', 'envoyServiceAccount'),
+      ...inWorkload(
+        'replicas',
+        'container.env',
+        'container.volumeMounts',
+        'pod.volumes',
+        'pod.labels',
+        'pod.annotations',
+      ),
+      ...inWorkload('pod.affinity', 'pod.tolerations', 'pod.nodeSelector', 'pod.topologySpreadConstraints'),
+    ],
+    "configure the Pods under `proxy` in the chart, and adapt the NetworkPolicies that select Envoy's Pods",
+  ],
+];
+
+/** The parts of a workload's patch that cannot add a sidecar, or change Envoy's arguments. */
+const harmlessPatch =
+  /\.patch\.(?:type|value\.spec\.(?:minReadySeconds|revisionHistoryLimit|template\.spec\.(?:priorityClassName|terminationGracePeriodSeconds|containers\[\d+\]\.(?:name|resources|securityContext|\w+Probe))))\b/;
+
 const sections: readonly Section[] = [
   { path: 'provider.kubernetes.envoyService', protects: true, convert: service },
-  { path: 'filterOrder', protects: true, convert: () => ({}) },
+  { path: '', protects: true, convert: remainder },
 ];
 
 export function convertProxies(objects: readonly RawObject[]): Converted[] {
   return objects
     .filter(({ kind }) => kind === proxyKind)
-    .map((object) => {
-      const envoyService = memberOf(memberOf(object.spec['provider'], 'kubernetes'), 'envoyService') ?? undefined;
-      const spec = plain({
-        provider: envoyService && { kubernetes: { envoyService } },
-        filterOrder: object.spec['filterOrder'],
-      });
-      return { ...convertSections({ ...object, spec }, sections, { objects, losesAddresses: false }), object };
-    });
+    .map((object) => convertSections(object, sections, { objects, losesAddresses: false }));
+}
+
+function remainder(spec: Field): Part {
+  spec.at('mergeType').accept('Replace', 'StrategicMerge', 'JSONMerge');
+  for (const path of harmless) spec.at(path).ignore();
+  for (const [paths, reason] of reported) for (const path of paths) spec.at(path).skip(reason);
+  spec
+    .at('preserveRouteOrder')
+    .refuse('the most specific match wins, so a protected rule may lose its requests to a later rule');
+  const defaults = {
+    'provider.type': 'Kubernetes',
+    routingType: 'Endpoint',
+    mergeGateways: false,
+    preserveRouteOrder: false,
+  };
+  for (const [path, value] of Object.entries(defaults)) if (spec.at(path).value === value) spec.at(path).ignore();
+  for (const leaf of inWorkload('patch').flatMap((path) => spec.at(path).leaves()))
+    if (harmlessPatch.test(leaf.path)) leaf.ignore();
+  const parents = [
+    'provider.kubernetes',
+    ...inKubernetes('envoyDeployment', 'envoyDaemonSet'),
+    ...inWorkload('pod', 'container', 'initContainers'),
+  ];
+  for (const path of [...parents, 'extraArgs', 'backendTLS']) spec.at(path).accept({}, []);
+  return {};
 }
 
 function service(field: Field): Part {
@@ -99,7 +159,7 @@ function proxiesOf(gateway: RawObject, { objects, proxies, report }: Surrounding
     return [found];
   };
   const own = named(memberOf(gateway.spec['infrastructure'], 'parametersRef'));
-  if (own.length > 0 && own[0]?.object.spec['mergeType'] === undefined) return own;
+  if (own.length > 0 && (own[0]?.object.spec['mergeType'] ?? 'Replace') === 'Replace') return own;
   if (gatewayClass !== undefined) return [...named(gatewayClass.spec['parametersRef']), ...own];
   const isNamed = ({ object }: Converted): boolean =>
     objects.some(({ spec }) =>

@@ -8,9 +8,10 @@ import { isMapping, listOf, mappingOf, memberOf } from '#proxy/common/primitives
 export interface Outcome {
   /**
    * `carried`: the field is converted. `skipped`: the field is lost, but that admits no additional request. `refused`: the
-   * field is lost, and that may admit requests which Envoy would have refused.
+   * field is lost, and that may admit requests which Envoy would have refused. `harmless`: the field is lost, and
+   * no client or backend can notice.
    */
-  readonly state: 'carried' | 'skipped' | 'refused';
+  readonly state: 'carried' | 'skipped' | 'refused' | 'harmless';
   readonly reason: string;
 }
 
@@ -90,6 +91,10 @@ export class Field {
 
   skip(reason: string): void {
     for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state: 'skipped', reason });
+  }
+
+  ignore(): void {
+    for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state: 'harmless', reason: '' });
   }
 
   refuse(reason: string): void {

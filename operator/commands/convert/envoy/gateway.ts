@@ -2,6 +2,7 @@
 // run for HTTP, so a listener whose protection needs more than filters and cannot be converted is left out.
 
 import { isDeepStrictEqual } from 'node:util';
+import { matchOrderAnnotation } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { apiKindOf, type Plan } from './plan.ts';
@@ -16,17 +17,25 @@ export function gatewayChanges(gateway: RawObject, plan: Plan): Mapping {
   const { parametersRef: _proxy, ...own } = mappingOf(gateway.spec['infrastructure']);
   const { fleet, marks = {}, address } = plan.exposures.get(gateway) ?? {};
   const isOurs = hasOurClass(gateway, plan.className);
-  if (!isOurs) {
+  const gatewayClassName = `${plan.className}-${fleet?.name ?? 'separate'}`;
+  const changesClass = !isOurs || (fleet !== undefined && gatewayClassName !== gateway.spec['gatewayClassName']);
+  if (changesClass) {
     const text =
       "it gets a new Service; settings in Envoy Gateway's own configuration are not read, so check that it is not more public than the old one";
     plan.report('warning', gateway, text);
   }
+  if (isOurs && gateway.annotations[matchOrderAnnotation] === undefined)
+    plan.report(
+      'warning',
+      gateway,
+      "its routes get Envoy Gateway's order of matches; `easegress diff` shows what that changes",
+    );
   // As in Envoy Gateway, the values of the EnvoyProxy win over those of the Gateway.
   const joined = Object.entries(marks).map(([name, texts]) => [name, { ...mappingOf(own[name]), ...mappingOf(texts) }]);
   const infrastructure: Mapping = { ...own, ...Object.fromEntries(joined) };
   return {
     // Envoy Gateway gives each Gateway its own address. The shared class would publish the routes of an internal Gateway.
-    ...((!isOurs || fleet !== undefined) && { gatewayClassName: `${plan.className}-${fleet?.name ?? 'separate'}` }),
+    ...(changesClass && { gatewayClassName }),
     ...(address !== undefined && { addresses: gateway.spec['addresses'] ?? [{ type: 'IPAddress', value: address }] }),
     infrastructure: Object.keys(infrastructure).length === 0 ? undefined : infrastructure,
     ...listenerChanges(gateway, plan),

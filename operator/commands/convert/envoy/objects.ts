@@ -2,6 +2,7 @@
 //
 //   policy on a Gateway   GlobalFilter, which skips the listeners and routes whose own policy replaces it
 //   policy on a route     Pipeline, which each rule names in an ExtensionRef
+//   HTTPRouteFilter       likewise
 //   settings of backends  BackendPolicy
 //   every Gateway         GlobalFilter with an EnvoyEdge, for what Envoy does without being asked
 //
@@ -10,6 +11,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
+import { matchOrderAnnotation } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
@@ -17,9 +19,11 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { listOf, type Mapping, mappingOf, mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { quoteRegexp } from '#proxy/common/primitives/text/regexp.ts';
 import { Names } from '../names.ts';
+import { withOwnHost } from './backend.ts';
 import { gatewayChanges } from './gateway.ts';
 import { Order } from './order.ts';
 import { apiKindOf, envoyGroup, type Plan } from './plan.ts';
+import { usesBackendHost } from './route-filter.ts';
 import { closedStep, type Converted, edgeStep, pipelineOf, plain, refusal, type Step } from './sections.ts';
 import { type Attachment, isHttpRoute, merges, ofSection, rulesOf, sameKind } from './targets.ts';
 
@@ -41,8 +45,8 @@ export class ObjectWriter {
 
   /** Gateways come last, so that `kubectl apply` serves no route before its protections exist. */
   write(): Mapping[] {
-    const { objects, attachments, backends, gateways } = this.plan;
-    for (const backend of backends) this.pipelineFor(backend);
+    const { objects, attachments, backends, routeFilters, gateways } = this.plan;
+    for (const one of [...backends, ...routeFilters]) if (one.steps.length > 0) this.pipelineFor(one);
     for (const attachment of attachments) this.attach(attachment);
     const routes = objects.filter(({ kind }) => kind.endsWith('Route')).flatMap((route) => this.route(route));
     for (const gateway of gateways) this.addGatewayFilters(gateway);
@@ -114,11 +118,7 @@ export class ObjectWriter {
     const edgeOf = (listener: Mapping): Mapping => {
       const policies = ofSection(gateway, listener, attachments).map(({ policy }) => policy);
       const parts = policies.filter(({ object }) => object.namespace === gateway.namespace).flatMap((one) => one.parts);
-      const fields = Object.fromEntries(parts.flatMap(({ edge = {} }) => Object.entries(plain(edge))));
-      if (!attachments.some(({ policy }) => policy.spec.at('clientIPDetection').isSet)) return fields;
-      // Envoy Gateway removes this header even behind a trusted load balancer, which passes on what clients send.
-      const header = mappingOf(fields['header']);
-      return { ...fields, header: { ...header, del: [...listOf(header['del']), 'X-Forwarded-Client-Cert'] } };
+      return Object.fromEntries(parts.flatMap(({ edge = {} }) => Object.entries(plain(edge))));
     };
     const usual = edgeOf({});
     const others = mappingsIn(gateway.spec['listeners']).filter(
@@ -146,49 +146,74 @@ export class ObjectWriter {
   }
 
   private route(route: RawObject): Mapping[] {
-    const { attachments, backends, report } = this.plan;
     if (!isHttpRoute(route)) {
-      const isProtected = attachments.some(({ policy, found }) => found === route && policy.protects);
+      const isProtected = this.plan.attachments.some(({ policy, found }) => found === route && policy.protects);
       return isProtected ? [this.changed(route, { parentRefs: [] })] : [];
     }
-    const backendRefOf = (reference: Mapping): Mapping => {
-      const { group, kind, name, namespace = route.namespace, port: _port, ...rest } = reference;
-      if (group !== envoyGroup) return reference;
-      const backend = backends.find(({ object }) => object.namespace === namespace && object.name === name);
-      if (backend !== undefined && namespace === route.namespace)
-        return { group: ownGroup, kind: 'Pipeline', name: this.pipelineFor(backend), ...rest };
-      report(
-        'error',
+    if (route.kind === 'GRPCRoute')
+      this.plan.report(
+        'warning',
         route,
-        `${textOf(kind)} ${textOf(name)} is not in the input or not in the route's namespace, so its requests get 500`,
+        'Envoy Gateway also translates gRPC-Web; if browsers call this route, attach a GRPCWeb filter',
       );
-      return reference;
-    };
     const rules = rulesOf(route).map((rule) => {
-      const added = this.order.inRule(route, rule).map((run) => ({
-        type: 'ExtensionRef',
-        extensionRef: {
-          group: ownGroup,
-          kind: 'Pipeline',
-          name: this.pipelineFor(run.attachment.policy, run.steps, route),
-        },
-      }));
-      const kept = mappingsIn(rule['filters']).filter((filter) => !added.some((one) => isDeepStrictEqual(one, filter)));
-      if (kept.some(({ extensionRef }) => mappingOf(extensionRef)['group'] === envoyGroup))
-        report(
-          'error',
-          route,
-          'an HTTPRouteFilter is not converted, so its rule responds with 500; replace it with a Pipeline',
-        );
-      const backendRefs = rule['backendRefs'] && mappingsIn(rule['backendRefs']).map(backendRefOf);
+      const added = this.order
+        .inRule(route, rule)
+        .map((run) => extensionRefTo(this.pipelineFor(run.attachment.policy, run.steps, route)));
+      const own = this.ownFilters(route, rule);
+      const filters = [
+        ...added,
+        ...own.filters.filter((filter) => !added.some((one) => isDeepStrictEqual(one, filter))),
+      ];
+      const backendRefs = mappingsIn(rule['backendRefs']).map((one) =>
+        this.backendRef(route, one, own.usesBackendHost),
+      );
       return {
         ...rule,
-        ...(added.length > 0 && { filters: [...added, ...kept] }),
-        ...(backendRefs ? { backendRefs } : {}),
+        ...((filters.length > 0 || 'filters' in rule) && { filters }),
+        ...(backendRefs.length > 0 && { backendRefs }),
       };
     });
     const isChanged = !isDeepStrictEqual(rules, rulesOf(route)) || this.replacedOn(route).length > 0;
     return isChanged ? [this.changed(route, { rules })] : [];
+  }
+
+  /** The filters of a rule or backendRef. HTTPRouteFilters become Pipelines and move to the end, where Envoy applies them. */
+  private ownFilters(route: RawObject, holder: Mapping): { filters: Mapping[]; usesBackendHost: boolean } {
+    const kept: Mapping[] = [];
+    const converted: Converted[] = [];
+    for (const filter of mappingsIn(holder['filters'])) {
+      const { group, kind, name } = mappingOf(filter['extensionRef']);
+      const key = `${textOf(kind)}.${textOf(group)}/${route.namespace}/${textOf(name)}`;
+      const found = this.plan.routeFilters.find(({ object }) => keyOf(object) === key);
+      if (found === undefined) kept.push(filter);
+      else converted.push(found);
+      if (found === undefined && group === envoyGroup)
+        this.plan.report(
+          'error',
+          route,
+          `${textOf(kind)} ${textOf(name)} is not in the input, so its rule responds with 500; add it`,
+        );
+    }
+    const pipelines = converted
+      .filter(({ steps }) => steps.length > 0)
+      .map((one) => extensionRefTo(this.pipelineFor(one)));
+    return { filters: [...kept, ...pipelines], usesBackendHost: converted.some(usesBackendHost) };
+  }
+
+  private backendRef(route: RawObject, written: Mapping, ruleUsesBackendHost: boolean): Mapping {
+    const own = this.ownFilters(route, written);
+    const reference: Mapping = 'filters' in written ? { ...written, filters: own.filters } : written;
+    const { group, kind, name, namespace = route.namespace, port: _port, ...rest } = reference;
+    if (group !== envoyGroup) return reference;
+    const backend = this.plan.backends.find(({ object }) => object.namespace === namespace && object.name === name);
+    if (backend !== undefined && namespace === route.namespace) {
+      const steps = ruleUsesBackendHost || own.usesBackendHost ? withOwnHost(backend.steps) : backend.steps;
+      return { group: ownGroup, kind: 'Pipeline', name: this.pipelineFor(backend, steps), ...rest };
+    }
+    const text = `${textOf(kind)} ${textOf(name)} is not in the input or not in the route's namespace, so its requests get 500`;
+    this.plan.report('error', route, text);
+    return reference;
   }
 
   /** For a ReferenceGrant to Envoy Gateway's policies, returns a second grant to the objects that replace these policies. */
@@ -216,7 +241,11 @@ export class ObjectWriter {
     const key = `${ingressPrefix}ignore`;
     const ignored = new Set([...(object.annotations[key]?.split(/[\s,]+/) ?? []), ...this.replacedOn(object)]);
     const { [lastApplied]: _copy, ...kept } = object.annotations;
-    const annotations = ignored.size === 0 ? kept : { ...kept, [key]: [...ignored].join(', ') };
+    const annotations = {
+      ...(kind === 'Gateway' && { [matchOrderAnnotation]: 'envoy-gateway' }),
+      ...kept,
+      ...(ignored.size > 0 && { [key]: [...ignored].join(', ') }),
+    };
     const marks = Object.entries({ labels, annotations }).filter(([, texts]) => Object.keys(texts).length > 0);
     const metadata = { name, namespace, ...Object.fromEntries(marks) };
     return { apiVersion: `${gatewayGroup}/v1`, kind, metadata, spec: { ...spec, ...changes } };
@@ -255,6 +284,7 @@ const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
 /** GlobalFilters run in the order of their names, so these prefixes keep Envoy's order. */
 const prefixes: Readonly<Record<string, string>> = {
   Backend: 'backend',
+  HTTPRouteFilter: 'filter',
   ClientTrafficPolicy: 'client',
   SecurityPolicy: 'security',
   EnvoyExtensionPolicy: 'extension',
@@ -268,6 +298,10 @@ function sourceOf(object: RawObject): ObjectKey {
 
 function settingsOf({ parts }: Converted): Mapping {
   return Object.fromEntries(parts.flatMap(({ settings = {} }) => Object.entries(plain(settings))));
+}
+
+function extensionRefTo(name: string): Mapping {
+  return { type: 'ExtensionRef', extensionRef: { group: ownGroup, kind: 'Pipeline', name } };
 }
 
 function targetRefOf({ kind, name }: ObjectKey, section: string): Mapping {

@@ -12,7 +12,7 @@ export type Report = (severity: 'error' | 'warning', object: RawObject, text: st
 /** How a Gateway is published. */
 export interface Exposure {
   /** An entry of `gatewayAPI.fleets` in the chart's values. */
-  readonly fleet?: { readonly name: string; readonly service: Mapping };
+  readonly fleet?: { readonly name: string; readonly service?: Mapping; readonly proxy?: Mapping };
   /** The annotations and labels for the Gateway's `spec.infrastructure`. */
   readonly marks: Mapping;
   readonly address?: string | undefined;
@@ -33,6 +33,7 @@ export interface Plan {
   /** The attachments that an older policy overrides. */
   readonly overridden: readonly Attachment[];
   readonly backends: readonly Converted[];
+  readonly routeFilters: readonly Converted[];
   readonly report: Report;
 }
 

@@ -13,6 +13,8 @@ export interface Step {
   readonly filter: Mapping & { readonly name: string; readonly kind: string };
   /** If the filter ends with `result0`, the pipeline skips the next step, or all remaining steps. */
   readonly skips?: 'next' | 'all';
+  /** The next step only runs if this Validator refuses the request, and replaces the response. */
+  readonly refusesByNext?: true;
   /** The step's place in `phases`. Absent if the step may run at any time. */
   readonly phase?: number | undefined;
 }
@@ -33,6 +35,8 @@ export interface Part {
   readonly settings?: Mapping;
   /** Settings for the section `proxy` of the Helm chart's values. */
   readonly proxy?: Mapping;
+  /** Settings like `proxy` that widen trust, and so must only apply to the fleet of the policy's Gateways. */
+  readonly trust?: Mapping;
   /** Settings of the chart's ports. */
   readonly port?: Mapping;
   /** The `validation` of client certificates in a Gateway. */
@@ -121,12 +125,13 @@ function faultOf(part: Part, { namespace, name, location }: RawObject): string |
 /** A jump to END would stop the request, so steps are skipped by a jump to a last filter that does nothing. */
 export function pipelineOf(steps: readonly Step[]): Mapping {
   const filters = steps.map(({ filter }) => filter);
-  if (steps.every(({ skips }) => skips === undefined)) return plain({ filters });
+  if (steps.every(({ skips, refusesByNext }) => (skips ?? refusesByNext) === undefined)) return plain({ filters });
   const done = rewriter('done', [{ do: [{ result: '' }] }]).filter;
-  const flow = steps.map(({ filter, skips }, index) => ({
-    filter: filter.name,
-    jumpIf: skips && { result0: ((skips === 'next' && filters[index + 2]) || done).name },
-  }));
+  const flow = steps.map(({ filter, skips, refusesByNext }, index) => {
+    const [next = done, afterNext = done] = filters.slice(index + 1, index + 3);
+    if (refusesByNext) return { filter: filter.name, jumpIf: { invalid: next.name, '': afterNext.name } };
+    return { filter: filter.name, jumpIf: skips && { result0: (skips === 'next' ? afterNext : done).name } };
+  });
   return plain({ flow: [...flow, { filter: done.name }], filters: [...filters, done] });
 }
 

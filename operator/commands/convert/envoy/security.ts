@@ -260,9 +260,14 @@ function claimChecks(principal: Field, { spec }: Scope): Step[] {
     ...claims.map((claim) => ({ claims: { [claim.at('name').text() ?? '']: { values: claim.at('values').list() } } })),
     ...(scopes.length === 0 ? [] : [{ scopes }]),
   ];
-  return required.map((one, index) => ({
-    filter: { name: `claim-${index + 1}`, kind: 'Validator', jwt: { ...check, ...one } },
-  }));
+  const forbidden = { do: [{ respond: { status: 403, reason: 'the token lacks a required claim' } }] };
+  return required.flatMap((one, index): Step[] => {
+    const filter = { name: `claim-${index + 1}`, kind: 'Validator', jwt: { ...check, ...one } };
+    // The step `jwt` has accepted the token, so Envoy sends 403. A Validator only does so for a missing scope.
+    return 'scopes' in one
+      ? [{ filter }]
+      : [{ filter, refusesByNext: true }, rewriter(`${filter.name}-missing`, [forbidden])];
+  });
 }
 
 /** Returns a step that sets a request header, or removes it if `value` is empty. Returns no step if `header` is undefined. */

@@ -114,6 +114,7 @@ function closedPolicy(spec: Mapping, purposes: Purposes): Mapping {
 export const convertedKinds = Object.entries({
   Backend: 'backends',
   EnvoyProxy: 'envoyproxies',
+  HTTPRouteFilter: 'httproutefilters',
   EnvoyPatchPolicy: 'envoypatchpolicies',
 }).map(([apiKind, plural]): ResourceKind => ({
   ...common,

@@ -1,0 +1,121 @@
+// What the conversion says and closes where Envoy Gateway acts differently, and how far it lets trust reach.
+
+import { describe, expect, it } from 'vitest';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import {
+  envoyObject,
+  envoyPolicy,
+  gatewayApiObject,
+  hostRoute,
+  routeFilterRef,
+} from '#test/support/fixtures/envoy-manifests.ts';
+import { manifest } from '#test/support/fixtures/manifests.ts';
+import { runCommand } from '#test/support/gateway/run-command.ts';
+import { convertEnvoyGateway } from './command.ts';
+
+const listeners = [80, 81].map((port) => ({ name: `http-${port}`, protocol: 'HTTP', port }));
+const gateway = (name: string, spec: Mapping = {}) =>
+  gatewayApiObject('Gateway', name, { gatewayClassName: 'eg', listeners, ...spec });
+const tuned = (spec: Mapping) => [
+  gateway('edge', {
+    infrastructure: { parametersRef: { group: 'gateway.envoyproxy.io', kind: 'EnvoyProxy', name: 'tuned' } },
+  }),
+  envoyObject('EnvoyProxy', 'tuned', spec),
+];
+const client = (spec: Mapping, target = 'edge') => envoyPolicy('ClientTrafficPolicy', `Gateway/${target}`, spec);
+const hops = (numTrustedHops: number) => ({ clientIPDetection: { xForwardedFor: { numTrustedHops } } });
+const officeOnly = envoyPolicy('SecurityPolicy', 'Gateway/edge', {
+  authorization: { rules: [{ action: 'Allow', principal: { clientCIDRs: ['10.0.0.0/8'] } }] },
+});
+const all = ['0.0.0.0/0', '::/0'];
+
+async function convert(...objects: Mapping[]) {
+  const run = (...flags: string[]) =>
+    runCommand(convertEnvoyGateway, ['-f', '-', '-o', 'json', ...flags], manifest(...objects));
+  const { code, out, err } = await run();
+  const { gatewayAPI, proxy } = JSON.parse((await run('--values')).out);
+  const classes = [...out.matchAll(/"gatewayClassName": *"([^"]+)/g)].map(([, name]) => name);
+  return { code, err, classes, proxy, fleets: gatewayAPI.fleets, isClosed: out.includes('"closed"') };
+}
+
+describe('trust in every peer', () => {
+  it.each<[Mapping, string, Mapping]>([
+    [hops(2), 'realIpFrom', { trustedHops: 2 }],
+    [{ proxyProtocol: { optional: true }, enableProxyProtocol: true }, 'optionalProxyProtocolFrom', {}],
+    [{ proxyProtocol: { optional: false } }, 'proxyProtocolFrom', {}],
+    [{ enableProxyProtocol: true }, 'proxyProtocolFrom', {}],
+  ])('by %j only reaches the Gateway of the policy', async (spec, list, more) => {
+    const { code, err, classes, proxy, fleets } = await convert(
+      gateway('edge'),
+      gateway('inner'),
+      client(spec),
+      officeOnly,
+    );
+    expect([code, proxy, fleets]).toEqual([0, {}, [{ name: expect.any(String), proxy: { [list]: all, ...more } }]]);
+    expect(classes).toEqual([`easegress-${fleets[0].name}`, 'easegress-separate']);
+    expect(err).toContain(`narrow \`proxy.${list}\``);
+  });
+
+  it.each<[string, Mapping[], boolean]>([
+    ['one listener', [client(hops(1), 'edge/http-80')], true],
+    ['all but one listener', [client(hops(1)), client({}, 'edge/http-80')], true],
+    ['each listener', [client(hops(1), 'edge/http-80'), client(hops(1), 'edge/http-81')], false],
+  ])('is only carried over for a whole Gateway: %s', async (_, policies, isLost) => {
+    const { isClosed, fleets } = await convert(gateway('edge'), officeOnly, ...policies);
+    expect([isClosed, fleets === undefined]).toEqual([isLost, isLost]);
+  });
+
+  it('keeps the restrictions of the Service, also those of an earlier conversion', async () => {
+    const envoyService = { type: 'ClusterIP' };
+    const first = await convert(...tuned({ provider: { kubernetes: { envoyService } } }), client(hops(1)));
+    expect(first.fleets).toMatchObject([{ service: envoyService, proxy: { trustedHops: 1 } }]);
+    const again = await convert(gateway('edge', { gatewayClassName: 'easegress-tuned' }), client(hops(1)));
+    expect(again).toMatchObject({
+      classes: ['easegress-tuned'],
+      fleets: [{ name: 'tuned', proxy: { trustedHops: 1 } }],
+    });
+  });
+});
+
+const deployment = (envoyDeployment: Mapping) => ({
+  provider: { type: 'Kubernetes', kubernetes: { envoyDeployment } },
+});
+const patched = (container: Mapping) =>
+  deployment({ patch: { value: { spec: { template: { spec: { containers: [{ name: 'envoy', ...container }] } } } } } });
+
+it.each<[Mapping, string]>([
+  [{ logging: { level: { default: 'warn' } }, preserveRouteOrder: false, extraArgs: [] }, 'harmless'],
+  [patched({ livenessProbe: { timeoutSeconds: 5 } }), 'harmless'],
+  [deployment({ replicas: 3 }), 'reported'],
+  [{ mergeGateways: true }, 'reported'],
+  [{ preserveRouteOrder: true }, 'closed'],
+  [{ bootstrap: { value: 'a' } }, 'closed'],
+  [{ backendTLS: { minVersion: '1.3' } }, 'closed'],
+  [patched({ image: 'firewall' }), 'closed'],
+  [{ ofLaterVersion: {} }, 'closed'],
+])('judges the EnvoyProxy %j as %s', async (spec, verdict) => {
+  const { err, isClosed } = await convert(...tuned(spec));
+  expect([err.includes('not carried over'), isClosed]).toEqual([verdict !== 'harmless', verdict === 'closed']);
+});
+
+it.each<Mapping>([
+  { matches: [{ cookies: [{ name: 'staff', value: '1' }] }] },
+  { directResponse: { body: { inline: '%REQ(host)%' } } },
+  { urlRewrite: { path: { type: 'ReplaceRegexMatch', replaceRegexMatch: { pattern: '%20', substitution: '-' } } } },
+  { urlRewrite: { hostname: { type: 'PathRegex', pathRegex: { pattern: '/a', substitution: 'b' } } } },
+])('closes the rule of the HTTPRouteFilter %j', async (spec) => {
+  const route = hostRoute('shop', { rules: [{ filters: [routeFilterRef('odd')] }] });
+  expect(await convert(gateway('edge'), route, envoyObject('HTTPRouteFilter', 'odd', spec))).toMatchObject({
+    code: 1,
+    isClosed: true,
+  });
+});
+
+it.each<[Mapping, boolean]>([
+  [{ active: { type: 'HTTP', http: { path: '/health' } } }, true],
+  [{ passive: { maxEjectionPercent: 100 } }, true],
+  [{ passive: {} }, false],
+])('warns of the missing panic mode for %j: %s', async (healthCheck, warns) => {
+  const { err } = await convert(gateway('edge'), envoyPolicy('BackendTrafficPolicy', 'Gateway/edge', { healthCheck }));
+  expect(err.includes('panic mode')).toBe(warns);
+});
