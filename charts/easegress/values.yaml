@@ -432,6 +432,8 @@ operator:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true
     capabilities: { drop: [ALL] }
+  # How long a container may take to answer /healthz for the first time: five minutes. null: no startup probe.
+  startupProbe: { periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 300 }
   # When a container is restarted, based on /healthz.
   livenessProbe: { periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
   # When a Pod receives traffic, based on /readyz.
@@ -634,6 +636,8 @@ proxy:
   autoscaling:
     # Create a HorizontalPodAutoscaler. It starts from the current number of proxies and replaces replicaCount.
     enabled: false
+    # Leave the number of proxies to another autoscaler, such as KEDA's. The chart then creates none, and ignores replicaCount.
+    external: false
     # Minimum number of proxies.
     minReplicas: 2
     # Maximum number of proxies.
@@ -665,6 +669,8 @@ proxy:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true
     capabilities: { drop: [ALL] }
+  # How long a container may take to answer /healthz for the first time: five minutes. null: no startup probe.
+  startupProbe: { periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 300 }
   # When a container is restarted, based on /healthz.
   livenessProbe: { periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
   # When a Pod receives traffic, based on /readyz.
@@ -717,6 +723,8 @@ metrics:
     namespace: ''
     # Labels that Prometheus selects it by.
     labels: {}
+    # URL of the folder `docs`, for the runbook_url of each alert, such as https://git.example/easegress/blob/main/docs.
+    manualUrl: ''
     # Names of alerts to leave out.
     disabled: []
     # Additional rules.

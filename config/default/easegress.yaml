@@ -503,6 +503,11 @@ spec:
               drop:
               - ALL
             readOnlyRootFilesystem: true
+          startupProbe:
+            httpGet: { path: /healthz, port: admin }
+            failureThreshold: 300
+            periodSeconds: 1
+            timeoutSeconds: 5
           livenessProbe:
             httpGet: { path: /healthz, port: admin }
             failureThreshold: 6
@@ -654,6 +659,11 @@ spec:
               drop:
               - ALL
             readOnlyRootFilesystem: true
+          startupProbe:
+            httpGet: { path: /healthz, port: admin }
+            failureThreshold: 300
+            periodSeconds: 1
+            timeoutSeconds: 5
           livenessProbe:
             httpGet: { path: /healthz, port: admin }
             failureThreshold: 6

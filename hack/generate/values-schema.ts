@@ -30,6 +30,7 @@ const open = new Set([
   'guaranteedResources',
   'podSecurityContext',
   'securityContext',
+  'startupProbe',
   'livenessProbe',
   'readinessProbe',
 ]);

@@ -24,6 +24,7 @@ if [ -n "${NPM_PACKAGE:-}" ]; then
 fi
 printf 'home: %s\nsources: [%s]\n' "$home" "$home" >>charts/easegress/Chart.yaml
 sed -i "0,/^  registry: ''/s||  registry: ${REGISTRY:-ghcr.io}|; 0,/^  repository: easegress/s||  repository: ${repository,,}|" charts/easegress/values.yaml
+sed -i "s|manualUrl: ''|manualUrl: $home/blob/$tag/docs|" charts/easegress/values.yaml
 
 mv "$(npm pack --silent | tail -n 1)" "$out/package.tgz"
 node hack/image/sbom.ts package-lock.json dist/packages.json </dev/null >"$out/package.spdx.json"

@@ -115,17 +115,18 @@
 {{- if and (not $proxy.service.enabled) (not (include "easegress.onNode" .)) -}}
 {{- include "easegress.refuse" "with proxy.service.enabled=false, clients cannot reach the proxies; set it to true, or set proxy.hostPort.enabled=true" -}}
 {{- end -}}
-{{- if and $proxy.autoscaling.enabled (eq $proxy.kind "DaemonSet") -}}
-{{- include "easegress.refuse" "a DaemonSet runs one proxy per node and cannot be scaled; set proxy.kind=Deployment or proxy.autoscaling.enabled=false" -}}
+{{- $autoscaler := $proxy.autoscaling.external | empty | ternary "enabled" "external" -}}
+{{- if and (include "easegress.autoscaled" .) (eq $proxy.kind "DaemonSet") -}}
+{{- include "easegress.refuse" (printf "a DaemonSet runs one proxy per node and cannot be scaled; set proxy.kind=Deployment or proxy.autoscaling.%s=false" $autoscaler) -}}
 {{- end -}}
 {{- if ((.Values.mqtt).persistence).enabled -}}
 {{- if not .Values.mqtt.enabled -}}
 {{- include "easegress.refuse" "mqtt.persistence.enabled is set, but MQTTProxies are not read; set mqtt.enabled=true" -}}
-{{- else if or (gt (int $proxy.replicaCount) 1) $proxy.autoscaling.enabled (ne (include "easegress.proxyKind" .) "Deployment") -}}
-{{- include "easegress.refuse" "mqtt.persistence is for one proxy; set proxy.replicaCount=1, proxy.kind=Deployment and proxy.autoscaling.enabled=false, or give the MQTTProxies store.redis instead" -}}
+{{- else if or (gt (int $proxy.replicaCount) 1) (include "easegress.autoscaled" .) (ne (include "easegress.proxyKind" .) "Deployment") -}}
+{{- include "easegress.refuse" (printf "mqtt.persistence is for one proxy; set proxy.replicaCount=1, proxy.kind=Deployment and proxy.autoscaling.%s=false, or give the MQTTProxies store.redis instead" $autoscaler) -}}
 {{- end -}}
 {{- end -}}
-{{- if $proxy.autoscaling.enabled -}}
+{{- if and $proxy.autoscaling.enabled (not $proxy.autoscaling.external) -}}
 {{- $scaling := $proxy.autoscaling -}}
 {{- if gt (int $scaling.minReplicas) (int $scaling.maxReplicas) -}}
 {{- include "easegress.refuse" (printf "proxy.autoscaling.minReplicas is %d, but maxReplicas is only %d; raise maxReplicas" (int $scaling.minReplicas) (int $scaling.maxReplicas)) -}}

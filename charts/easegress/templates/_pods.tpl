@@ -127,6 +127,11 @@ resources:
 {{- end }}
 securityContext:
   {{- toYaml $own.securityContext | nindent 2 }}
+{{- with $own.startupProbe }}
+startupProbe:
+  httpGet: { path: /healthz, port: admin }
+  {{- toYaml . | nindent 2 }}
+{{- end }}
 livenessProbe:
   httpGet: { path: /healthz, port: admin }
   {{- with $own.livenessProbe }}

@@ -130,7 +130,7 @@
 
 {{- /* If proxies use ports of their nodes, the default is one proxy per node, and clients need no load balancer. */ -}}
 {{- define "easegress.proxyKind" -}}
-{{- $each := and (include "easegress.onNode" .) (not .Values.proxy.autoscaling.enabled) -}}
+{{- $each := and (include "easegress.onNode" .) (not (include "easegress.autoscaled" .)) -}}
 {{- .Values.proxy.kind | default (ternary "DaemonSet" "Deployment" (not (empty $each))) -}}
 {{- end -}}
 

@@ -89,9 +89,11 @@ spec:
       rules:
         {{- $disabled := .prometheusRule.disabled | default list }}
         {{- $file := $.Files.Get "files/monitoring/alerts.yaml" | replace "NAMESPACE" (include "easegress.namespace" $) | fromYaml }}
+        {{- $manual := .prometheusRule.manualUrl | default "docs" | trimSuffix "/" }}
         {{- $names := list }}
         {{- range (first $file.groups).rules }}
         {{- $names = append $names .alert }}
+        {{- $_ := set .annotations "runbook_url" (print $manual (trimPrefix "docs" .annotations.runbook_url)) }}
         {{- if not (has .alert $disabled) }}
         {{- toYaml (list .) | nindent 8 }}
         {{- end }}

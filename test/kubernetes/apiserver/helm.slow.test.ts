@@ -235,11 +235,39 @@ describe.each(['helm', 'helm4'])('fields that others change, with %s,', (program
 
   afterEach(() => runIn('uninstall', 'easegress'));
 
-  it('do not stop a rollback after the autoscaler has acted', async () => {
-    for (const tag of ['one', 'one', 'two']) await apply(`${autoscaled},image.tag=${tag}`);
+  const label = (value: string | null): Promise<unknown> =>
+    client.request({
+      method: 'PATCH',
+      path: `/apis/apps/v1/namespaces/${program}/deployments/easegress-proxy`,
+      contentType: 'application/merge-patch+json',
+      body: { metadata: { labels: { 'easegress.megaease.com/autoscaled': value } } },
+    });
+
+  async function expectRollbackToKeepProxies(values: string): Promise<void> {
     await scale(3);
+    await apply(`${values},image.tag=one`);
+    await scale(9);
+    await apply(`${values},image.tag=two`);
     await runIn('rollback', 'easegress');
     expect(JSON.stringify(await deployment(program))).toContain('"easegress:one"');
+    expect((await deployment(program)).spec.replicas).toBe(9);
+  }
+
+  it.each([autoscaled, 'proxy.autoscaling.external=true'])('survive a rollback with %s', async (values) => {
+    await apply(values);
+    await expectRollbackToKeepProxies(values);
+  });
+
+  it('survive a rollback if a chart without the label has installed the autoscaler', async () => {
+    await apply(autoscaled);
+    await label(null);
+    await expectRollbackToKeepProxies(autoscaled);
+  });
+
+  it('survive a rollback once the label is set by hand, as the upgrade page advises', async () => {
+    for (const values of ['proxy.replicaCount=4', autoscaled]) await apply(values);
+    await label('true');
+    await expectRollbackToKeepProxies(autoscaled);
   });
 
   it('keep the number of proxies while autoscaling is on', async () => {

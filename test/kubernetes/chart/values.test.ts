@@ -121,7 +121,14 @@ const together: Readonly<Record<string, Json>> = {
 };
 
 /** Maps that Kubernetes validates. Each is treated as one value, not as keys of ours. */
-const whole = new Set(['resources', 'podSecurityContext', 'securityContext', 'livenessProbe', 'readinessProbe']);
+const whole = new Set([
+  'resources',
+  'podSecurityContext',
+  'securityContext',
+  'startupProbe',
+  'livenessProbe',
+  'readinessProbe',
+]);
 
 function leavesOf(values: Json, path: readonly string[] = []): [string, unknown][] {
   return Object.entries(values).flatMap(([key, value]): [string, unknown][] => {

@@ -1,5 +1,5 @@
 {{- with .Values.proxy.autoscaling }}
-{{- if .enabled }}
+{{- if and .enabled (not .external) }}
 {{- $name := printf "%s-%s" (include "easegress.fullname" $) (include "easegress.proxyComponent" $) }}
 {{- $targets := dict "cpu" .targetCPUUtilizationPercentage "memory" .targetMemoryUtilizationPercentage }}
 apiVersion: autoscaling/v2

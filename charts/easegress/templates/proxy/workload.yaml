@@ -7,24 +7,18 @@
 {{- $kind := include "easegress.proxyKind" . -}}
 {{- $persistent := and ((.Values.mqtt).persistence).enabled (not .fleet) -}}
 {{- $bodyBufferSize := int ($proxy.bodyBufferSize | default 8192) -}}
+{{- $replicas := "" -}}
+{{- $labels := dict -}}
+{{- if eq $kind "Deployment" -}}
+{{- $replicas = include "easegress.proxyReplicas" (dict "root" . "name" $name) -}}
+{{- if not $replicas }}{{ $labels = dict (include "easegress.autoscaledLabel" .) "true" }}{{ end -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: {{ $kind }}
-{{ include "easegress.metadata" (merge (dict "name" $name "annotations" $proxy.annotations) $of) }}
+{{ include "easegress.metadata" (merge (dict "name" $name "labels" $labels "annotations" $proxy.annotations) $of) }}
 spec:
-  {{- if and (eq $kind "Deployment") (not $proxy.autoscaling.enabled) }}
-  replicas: {{ $proxy.replicaCount }}
-  {{- else if eq $kind "Deployment" }}
-  {{- /* Keeps the current number, because removing the field would scale down to 1. A server-side apply that does not own
-  the field must omit it, or a rollback would conflict with the autoscaler. */}}
-  {{- $live := lookup "apps/v1" "Deployment" (include "easegress.namespace" .) $name | default dict }}
-  {{- $replicas := dig "spec" "replicas" 0 $live }}
-  {{- range dig "metadata" "managedFields" list $live }}
-  {{- $owned := dig "fieldsV1" "f:spec" dict . }}
-  {{- if and (eq .operation "Apply") (hasPrefix "helm" .manager) (not (hasKey $owned "f:replicas")) }}{{ $replicas = 0 }}{{ end }}
-  {{- end }}
   {{- with $replicas }}
-  replicas: {{ int . }}
-  {{- end }}
+  replicas: {{ . }}
   {{- end }}
   revisionHistoryLimit: {{ $proxy.revisionHistoryLimit }}
   minReadySeconds: {{ $proxy.minReadySeconds }}
