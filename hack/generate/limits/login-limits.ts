@@ -3,6 +3,7 @@
 import { maxCheckEdits } from '#proxy/filters/forward-auth/check-response.ts';
 import { maxForwardedBody } from '#proxy/filters/forward-auth/schema.ts';
 import { verdictBytes } from '#proxy/filters/forward-auth/verdict-cache.ts';
+import { refreshTableEntries, refreshTableWords } from '#proxy/filters/oidc-adaptor/refresh-table.ts';
 import { maxSealedLength, maxSessionLength } from '#proxy/filters/oidc-adaptor/session-cookies.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { count, size } from '../amounts.ts';
@@ -31,5 +32,11 @@ export const loginRows = [
     `${size(maxSessionLength)}, and ${count(maxSealedLength)} characters in cookies after compression`,
     'none',
     'UserInfo claims and the refresh token are left out, then the login gets 502; the filter event `too_long`',
+  ],
+  [
+    'token refreshes of the last minute that the threads of a proxy share',
+    `${count(refreshTableEntries)}, in ${size(refreshTableWords * 4)}`,
+    'none',
+    'the oldest are overwritten, and another thread may repeat them; the filter events `refreshed` and `refresh_failed`',
   ],
 ] as const;

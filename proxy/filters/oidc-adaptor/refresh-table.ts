@@ -17,7 +17,8 @@ const field = { monotonic: 16, wall: 24, start: 32, length: 36 } as const;
 const entryBytes = 40;
 const buckets = 256;
 const bucketEntries = 16;
-const resultsAt = entriesAt + buckets * bucketEntries * entryBytes;
+export const refreshTableEntries = buckets * bucketEntries;
+const resultsAt = entriesAt + refreshTableEntries * entryBytes;
 
 export class RefreshTable {
   private readonly words: Int32Array;
