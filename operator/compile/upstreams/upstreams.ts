@@ -10,6 +10,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { canonicalOrOriginal } from '#proxy/common/primitives/crypto/pem.ts';
+import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import {
   type AppliedPolicies,
@@ -296,6 +297,9 @@ const routeKinds: ReadonlySet<string> = new Set(['Ingress', 'HTTPRoute', 'GRPCRo
 const verified = { verify: true, ca: '', certificate: '', key: '' };
 const unverified = { ...verified, verify: false };
 
+/** Thousands of routes may have the same bundle of a hundred CAs, which takes milliseconds to read. */
+const canonicalBundle = parsedOnce((text) => ({ ca: canonicalOrOriginal(text, 'ca') }));
+
 export function tlsOf(
   mtls: NonNullable<Connections['mtls']>,
   verify: boolean,
@@ -303,7 +307,7 @@ export function tlsOf(
 ): UpstreamContent['tls'] {
   return {
     verify,
-    ca: canonicalOrOriginal(pem(mtls.rootCertBase64, values), 'ca'),
+    ca: canonicalBundle(pem(mtls.rootCertBase64, values)).ca,
     certificate: canonicalOrOriginal(pem(mtls.certBase64, values), 'certificate'),
     key: canonicalOrOriginal(pem(mtls.keyBase64, values), 'key'),
     ...(mtls.serverName === undefined ? {} : { serverName: mtls.serverName }),

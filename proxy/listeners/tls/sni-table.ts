@@ -31,6 +31,8 @@ export class SniTable {
   private readonly wildcard = new Map<string, Use[]>();
   /** By name or wildcard: certificates that are only alternatives to the selected one. */
   private readonly fallbacks = new Map<string, Use[]>();
+  /** All types of key that were ever added. Most ports have one, and need no search for mixed ones. */
+  private readonly keyTypes = new Set<string | undefined>();
   /** Null after a change. */
   private hasMixedKeys: boolean | null = null;
 
@@ -40,6 +42,7 @@ export class SniTable {
 
   add(names: readonly string[], use: Use, fallbackNames: readonly string[] = []): void {
     this.hasMixedKeys = null;
+    this.keyTypes.add(use.keyType);
     for (const [map, key] of this.placesOf(names, fallbackNames)) {
       const uses = [...(map.get(key) ?? []), use];
       map.set(
@@ -85,7 +88,7 @@ export class SniTable {
 
   /** Whether any name has certificates with different types of key. */
   hasKeyChoice(): boolean {
-    this.hasMixedKeys ??= this.findMixedKeys();
+    this.hasMixedKeys ??= this.keyTypes.size > 1 && this.findMixedKeys();
     return this.hasMixedKeys;
   }
 

@@ -36,6 +36,7 @@ import { alertFor, fatalAlert, serverSecret } from '#proxy/common/primitives/cry
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
+import { serverNameIn } from './client-hello.ts';
 import { type KeySupport, supportIn } from './client-support.ts';
 import { ClientVerifier } from './client-verifier.ts';
 import { failureOf, type HandshakeFailure } from './handshake-failure.ts';
@@ -108,6 +109,13 @@ const answerInClear = `HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nC
 /** How long a refused client has to read the alert, in milliseconds. */
 const lingerMs = 1000;
 
+/**
+ * Older versions of Node leave a server's own certificate in a connection beside the one that SNI selects. If their keys
+ * have different types, OpenSSL may serve the wrong one. There, clients with a server name get a server without a certificate.
+ */
+export const keepsDefaultCertificate =
+  process.versions.node.split('.').reduce((sum, part) => sum * 1000 + Number(part), 0) < 26_015_001;
+
 export class TlsAcceptor {
   private readonly deps: TlsDeps;
   private readonly owner: TlsOwner;
@@ -123,6 +131,7 @@ export class TlsAcceptor {
   /** The ClientHellos of handshakes in progress, if they were read in advance. */
   private readonly hellos = new WeakMap<Socket, Buffer>();
   private server: Server | null = null;
+  private serverWithoutCertificate: Server | null = null;
   private defaultCertificate: string | null;
   /** The default certificate that was found for `server`, and the one that it actually serves. */
   private foundDefault: ServedCertificate | null = null;
@@ -182,7 +191,7 @@ export class TlsAcceptor {
     this.contexts.dropOutdated((name) => certificates.find(name));
     if (this.server === null) return;
     if (this.findDefault() === this.foundDefault && tickets.at(wallClock()) === this.secret) return;
-    this.server = this.foundDefault = null;
+    this.server = this.serverWithoutCertificate = this.foundDefault = null;
     this.servedByDefault = selfMade;
   }
 
@@ -201,6 +210,8 @@ export class TlsAcceptor {
     let server: Server;
     try {
       server = this.current();
+      if (keepsDefaultCertificate && this.secret !== null && hello !== undefined && serverNameIn(hello) !== '')
+        server = this.serverWithoutCertificate ??= this.createServer(null, this.secret);
     } catch (error) {
       // OpenSSL does not support the policy: this port refuses all clients, but others are not affected.
       this.deps.onUnusable('', messageOf(error));
@@ -343,11 +354,12 @@ export class TlsAcceptor {
     // Created separately first, because a certificate that OpenSSL rejects must not make the port unusable.
     this.servedByDefault = found !== null && this.contexts.of(found) !== null ? found : this.deps.selfMade;
     this.secret = secret;
+    this.serverWithoutCertificate = null;
     this.server = this.createServer(this.servedByDefault, secret);
     return this.server;
   }
 
-  private createServer(served: ServedCertificate, secret: TicketSecret): Server {
+  private createServer(served: ServedCertificate | null, secret: TicketSecret): Server {
     const { clientAuth, ca, crl } = this.content;
     const { deps } = this;
     const server = createServer({
@@ -359,7 +371,9 @@ export class TlsAcceptor {
       rejectUnauthorized: false,
       ALPNProtocols: [...(deps.alpn ?? alpnNames)],
       handshakeTimeout: this.owner.handshakeTimeout,
-      SNICallback: contextByName((name, socket) => this.contextFor(name, socket)),
+      SNICallback: contextByName(
+        (name, socket) => this.contextFor(name, socket) ?? (served === null ? this.defaultContext() : undefined),
+      ),
     });
     server.on('secureConnection', (socket) => guarded(socket, () => this.onSecure(socket))());
     server.on('tlsClientError', (error, socket) => guarded(socket, () => this.onError(error, socket))());
@@ -383,6 +397,10 @@ export class TlsAcceptor {
     return undefined;
   }
 
+  private defaultContext(): SecureContext | undefined {
+    return this.contexts.of(this.servedByDefault) ?? undefined;
+  }
+
   private supportOf(socket: unknown): KeySupport | undefined {
     if (this.deps.certificates.hasKeyChoice?.() !== true || !(socket instanceof TLSSocket)) return undefined;
     const raw = this.pending.get(keyOf(socket) ?? '');
@@ -403,11 +421,11 @@ export class TlsAcceptor {
    * Applies to the contexts of all certificates, because OpenSSL verifies clients with the context that SNI has selected. An
    * empty CA list prevents Node from trusting public CAs.
    */
-  private contextOptions({ content }: ServedCertificate) {
+  private contextOptions(served: ServedCertificate | null) {
     const { minVersion, maxVersion, ciphers, curves, clientAuth, ca, crl } = this.content;
     return {
-      cert: content.certificate,
-      key: content.key,
+      cert: served?.content.certificate,
+      key: served?.content.key,
       ca: ca === '' ? [] : ca,
       ...(crl === '' ? {} : { crl: revocationLists(crl) }),
       minVersion,

@@ -18,7 +18,7 @@ import type { HandshakeSteps } from '../overload/queued-handshake.ts';
 import type { PendingConnection } from '../pending-connection.ts';
 import type { StreamRoute } from '../stream-connection.ts';
 import { protocolsIn, serverNameIn } from './client-hello.ts';
-import { TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
+import { keepsDefaultCertificate, TlsAcceptor, type TlsDeps, type TlsOwner } from './tls-acceptor.ts';
 import type { ServedCertificate } from './tls-contexts.ts';
 
 export interface HostTlsSource {
@@ -87,7 +87,7 @@ export class TlsDispatcher {
 
   private accept(pending: PendingConnection, rest: Buffer | null): void {
     const { hosts } = this;
-    if (hosts?.any() !== true && this.certificates.hasKeyChoice?.() !== true) {
+    if (hosts?.any() !== true && this.certificates.hasKeyChoice?.() !== true && !keepsDefaultCertificate) {
       pending.secure(rest);
       this.port.accept(pending.socket);
       return;

@@ -263,11 +263,16 @@ class MainRuntime implements Runtime {
   }
 
   live(offered: LiveChange): void {
+    const names = [...offered.upserts.map(({ name }) => name), ...offered.removes];
+    const isAnyRejected = (): boolean => names.some((name) => this.units.rejected.has(name));
+    const wasAnyRejected = isAnyRejected();
     const change = this.units.lasting(this.unread.resolveLive(offered), Date.now());
     this.threads.post({ type: 'live', change });
     this.units.applyLive(change);
     containEach(change.upserts, unitOwner, (upserts) => this.pools.apply({ ...change, upserts }));
     this.journal?.append({ version: this.units.lastGoodVersion, upserts: change.upserts, removes: change.removes });
+    // Live changes have no ack of their own.
+    if (wasAnyRejected || isAnyRejected()) this.onVerdict?.(this.verdict());
   }
 
   tickets(secret: TicketSecret): void {

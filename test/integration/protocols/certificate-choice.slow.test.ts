@@ -96,3 +96,15 @@ it('exports when the CA and the revocation list of a port end', async () => {
   await world.remove('mtls.yaml');
   expect(await labels()).toBeNull();
 });
+
+it('keeps a certificate whose replacement a proxy cannot use, and reports that until it is corrected', async () => {
+  const objects = ['HTTPServer web', 'Ingress web', 'Gateway edge'];
+  const isReported = (object: string): boolean => world.findings(object).join().includes('CertificateInvalid');
+  const dsa = openssl(`dsaparam 2048 | openssl ${request('dsa', 'dsa:/dev/stdin')}`);
+  await world.write('rsa.yaml', manifest(secret('rsa', dsa)));
+  await world.until('all objects have the finding', () => objects.every(isReported));
+  for (const port of Object.values(ports))
+    expect((await askTls({ port, servername: 'a.test', ...rsaOnly })).names).toBe('a.test, rsa');
+  await world.write('rsa.yaml', manifest(secret('rsa', files.rsa)));
+  await world.until('the finding is gone', () => !objects.some(isReported));
+});
