@@ -120,9 +120,15 @@ spec:
                                         description: Query parameters. Names and values are escaped.
                                         maxProperties: 64
                                         additionalProperties:
-                                          type: string
-                                          maxLength: 2048
-                                          description: Template of the value.
+                                          description: A template, a list of templates, or a `valueFrom`.
+                                          x-kubernetes-preserve-unknown-fields: true
+                                      form:
+                                        type: object
+                                        description: Fields of a URL-encoded form, which is sent instead of `body`.
+                                        maxProperties: 64
+                                        additionalProperties:
+                                          description: A template, a list of templates, or a `valueFrom`.
+                                          x-kubernetes-preserve-unknown-fields: true
                                       headers:
                                         type: object
                                         description: Headers to set. Each value is a template, or a `valueFrom`.
@@ -147,6 +153,15 @@ spec:
                                       - path
                                     description: 'Makes the node a step: its filter, a Proxy or a Function, sends this request.'
                                     x-kubernetes-preserve-unknown-fields: true
+                                  if:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 2048
+                                    description: Expression without braces that gives true or false. If it is false, the step is skipped.
+                                  reuse:
+                                    type: string
+                                    maxLength: 64
+                                    description: How long each thread uses a successful response again, for all clients. For service tokens.
                                   each:
                                     type: object
                                     properties:
@@ -243,9 +258,15 @@ spec:
                             description: Query parameters. Names and values are escaped.
                             maxProperties: 64
                             additionalProperties:
-                              type: string
-                              maxLength: 2048
-                              description: Template of the value.
+                              description: A template, a list of templates, or a `valueFrom`.
+                              x-kubernetes-preserve-unknown-fields: true
+                          form:
+                            type: object
+                            description: Fields of a URL-encoded form, which is sent instead of `body`.
+                            maxProperties: 64
+                            additionalProperties:
+                              description: A template, a list of templates, or a `valueFrom`.
+                              x-kubernetes-preserve-unknown-fields: true
                           headers:
                             type: object
                             description: Headers to set. Each value is a template, or a `valueFrom`.
@@ -270,6 +291,15 @@ spec:
                           - path
                         description: 'Makes the node a step: its filter, a Proxy or a Function, sends this request.'
                         x-kubernetes-preserve-unknown-fields: true
+                      if:
+                        type: string
+                        minLength: 1
+                        maxLength: 2048
+                        description: Expression without braces that gives true or false. If it is false, the step is skipped.
+                      reuse:
+                        type: string
+                        maxLength: 64
+                        description: How long each thread uses a successful response again, for all clients. For service tokens.
                       each:
                         type: object
                         properties:

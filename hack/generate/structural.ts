@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { metaOf, shapeOf, walkFields } from '#proxy/common/primitives/schema/shape.ts';
 import { flagOrListFormat } from '#proxy/filters/open-api-validator/schema.ts';
-import { openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { openFormat, sourcedFormat, sourcedListFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { filterSchema } from '#operator/resources/pipeline/filter.ts';
 import { filterEntrySchema } from '#operator/resources/pipeline/pipeline.ts';
 
@@ -50,6 +50,7 @@ const dropped = new Set([
   'inactive',
   'inactiveValues',
   'instead',
+  'guesses',
   'since',
 ]);
 
@@ -69,7 +70,7 @@ export function structuralSchema(schema: z.ZodType, path: string, filterFields =
 function convert(node: Structural, path: string): Structural {
   if (node['x-kubernetes-int-or-string'] === true) return intOrString(node);
   // These fields take either a string or a mapping, or either a boolean or a list. No structural type allows such a choice.
-  if ([sourcedFormat, openFormat, flagOrListFormat].includes(String(node['format']))) {
+  if ([sourcedFormat, sourcedListFormat, openFormat, flagOrListFormat].includes(String(node['format']))) {
     return { description: node['description'], [keep]: true };
   }
   if (Array.isArray(node['oneOf'])) return choice(node, node['oneOf'] as Structural[], path);
@@ -199,14 +200,17 @@ function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.Z
 }
 
 /** Leaves out the nested fields that were added in version 1.23 of the push protocol or later, to keep the CRD within its size. */
-function withoutLateNestedFields(node: Structural, schema: z.ZodType | undefined): Structural {
+function withoutLateNestedFields(node: Structural, schema: z.ZodType | undefined, since = 23): Structural {
   const shape = schema && shapeOf(schema);
+  // The CRD was released with the fields that list items had in 1.23.
+  if (shape?.type === 'list' && node['items'] !== undefined)
+    return { ...node, items: withoutLateNestedFields(node['items'] as Structural, shape.item, 24) };
   if (shape?.type !== 'object' || node['properties'] === undefined) return node;
   const listed = Object.entries(node['properties'] as Record<string, Structural>).flatMap(([name, inner]) => {
     const field = shape.fields[name];
-    return field !== undefined && metaOf(field).since >= 23
+    return field !== undefined && metaOf(field).since >= since
       ? []
-      : [[name, withoutLateNestedFields(inner, field)] as const];
+      : [[name, withoutLateNestedFields(inner, field, since)] as const];
   });
   return { ...node, properties: Object.fromEntries(listed) };
 }

@@ -78,7 +78,7 @@ export { hashFault, isHash } from '#proxy/toolkit/credentials/passwords/password
 export { isBuiltIn, literal, variablesIn } from '#proxy/toolkit/variables/text.ts';
 // The schema of steps, and what compile needs to check their templates.
 export { stepFields, stepSchema } from '#proxy/toolkit/steps/schema.ts';
-export { RequestTemplate, StepFieldError } from '#proxy/toolkit/steps/request-template.ts';
+export { escapeComponent, RequestTemplate, StepFieldError } from '#proxy/toolkit/steps/request-template.ts';
 export { TemplateError } from '#proxy/toolkit/template/errors.ts';
 export { mistakesIn } from '#proxy/toolkit/template/http/template-mistakes.ts';
 export { functionOf } from '#proxy/toolkit/template/strict.ts';

@@ -134,6 +134,7 @@ export class Context extends SharedStateAccessors implements RequestContext {
   }
 
   set response(response: PipelineResponse | null) {
+    if (response?.upstream !== undefined) this.noteServerResponse();
     this.replaceResponse(this.namespace, response);
   }
 
@@ -161,6 +162,7 @@ export class Context extends SharedStateAccessors implements RequestContext {
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void {
     const owner = this.caller ?? this;
     owner.keepNote(note);
+    if (note.status > 0) this.noteServerResponse();
     if (this.trace?.mayBeKept !== true) return;
     const { steps } = owner;
     const { method = '', target = '' } = this.request ?? {};
@@ -445,6 +447,7 @@ function copyOfRequest(request: PipelineRequest): PipelineRequest {
     verifiedUser,
     finalize,
     host: request.host,
+    cacheKeyHeaders: request.cacheKeyHeaders,
   } satisfies Record<CopiedField, unknown>;
 }
 

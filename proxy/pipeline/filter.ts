@@ -37,6 +37,8 @@ export interface PipelineRequest extends RequestHead {
   /** The name of the user, once a filter has verified a password or an opaque token. */
   verifiedUser?: string | undefined;
   finalize?: UpstreamRequest['finalize'];
+  /** The headers that a step has written or copied, in lower case. A cache adds their values to its key. */
+  cacheKeyHeaders?: readonly string[] | undefined;
 }
 
 export interface PipelineResponse extends ResponseHead {
@@ -64,6 +66,14 @@ export interface FailedRequest extends Pick<RequestContext, 'upstreamOf'> {
   readonly path: string;
   readonly headers: HeaderList;
   readonly requestId: string;
+}
+
+export interface FailedBranch {
+  readonly namespaces: readonly string[];
+  /** The namespaces of the nodes that have failed or did not run. All of `namespaces`, unless those nodes are steps. */
+  readonly unfinished: readonly string[];
+  /** The step that has ended the branch, with the status and the text for the client. */
+  readonly step: { readonly namespace: string; readonly status: number; readonly detail: string } | null;
 }
 
 /** One upstream call, for the log and metrics. */
@@ -138,8 +148,12 @@ export interface RequestContext {
   readonly namespace: string;
   readonly requests: ReadonlyMap<string, PipelineRequest>;
   readonly responses: ReadonlyMap<string, PipelineResponse>;
-  /** The namespaces of branches that have failed or were late. */
-  readonly failedNamespaces: readonly string[];
+  /** The branches that have failed or were late. */
+  readonly failedBranches: readonly FailedBranch[];
+  /** The namespaces of the steps whose `if` was false. */
+  readonly skippedNamespaces: readonly string[];
+  /** A server of any pool, or its cache, has responded to a call for this request. */
+  readonly hasServerResponded: boolean;
   /** `data.PIPELINE` is the pipeline's data. */
   readonly data: Record<string, unknown>;
   /** Belongs to `proxy/toolkit/variables`, which creates it on first use. */
@@ -216,6 +230,8 @@ export interface RequestContext {
   readClaims(): Claims | null;
   /** Adds to `usedClaims`. */
   noteClaimsUse(claims: Claims): void;
+  /** A template or step has used this header of the client, in lower case. Steps then keep their response private. */
+  noteHeaderUse(name: string): void;
   addTag(text: string): void;
   /** Records a finished upstream call. Not used for calls that the client aborted. */
   noteUpstream(note: UpstreamNote, span?: AttemptSpan): void;
@@ -330,6 +346,10 @@ export interface FilterInstance<R extends string = string> extends HasStates {
    * server, ignoring the client's HEAD, range and conditions.
    */
   readsResponse?(namespace: string, own: string): boolean;
+  /** The namespace whose response it passes on while the body arrives. A step does not wait for that body. */
+  readonly streamedNamespace?: string;
+  /** Milliseconds in which the bodies that it reads must arrive; 0 = no limit. Steps apply the limit in its place. */
+  readonly bodyTimeout?: number;
   /** If it follows a `parallel` node and reads a response of each branch, it also runs after a branch has failed. */
   readonly handlesFailedBranches?: true;
   /** For a filter that `decorates`, if handle() does more than that. */

@@ -247,11 +247,14 @@ export class PipelineInstance implements RunningFlow {
   }
 
   /** Records the current node of `ctx` and returns the index of the next one. */
-  private leave(ctx: Context, result: string): number {
+  private leave(ctx: Context, returned: string): number {
     const { node: index } = ctx;
     const node = this.nodes[index] as FlowNode;
     endTurn(ctx);
-    this.record(ctx, node, result);
+    const isShortcut = node.step !== undefined && (returned === 'skipped' || returned === 'reused');
+    const result = isShortcut ? '' : returned;
+    const recorded = this.record(ctx, node, result);
+    if (isShortcut) recorded.shortcut = returned;
     ctx.shared.sideEffects?.recordCall(ctx, result);
     const target = node.jumps?.get(result);
     if (target !== undefined) return target;
@@ -259,11 +262,12 @@ export class PipelineInstance implements RunningFlow {
     return result === '' ? index + 1 : endOfFlow;
   }
 
-  private record(ctx: Context, node: FlowNode, result: string): void {
+  private record(ctx: Context, node: FlowNode, result: string): TraceStep {
     const now = this.now();
     const step: TraceStep = { node: node.name, result, durationMs: now - ctx.nodeStartedAt, place: node.place };
     ctx.nodeStartedAt = now;
     ctx.steps.push(step);
+    return step;
   }
 
   /** After a filter throws, the client gets 500 (or 400 or 414), the flow ends, and the connection stays. */

@@ -121,8 +121,14 @@ class ParallelRun implements AbortListener {
       this.failed = true;
       const failure = last.failure ?? last.aborted;
       if (step !== undefined && failure !== null) this.failedStep ??= { step, failure };
+      const rest = flow.nodes.slice(last.node).filter(({ filter }) => filter !== null);
       const { shared } = this.ctx;
-      shared.failedNamespaces = shared.failedNamespaces.concat(own);
+      shared.failedBranches = shared.failedBranches.concat({
+        namespaces: own,
+        // Any other node may have been meant to check or edit an earlier response.
+        unfinished: rest.every((node) => node.step !== undefined) ? rest.map(({ namespace }) => namespace) : own,
+        step: step === undefined || failure === null ? null : step.describeFailure(last, failure),
+      });
     }
     // A step has its own live state.
     const reason = this.ctx.aborted === null && step === undefined ? serverFailureOf(last) : '';

@@ -10,7 +10,7 @@ import type { OriginalRequest } from './original-request.ts';
 import type { Claims } from './claims.ts';
 import type { Consumer } from './consumer-directory.ts';
 import type { SideEffects } from './side-effects.ts';
-import type { PipelineRequest, RequestContext, RouteCaptures, RoutePath } from './filter.ts';
+import type { FailedBranch, PipelineRequest, RequestContext, RouteCaptures, RoutePath } from './filter.ts';
 import type { Packet } from './packet.ts';
 import type { Operation, RequestTrace } from './request-trace.ts';
 import type { Workflow } from './workflow.ts';
@@ -20,6 +20,7 @@ export const anyPath: RoutePath = { exact: '', prefix: '', regexp: null };
 export type RequestOrigin = Pick<Exchange, 'peer' | 'startedAt' | 'inform'>;
 
 const noNamespaces: readonly string[] = [];
+const noBranches: readonly FailedBranch[] = [];
 const noClaims: readonly Claims[] = [];
 
 /** RequestContext documents the fields that filters can see. */
@@ -57,7 +58,11 @@ export class SharedState {
   isLogged = true;
   loggedTarget: string;
   encodeGrpc: RequestContext['encodeGrpc'] = null;
-  failedNamespaces = noNamespaces;
+  failedBranches = noBranches;
+  skippedNamespaces = noNamespaces;
+  usedHeaders: Set<string> | null = null;
+  /** A request that may be routed again has this field in `sideEffects` instead. */
+  hasServerResponded = false;
   /** Null until a step has run. */
   workflow: Workflow | null = null;
   data: Record<string, unknown> | null = null;
@@ -150,8 +155,24 @@ export abstract class SharedStateAccessors {
     return this.shared.packet;
   }
 
-  get failedNamespaces(): readonly string[] {
-    return this.shared.failedNamespaces;
+  get failedBranches(): readonly FailedBranch[] {
+    return this.shared.failedBranches;
+  }
+
+  get skippedNamespaces(): readonly string[] {
+    return this.shared.skippedNamespaces;
+  }
+
+  get hasServerResponded(): boolean {
+    return (this.shared.sideEffects ?? this.shared).hasServerResponded;
+  }
+
+  protected noteServerResponse(): void {
+    (this.shared.sideEffects ?? this.shared).hasServerResponded = true;
+  }
+
+  noteHeaderUse(name: string): void {
+    (this.shared.usedHeaders ??= new Set()).add(name);
   }
 
   get usedClaims(): readonly Claims[] {

@@ -29,6 +29,7 @@ export class SideEffects implements SideEffectRecords {
   readonly responseHooks: ((response: PipelineResponse) => void)[] = [];
   readonly countedConsumers = new Set<Consumer>();
   readonly removedQueryKeys = new Map<string, string>();
+  hasServerResponded = false;
   private readonly records = new Map<string, RecordedEffect>();
   /** How often the current route has asked for each key, because a flow may do the same thing twice on purpose. */
   private readonly uses = new Map<string, number>();

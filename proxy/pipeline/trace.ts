@@ -1,12 +1,16 @@
 // Records what ran for one request: each pipeline's nodes in order, with result and duration. It is built while the
 // flow runs and read once by the access log. It costs one object per pipeline and one per node.
 
+/** How a step has succeeded without a call. The step returns this word, and the flow treats it as the empty result. */
+export type Shortcut = 'skipped' | 'reused';
+
 export interface TraceStep {
   /** The node's name: its alias, or else the filter's name. */
   readonly node: string;
   readonly result: string;
   readonly durationMs: number;
   readonly place?: NodePlace | undefined;
+  shortcut?: Shortcut;
 }
 
 /** Describes a node that runs outside the namespace DEFAULT, or that shares its name with another node. */

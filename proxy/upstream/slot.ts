@@ -76,6 +76,10 @@ export class UpstreamSlot implements Upstream {
     if (target !== null) selector?.responded(target, request, response);
   }
 
+  get content(): Upstream['content'] {
+    return this.current?.content;
+  }
+
   get timeLimit(): number {
     return this.current?.content.timeLimit ?? 0;
   }

@@ -108,6 +108,8 @@ export interface Upstream {
   watch?(fn: () => void): () => void;
   /** Where the caller collects a request's body before send(). Null or absent if bodies stream. */
   readonly bodyBuffer?: BodyBuffer | null;
+  /** The pool's settings. An edit of the pool replaces the object. */
+  readonly content?: UpstreamContent | undefined;
   /** Milliseconds of its TimeLimiter; 0 or absent = none. */
   readonly timeLimit?: number;
   /** Like `timeLimit`, if the limit is a route's and therefore covers the whole request. */

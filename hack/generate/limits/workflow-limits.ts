@@ -3,7 +3,7 @@
 import { stepLimits } from '#proxy/common/contract/units/flow.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 
-const { calls, concurrency, listBytes, headBytes, printedBytes, overtimeMs } = stepLimits;
+const { calls, concurrency, listBytes, headBytes, printedBytes, overtimeMs, reusedBytes, sharedCallMs } = stepLimits;
 const maxCalls = calls.toLocaleString('en-US');
 
 export const workflowRows = [
@@ -13,6 +13,8 @@ export const workflowRows = [
   ['path, query and headers that a step prints for one call', sizeText(headBytes), 'none', 'the result `buildErr`'],
   ['all requests that one step prints', sizeText(printedBytes), 'none', 'the result `buildErr`'],
   ['list of responses of a loop', sizeText(listBytes), 'none', 'the result `internalError`; `UpstreamTooLarge`'],
+  ['response that a step with `reuse` keeps', sizeText(reusedBytes), 'none', 'the response is used, but not kept'],
+  ['call of a step with `reuse`', `${sharedCallMs / 1000} s`, 'none', 'the result `timeout`'],
   [
     'time that a begun workflow goes on after its client has left',
     `${overtimeMs / 1000} s`,

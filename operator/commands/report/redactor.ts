@@ -1,5 +1,6 @@
 import type { RawObject } from '#operator/resources/object.ts';
 import { mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { escapeComponent } from '#proxy/filters/schemas.ts';
 
 /** Returns a function that hides the values of Secrets and the credentials of `Authorization`. */
 export function createRedactor(objects: readonly RawObject[]): (text: string) => string {
@@ -10,7 +11,7 @@ export function createRedactor(objects: readonly RawObject[]): (text: string) =>
       ...valuesOf(spec['stringData']),
       ...valuesOf(spec['data']).map((value) => Buffer.from(value, 'base64').toString()),
     ])
-    .flatMap((value) => [value.trim(), JSON.stringify(value.trim()).slice(1, -1)])
+    .flatMap((value) => [value.trim(), escapeComponent(value.trim()), JSON.stringify(value.trim()).slice(1, -1)])
     .filter(({ length }) => length > 3)
     .toSorted((a, b) => b.length - a.length);
   return (text) =>

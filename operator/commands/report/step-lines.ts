@@ -48,6 +48,7 @@ export function stepLines(notice: StepNotice, hide: (text: string) => string): s
     message === null ? [] : messageLines(message, sourcedHeaders, found).map((line) => `  ${mark} ${line}`);
   // The client's headers are not printed, but their credentials must be known.
   masked(client, '');
+  for (const value of notice.sourcedValues ?? []) found(value);
   const outcome = `${result || 'ok'}${request === null ? '' : ` in ${Math.round(durationMs)} ms`}`;
   const lines = [
     `${client.line}: ${pipeline}: ${step}: ${outcome}`,

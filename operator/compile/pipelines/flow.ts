@@ -22,7 +22,7 @@ type StepValues = ReadonlyMap<object, NodeContent['values']>;
 
 /**
  * `results`: declared results by filter name. Null if the filter itself has errors, which are reported elsewhere.
- * `values`: what the headers of steps refer to, by node.
+ * `values`: what the requests of steps refer to, by node.
  */
 export function compileFlow(
   flow: readonly FlowNode[],
@@ -52,6 +52,7 @@ function contentOf(node: FlowNode, values: StepValues): NodeContent {
 function plainNode(node: BranchNode, ofSteps: StepValues): NodeContent {
   const { filter, alias, namespace, jumpIf, path, request, each, accept } = node;
   const values = ofSteps.get(node);
+  const reuse = Math.ceil(durationMs(node.reuse ?? '0s'));
   return {
     filter,
     alias,
@@ -59,6 +60,8 @@ function plainNode(node: BranchNode, ofSteps: StepValues): NodeContent {
     jumpIf,
     ...(path !== undefined && { path }),
     ...(request && { request }),
+    ...(node.if !== undefined && { if: node.if }),
+    ...(reuse > 0 && { reuse }),
     ...(each && { each }),
     ...(accept && { accept }),
     ...(values && { values }),

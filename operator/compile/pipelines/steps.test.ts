@@ -62,6 +62,19 @@ it.each<[Fields[], string]>([
   [[step('/users/$1')], 'warning flow[0].request.path: a step sends `$1` as it is'],
   [[step('/', {}, { body: {} })], 'warning flow[0].request.body: many servers ignore the body of a GET'],
   [[step('/', {}, { method: 'PUT', body: '{"id": {{ .params.id }}}' })], 'is sent as one JSON string'],
+  [[{ filter: 'app', if: 'true' }], 'error flow[0].if: `if` is only for a step'],
+  [[step('/', { if: '{{ true }}' })], 'error flow[0].if: expected one expression without braces'],
+  [[step('/', { if: '.item', each: { in: 'list' } })], 'error flow[0].if: line 1, column 3: `.item` only exists'],
+  [[step('/', { when: 'true' })], 'did you mean `if`?'],
+  [[step('/', {}, { method: 'PUT', body: 1, form: {} })], 'error flow[0].request.form: a request has one body'],
+  [[step('/', {}, { form: {} })], 'warning flow[0].request.form: many servers ignore the body of a GET'],
+  [[step('/', {}, { query: { a: 1 } })], 'put a number or boolean in quotes'],
+  [[step('/{{ .claims.sub }}', { reuse: '1m' })], 'but this step has a template in `request.path`'],
+  [[step('/', { reuse: '1m' }, { copyHeaders: ['Cookie'] })], 'error flow[0].reuse: `reuse` gives one response'],
+  [[step('/', { reuse: '1m', each: { in: 'list' } })], 'but this step has `each`'],
+  [[step('/', {}, { query: { a: '{{ .req.Header.Get "A" }}' } })], 'add `| coalesce` to require a value'],
+  [[step('/', {}, { headers: { A: '{{ .req.FormValue "a" | upper }}' } })], 'the step sends empty text'],
+  [[step('/', {}, { headers: { Authorization: 'Bearer ${TOKEN}' } })], 'has a placeholder'],
 ])('reports %j', (flow, expected) => {
   expect(findings(withFlow(...flow))).toEqual([expect.stringContaining(expected)]);
 });
@@ -71,6 +84,29 @@ it('accepts the results of steps, loops, and namespaces that earlier branches ha
   const each = { in: '.responses.user.JSONBody' };
   const loop = step('/{{ .item.id }}/{{ .index }}{{ range .item.all }}{{ .item }}{{ end }}', { each, jumpIf });
   expect(findings(withFlow(inBranches([step('/')]), loop))).toEqual([]);
+});
+
+it('is silent about a token from a template, and about headers that are required, optional or tested', () => {
+  const get = '.req.Header.Get "A"';
+  const query = {
+    a: `{{ ${get} | coalesce }}`,
+    b: `{{ ${get} | default "" }}`,
+    c: `{{ if ${get} }}{{ ${get} }}{{ end }}`,
+  };
+  const tested = step('/', { if: `ne (${get}) ""` }, { headers: { Authorization: `Bearer {{ ${get} }}` } });
+  expect(findings(withFlow(step(`/{{ ${get} }}`, {}, { query }), tested, inBranches([tested])))).toEqual([]);
+});
+
+it.each([
+  [{ exclude: ['cost'] }, 'did you mean `omit`?'],
+  [{ omit: ['lines[].cost'] }, 'write only names and dots'],
+  [{ into: 'lines.product' }, 'needs a list from an earlier part'],
+  [{ into: 'lines.product', key: 'a' }, 'remove either `key` or `into`'],
+])('reports the part %j', (part, expected) => {
+  const join = { name: 'join', kind: 'JSONMerger', parts: [{ namespace: 'user', ...part }] };
+  expect(findings(pipeline('p', [app, join], { flow: [step('/'), { filter: 'join' }] }))).toEqual([
+    expect.stringContaining(expected),
+  ]);
 });
 
 it('warns that steps alone give the client no response', () => {

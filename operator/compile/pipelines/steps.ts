@@ -1,4 +1,4 @@
-// Checks the steps of a flow, and resolves the `valueFrom` of their headers. A step is a node with a `request`.
+// Checks the steps of a flow, and resolves the `valueFrom` of their requests. A step is a node with a `request`.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { NodeContent } from '#proxy/common/contract/units/flow.ts';
@@ -13,6 +13,7 @@ import {
   stepSchema,
   TemplateError,
   type Tree,
+  uncheckedLookups,
 } from '#proxy/filters/schemas.ts';
 import type { BranchNode, FlowNode } from '#operator/resources/pipeline/pipeline.ts';
 import type { Source } from '../engine/emit.ts';
@@ -31,7 +32,7 @@ interface StepContext {
 }
 
 interface CompiledSteps {
-  /** The values that the headers of a step refer to. */
+  /** The values that the request of a step refers to. */
   readonly values: ReadonlyMap<object, NonNullable<NodeContent['values']>>;
   readonly diagnostics: readonly Diagnostic[];
   /** A value is missing, so the pipeline must not run. */
@@ -68,9 +69,13 @@ export function compileSteps(read: Reader, flow: readonly FlowNode[], context: S
 }
 
 /** The syntax trees of a step's templates by their fields. Empty for other nodes, and for a step with a mistake. */
-export function stepTemplates({ request, each }: Pick<NodeContent, 'request' | 'each'>): ReadonlyMap<string, Tree> {
+export function stepTemplates({
+  request,
+  each,
+  if: condition,
+}: Pick<NodeContent, 'request' | 'each' | 'if'>): ReadonlyMap<string, Tree> {
   try {
-    return request === undefined ? new Map() : new RequestTemplate(request, each).trees;
+    return request === undefined ? new Map() : new RequestTemplate(request, each, condition).trees;
   } catch (error) {
     if (error instanceof StepFieldError) return new Map();
     throw error;
@@ -102,7 +107,7 @@ const connectionHeaders = /^(?:connection|content-length|expect|keep-alive|te|tr
 function* shapeFindings(node: BranchNode, filters: StepContext['filters']): Generator<Finding> {
   const { filter, namespace, request } = node;
   if (request === undefined) {
-    for (const field of ['each', 'accept'] as const)
+    for (const field of ['each', 'accept', 'if', 'reuse'] as const)
       if (node[field] !== undefined) yield [field, `\`${field}\` is only for a step; add a \`request\` to this node`];
     return;
   }
@@ -120,9 +125,12 @@ function* shapeFindings(node: BranchNode, filters: StepContext['filters']): Gene
   ];
   for (const [field, name] of headers)
     if (connectionHeaders.test(name)) yield [`request.${field}`, `the gateway sets ${name} itself; remove it`];
-  if (request.body !== undefined && (request.method === 'GET' || request.method === 'HEAD')) {
+  if (request.body !== undefined && request.form !== undefined)
+    yield ['request.form', 'a request has one body; remove either `form` or `body`'];
+  const content = request.form === undefined ? 'body' : 'form';
+  if (request[content] !== undefined && (request.method === 'GET' || request.method === 'HEAD')) {
     const message = `many servers ignore the body of a ${request.method}; set \`method: POST\` or another method`;
-    yield ['request.body', message, 'SuspiciousValue'];
+    yield [`request.${content}`, message, 'SuspiciousValue'];
   }
   if (typeof request.body === 'string' && /^\s*(?:\{\s*"|\[)/.test(request.body)) {
     const message = 'this text is sent as one JSON string; write the body as YAML, as in `body: { id: 7 }`';
@@ -135,15 +143,17 @@ function* shapeFindings(node: BranchNode, filters: StepContext['filters']): Gene
 }
 
 /** `filled` is null if any namespace may have a response. */
-function* templateFindings({ request, each }: BranchNode, filled: ReadonlySet<string> | null): Generator<Finding> {
+function* templateFindings(node: BranchNode, filled: ReadonlySet<string> | null): Generator<Finding> {
+  const { request, each } = node;
   if (request === undefined) return;
   let trees: RequestTemplate['trees'];
   try {
-    ({ trees } = new RequestTemplate(request, each));
+    ({ trees } = new RequestTemplate(request, each, node.if));
   } catch (error) {
     if (!(error instanceof StepFieldError)) throw error;
     return yield [error.field, error.message];
   }
+  if (node.reuse !== undefined) yield* reuseFindings(node, trees);
   for (const [field, tree] of trees) {
     const placed = (reason: string, at: number): string => new TemplateError(reason, tree.source, at).message;
     for (const message of mistakesIn(tree, null)) yield [field, message, 'SuspiciousValue'];
@@ -154,18 +164,39 @@ function* templateFindings({ request, each }: BranchNode, filled: ReadonlySet<st
       at,
     } of fieldsOf(tree)) {
       if (!fromRoot) continue;
-      if ((first === 'item' || first === 'index') && (each === undefined || field === 'each.in'))
+      if ((first === 'item' || first === 'index') && (each === undefined || !field.startsWith('request.')))
         yield [field, placed(`\`.${first}\` only exists in the \`request\` of a step with \`each\``, at)];
       if ((first === 'requests' || first === 'responses') && second !== undefined && filled?.has(second) === false)
         unfilled.add(second);
     }
     for (const namespace of unfilled) yield [field, unfilledMessage(namespace, filled ?? []), 'SuspiciousValue'];
     const escaping = commandsOf(tree).find((command) => /^url(?:query|QueryEscape)$/.test(functionOf(command)));
-    if (escaping !== undefined && /^request\.(?:path|query)/.test(field)) {
+    if (escaping !== undefined && /^request\.(?:path|query|form)/.test(field)) {
       const reason = `a step escapes each value itself, so this one is escaped twice; remove \`${functionOf(escaping)}\``;
       yield [field, placed(reason, escaping.at), 'SuspiciousValue'];
     }
+    // A path refuses empty text by itself.
+    const [lookup] = /^request\.(?!path)/.test(field) ? uncheckedLookups(tree, trees.get('if')) : [];
+    if (lookup !== undefined) yield [field, placed(mayBeAbsent, lookup.at), 'SuspiciousValue'];
   }
+}
+
+const mayBeAbsent =
+  'if this header or parameter is absent, the step sends empty text, which a server may read as "no filter"; add `| coalesce` to require a value, or `| default ""` to allow empty text';
+
+function* reuseFindings({ request, each }: BranchNode, trees: RequestTemplate['trees']): Generator<Finding> {
+  // A long number in `body` has become an action by now, although the user wrote no template.
+  const hasAction = ({ source }: Tree): boolean => source.includes('{{') && !/^\{\{ [-+.\de]+ \}\}$/i.test(source);
+  const [varying] = [
+    ...(each === undefined ? [] : ['`each`']),
+    ...((request?.copyHeaders ?? []).length === 0 ? [] : ['`copyHeaders`']),
+    ...[...trees].flatMap(([field, tree]) => (field !== 'if' && hasAction(tree) ? `a template in \`${field}\`` : [])),
+  ];
+  if (varying !== undefined)
+    yield [
+      'reuse',
+      `\`reuse\` gives one response to all clients, but this step has ${varying}; send only fixed text and \`valueFrom\`, or use the pool's \`memoryCache\` instead of \`reuse\``,
+    ];
 }
 
 function unfilledMessage(namespace: string, filled: Iterable<string>): string {

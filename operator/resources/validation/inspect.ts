@@ -94,7 +94,9 @@ function inspectCredential(walk: Walk, schema: z.ZodType, text: string, { path, 
   const name = String(path.findLast((step) => typeof step === 'string'));
   // Header values may have the gateway's own variables, which are in lower case.
   const isHeader = /(?:headers|header\.\w+)\.\*$/i.test(pattern) && isCredentialName(name) && !/\$\{[a-z]/.test(text);
-  const warning = isHeader || metaOf(schema).secret ? placeholderWarning(text) : null;
+  // The headers of a step are templates, whose actions are replaced.
+  const literal = /flow\[\].*\.request\.headers\.\*$/.test(pattern) ? text.replaceAll(/\{\{.*?(?:\}\}|$)/gs, '') : text;
+  const warning = isHeader || metaOf(schema).secret ? placeholderWarning(literal) : null;
   if (warning !== null) walk.findings.push({ code: 'SuspiciousValue', path, message: `\`${name}\` ${warning}` });
 }
 
@@ -185,6 +187,11 @@ function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place
   if (++walk.unknown > maxSuggestionSearches) {
     const message = `there is no field \`${shown}\` here, and there are ${maxSuggestionSearches} more unknown fields; remove them all, because one of them could be meant to restrict access`;
     return { code: 'UnknownProtectingField', path, message };
+  }
+  const guessed = Object.entries(shape.fields).find(([, field]) => metaOf(field).guesses.includes(name));
+  if (guessed !== undefined) {
+    const code = metaOf(guessed[1]).restricts === true ? 'MisspeltRestriction' : 'UnknownField';
+    return { code, path, message: `there is no field \`${shown}\` here, so it has no effect; ${meant(guessed[0])}` };
   }
   const reference = `${name}Ref`;
   const isReference = Object.hasOwn(shape.fields, reference) && metaOf(shape.fields[reference] as z.ZodType).protects;

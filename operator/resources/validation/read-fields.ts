@@ -6,7 +6,12 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { memberOf, ownValue } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
-import { isSourced, openFormat, sourcedFormat } from '#proxy/common/primitives/schema/sourced-text.ts';
+import {
+  isSourced,
+  openFormat,
+  sourcedFormat,
+  sourcedListFormat,
+} from '#proxy/common/primitives/schema/sourced-text.ts';
 import { absenceOf, inactiveFields, metaOf, shapeOf, unwrap } from '#proxy/common/primitives/schema/shape.ts';
 import { showValue, type FieldPath, type Finding } from './finding.ts';
 import { inspect } from './inspect.ts';
@@ -136,6 +141,8 @@ const formats: Readonly<Record<string, string>> = {
   url: 'a URL',
   [sourcedFormat]:
     'a string, or `{valueFrom: …}` with one of `secretKeyRef: {name: …, key: …}`, `configMapKeyRef: {name: …, key: …}` and `file: …`',
+  [sourcedListFormat]:
+    'a string, a list of strings, or `{valueFrom: …}` with one of `secretKeyRef: {name: …, key: …}`, `configMapKeyRef: {name: …, key: …}` and `file: …`; put a number or boolean in quotes',
   [openFormat]:
     'a string, or `{valueFrom: …}` with `configMapKeyRef: {name: …, key: …}` or `file: …`; it cannot come from a Secret, because others can see it',
 };

@@ -1,18 +1,19 @@
 // JSONMerger: reads the responses of several namespaces at once, and merges them in the order of its parts.
 
 import { parseExactly } from '#proxy/common/primitives/exact-json.ts';
+import { listOf } from '#proxy/common/primitives/mapping.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import { wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
-import { defineFilter, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
+import { defineFilter, type FailedBranch, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
 import { answerFailedCall, inheritCaching, jsonTextOf, statusAfter } from '#proxy/toolkit/steps/combining.ts';
 import { jsonMergerSchema, type PartSpec } from './schema.ts';
-import { compileShape, isObject, merged } from './values.ts';
+import { compileShape, insertedInto, isObject, merged } from './values.ts';
 
 interface Part extends PartSpec {
   readonly shape: (value: unknown) => unknown;
@@ -22,8 +23,11 @@ interface Part extends PartSpec {
 class Failure {
   readonly reason: string;
   readonly status: number;
+  /** The step that has ended the part's branch. The client then gets the failure of that step. */
+  readonly step: FailedBranch['step'];
 
-  constructor(reason: string, status = 502) {
+  constructor(reason: string, status = 502, step: FailedBranch['step'] = null) {
+    this.step = step;
     this.reason = reason;
     this.status = status;
   }
@@ -35,8 +39,8 @@ interface Received {
 }
 
 /**
- * The outcome of reading one branch's response. Null stands for a successful response without a body, which adds
- * nothing to the merged result.
+ * The outcome of reading one branch's response. Null stands for a skipped step or a successful response without a
+ * body, which add nothing to the merged result.
  */
 type Reading = Received | Failure | null;
 
@@ -50,13 +54,16 @@ export const jsonMerger = defineFilter({
     const timeoutMs = durationMs(spec.timeout);
     return {
       handlesFailedBranches: true,
+      bodyTimeout: timeoutMs,
       readsResponse: (namespace) => namespaces.includes(namespace),
       async handle(ctx) {
         const pending = new Set(namespaces);
         const cancel = (): void => pending.forEach((name) => ctx.responses.get(name)?.body?.cancel(late));
         const stopTimer = timeoutMs > 0 ? scope.timer(timeoutMs, cancel) : undefined;
         const readings = await Promise.all(
-          namespaces.map(async (name) => [name, await read(ctx, name).finally(() => pending.delete(name))] as const),
+          namespaces.map(
+            async (name) => [name, await read(ctx, name, namespaces).finally(() => pending.delete(name))] as const,
+          ),
         );
         stopTimer?.();
         return ctx.aborted === null ? answer(ctx, scope, parts, new Map(readings)) : '';
@@ -65,13 +72,20 @@ export const jsonMerger = defineFilter({
   },
 });
 
-async function read({ responses, failedNamespaces }: RequestContext, namespace: string): Promise<Reading> {
-  const response = responses.get(namespace);
-  if (response === undefined) return new Failure('gave no response');
+async function read(ctx: RequestContext, namespace: string, parts: readonly string[]): Promise<Reading> {
+  // A finished step keeps its response if the rest of its branch only fetches other parts. A step that is no part may
+  // be a permission check.
+  const branch = ctx.failedBranches.find(
+    ({ namespaces, unfinished }) =>
+      namespaces.includes(namespace) && unfinished.some((name) => name === namespace || !parts.includes(name)),
+  );
+  if (branch?.step) return new Failure('did not finish', branch.step.status, branch.step);
+  const response = ctx.responses.get(namespace);
+  if (response === undefined)
+    return branch === undefined && ctx.skippedNamespaces.includes(namespace) ? null : new Failure('gave no response');
   const { status, headers, isAccepted = false } = response;
   if (!isAccepted && (status < 200 || status > 299)) return new Failure(`answered ${status}`, statusAfter(status));
-  // A later node of the branch may have been meant to check or edit the response.
-  if (failedNamespaces.includes(namespace)) return new Failure('did not finish');
+  if (branch !== undefined) return new Failure('did not finish');
   if (isAccepted || status === 204) return null;
   return new Promise((resolve) => {
     wholeResponse(response, (error, data) => {
@@ -92,20 +106,18 @@ function answer(
   const missing: string[] = [];
   let result: unknown = parts.some(({ key }) => key !== undefined) ? {} : undefined;
   for (const part of parts) {
-    const { namespace, key, optional } = part;
+    const { namespace, optional } = part;
     const reading = readings.get(namespace) ?? null;
     if (reading === null) continue;
     let value = reading instanceof Failure ? reading : valueOf(reading, part, room);
-    const fits =
-      key !== undefined || (Array.isArray(value) ? !isObject(result) : isObject(value) && !Array.isArray(result));
-    if (!(value instanceof Failure) && !fits) value = new Failure('sent a type of value that needs a `key`');
+    if (!(value instanceof Failure)) value = placed(result, value, part);
     if (!(value instanceof Failure)) {
-      result = key === undefined ? merged(result, value, 0) : merged(result, { [key]: value }, 1);
+      result = value;
       continue;
     }
     if (!optional || missing.length === parts.length - 1) return fail(ctx, scope, namespace, value);
     missing.push(encodeURIComponent(namespace.toWellFormed()));
-    ctx.addTag(`${scope.name}: ${namespace} ${value.reason}`);
+    ctx.addTag(`${scope.name}: ${value.step?.detail ?? `${namespace} ${value.reason}`}`);
   }
   const body = Buffer.from(JSON.stringify(result ?? {}));
   if (refusalToKeep(ctx, body.length) !== null)
@@ -124,6 +136,17 @@ function answer(
   return '';
 }
 
+/** The answer with the value of one more part, or a Failure. */
+function placed(result: unknown, value: unknown, { key, into }: Part): unknown {
+  if (into !== undefined)
+    return (
+      insertedInto(result, into.split('.'), listOf(value)) ?? new Failure(`does not match the items of \`${into}\``)
+    );
+  if (key !== undefined) return merged(result, { [key]: value }, 1);
+  const fits = Array.isArray(value) ? !isObject(result) : isObject(value) && !Array.isArray(result);
+  return fits ? merged(result, value, 0) : new Failure('sent a type of value that needs a `key`');
+}
+
 /** The reshaped value, or a Failure. `room` is the memory that the remaining parts may take. */
 function valueOf({ headers, data }: Received, { shape }: Part, room: { bytes: number }): unknown {
   try {
@@ -139,13 +162,18 @@ function valueOf({ headers, data }: Received, { shape }: Part, room: { bytes: nu
   }
 }
 
-function fail(ctx: RequestContext, scope: FilterScope, namespace: string, { reason, status }: Failure): 'partFailed' {
-  const detail = `${namespace} ${reason}`;
+function fail(
+  ctx: RequestContext,
+  scope: FilterScope,
+  namespace: string,
+  { reason, status, step }: Failure,
+): 'partFailed' {
+  const detail = step?.detail ?? `${namespace} ${reason}`;
   const isOfServer = status === 502 || status === 504;
   scope.count('failed');
   const error = isOfServer
     ? new ProxyError(status === 504 ? 'UpstreamTimeout' : 'UpstreamProtocol', detail)
     : rejection(scope, status, detail);
-  answerFailedCall(ctx, namespace, error, detail);
+  answerFailedCall(ctx, step?.namespace ?? namespace, error, detail);
   return 'partFailed';
 }

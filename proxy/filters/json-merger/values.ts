@@ -9,19 +9,20 @@ export function isObject(value: unknown): value is Mapping {
   return isMapping(value) && !isExactNumber(value);
 }
 
-/** What `pick` and `rename` say about a field and those inside it. */
+/** What `pick`, `omit` and `rename` say about a field and those inside it. */
 interface Field {
   readonly inner: Map<string, Field>;
   isPicked?: boolean;
   hasPicked?: boolean;
+  isOmitted?: boolean;
   name?: string;
 }
 
 /**
- * Returns a function that applies `unwrap`, `pick` and `rename`. It gives undefined if the value lacks the field to
- * unwrap, or has no fields to pick.
+ * Returns a function that applies `unwrap`, `pick`, `omit` and `rename`. It gives undefined if the value lacks the
+ * field to unwrap, or has no fields to pick.
  */
-export function compileShape({ unwrap, pick, rename = {} }: PartSpec): (value: unknown) => unknown {
+export function compileShape({ unwrap, pick, omit = [], rename = {}, into }: PartSpec): (value: unknown) => unknown {
   const root: Field = { inner: new Map() };
   const fieldAt = (path: string, picks: boolean): Field =>
     path.split('.').reduce((outer, name) => {
@@ -29,9 +30,16 @@ export function compileShape({ unwrap, pick, rename = {} }: PartSpec): (value: u
       return getOrInsert(outer.inner, name, () => ({ inner: new Map() }));
     }, root);
   for (const path of pick ?? []) fieldAt(path, true).isPicked = true;
+  for (const path of omit) fieldAt(path, false).isOmitted = true;
   for (const [path, name] of Object.entries(rename)) fieldAt(path, false).name = name;
   const steps = unwrap?.split('.') ?? [];
-  return (value) => reshape(steps.reduce(memberOf, value), root, pick === undefined);
+  const shape = (value: unknown): unknown => reshape(steps.reduce(memberOf, value), root, pick === undefined);
+  if (into === undefined) return shape;
+  // With `into`, `unwrap` applies to each response of the loop.
+  return (list) => {
+    const items = Array.isArray(list) ? list.map((item) => (item === null ? null : shape(item))) : undefined;
+    return items?.includes(undefined) === true ? undefined : items;
+  };
 }
 
 function reshape(value: unknown, { inner }: Field, keepsAll: boolean): unknown {
@@ -42,7 +50,7 @@ function reshape(value: unknown, { inner }: Field, keepsAll: boolean): unknown {
   for (const [name, member] of Object.entries(value)) {
     const field = inner.get(name);
     const isKept = keepsAll || field?.isPicked === true;
-    if (!isKept && field?.hasPicked !== true) continue;
+    if (field?.isOmitted === true || (!isKept && field?.hasPicked !== true)) continue;
     const shaped = field === undefined ? member : reshape(member, field, isKept);
     // A renamed field replaces one that already has the new name.
     if (shaped !== undefined && (field?.name !== undefined || !members.has(name)))
@@ -58,4 +66,25 @@ export function merged(earlier: unknown, later: unknown, joinAt: number): unknow
   const members = new Map(Object.entries(earlier));
   for (const [name, value] of Object.entries(later)) members.set(name, merged(members.get(name), value, joinAt - 1));
   return Object.fromEntries(members);
+}
+
+/**
+ * A copy of `answer` with the nth of `values` in the nth item of a list. `path` has the fields that lead to the list, and
+ * then the field of its items. Undefined unless the list has one object for each value.
+ */
+export function insertedInto(
+  answer: unknown,
+  [name = '', ...rest]: readonly string[],
+  values: readonly unknown[],
+): unknown {
+  if (rest.length === 0) {
+    const fits = Array.isArray(answer) && answer.length === values.length && answer.every(isObject);
+    return fits ? answer.map((item, index) => ({ ...item, [name]: values[index] })) : undefined;
+  }
+  if (!isObject(answer)) return undefined;
+  const member = memberOf(answer, name) ?? null;
+  // Many servers leave an empty list out, or send it as null.
+  if (member === null && values.length === 0) return answer;
+  const inner = insertedInto(member, rest, values);
+  return inner === undefined ? undefined : { ...answer, [name]: inner };
 }

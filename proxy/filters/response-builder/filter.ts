@@ -15,6 +15,7 @@ export const responseBuilder = defineFilter({
     const { sourceNamespace = '' } = spec;
     if (sourceNamespace !== '') {
       return {
+        streamedNamespace: sourceNamespace,
         handle(ctx) {
           // Shares the response instead of copying it, because its body may still be arriving.
           const response = ctx.responses.get(sourceNamespace);

@@ -24,8 +24,9 @@ import {
 import { RecentStates } from '#proxy/pipeline/recent-states.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { HeldBody } from '#proxy/pipeline/bodies/held-body.ts';
 import { type Blocker, createBlocker } from './blockers.ts';
-import { HeldBody, ObservedBody } from './bodies.ts';
+import { ObservedBody } from './bodies.ts';
 import { toPlainUtf8 } from './charset.ts';
 import { EngineClient } from './engine/client.ts';
 import { encodeRequest, type InspectedRequest, type Job, type JobResult } from './engine/messages.ts';
@@ -167,7 +168,7 @@ class Firewall implements FilterInstance<Result> {
       const held = new HeldBody(request.body);
       request.body = held;
       ctx.onDone(() => held.releaseMemory());
-      body = await held.read(this.rules.maxBodySize);
+      body = await new Promise((resolve) => held.read(this.rules.maxBodySize, resolve));
     }
     const outcome = body instanceof ProxyError ? body : await this.inspect(summary, body, gap);
     if (!(outcome instanceof ProxyError)) return this.enforce(ctx, summary, outcome);

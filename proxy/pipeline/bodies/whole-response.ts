@@ -50,10 +50,8 @@ export function readersByNode(
     const role = roles[index];
     const next = from.get(jumps?.get('') ?? index + 1) ?? noReaders;
     const later = [...next, ...[...(jumps?.values() ?? [])].flatMap((target) => from.get(target) ?? [])];
-    from.set(
-      index,
-      filter.readsResponse === undefined ? [...new Set(later)] : [{ filter, namespace }, ...new Set(later)],
-    );
+    const isReader = filter.readsResponse !== undefined || filter.streamedNamespace !== undefined;
+    from.set(index, isReader ? [{ filter, namespace }, ...new Set(later)] : [...new Set(later)]);
     const leadsOn = jumps === null && roles[index + 1] !== 'branches' && nodes[index + 1]?.namespace === namespace;
     if (role === 'branches') readers[index] = later;
     else if (role === 'forwarder' || (role === 'responder' && !guardFollows))

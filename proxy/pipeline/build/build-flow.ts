@@ -122,7 +122,9 @@ export function buildNodes(flow: readonly NodeContent[], deps: FlowDeps, isInBra
       filter.isHandled = jumps?.has(branchFailed) === true;
     }
     const own = filter instanceof ParallelNode ? undefined : readers[index];
-    return { name, namespace, filter, step: steps[index], place, jumps, schema, setPath, readers: own };
+    const step = steps[index];
+    if (step !== undefined) step.readers = own ?? [];
+    return { name, namespace, filter, step, place, jumps, schema, setPath, readers: own };
   });
 }
 
@@ -135,8 +137,9 @@ function buildStep(node: NodeContent, deps: FlowDeps, isInBranch: boolean): Step
     throw new PipelineBuildError('flow', `the step ${name} cannot run in the namespace ${namespace}`);
   const sender = { name, namespace, filter: held.get(name)?.instance ?? null, jumps: null, schema: schemas.get(name) };
   const call = new PipelineInstance({ ...pipeline, nodes: [sender], filters: [] });
+  const upstreams = Object.values(held.get(name)?.upstreams ?? {});
   try {
-    return createStep({ node: { ...node, request }, call, isInBranch, siblings });
+    return createStep({ node: { ...node, request }, call, upstreams, isInBranch, siblings });
   } catch (error) {
     throw new PipelineBuildError('flow', `step ${ids.get(node) ?? name}: ${messageOf(error)}`);
   }

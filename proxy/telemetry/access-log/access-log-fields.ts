@@ -83,7 +83,8 @@ export function writeTrace(line: LogLine, { pipeline, steps }: PipelineTrace): v
   line.fixed(texts.pipeline);
   line.name(pipeline);
   for (let i = 0; i < steps.length; i++) {
-    const { node, result, durationMs } = steps[i] as TraceStep;
+    const { node, result: returned, durationMs, shortcut } = steps[i] as TraceStep;
+    const result = shortcut ?? returned;
     line.fixed(i === 0 ? texts.firstStep : texts.nextStep);
     line.name(node);
     line.fixed(texts.open);

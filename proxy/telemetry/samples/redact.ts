@@ -120,7 +120,8 @@ function listed(headers: HeaderList | null, allowed: ReadonlySet<string>): [stri
 function stepsOf({ traces }: RequestRecord): Redacted['steps'] {
   const all: Redacted['steps'] = [];
   for (const { pipeline, steps } of traces) {
-    for (const { node, result, durationMs } of steps) all.push({ pipeline, filter: node, result, durationMs });
+    for (const { node, result, durationMs, shortcut } of steps)
+      all.push({ pipeline, filter: node, result: shortcut ?? result, durationMs });
   }
   return all.length > maxSteps ? all.slice(-maxSteps) : all;
 }

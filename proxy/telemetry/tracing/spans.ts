@@ -82,15 +82,15 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
   for (const { pipeline, steps, startedAt = 0 } of record.traces) {
     let end = epoch + startedAt;
     for (const step of steps) {
-      const { node, result, durationMs, place } = step;
+      const { node, result, durationMs, place, shortcut } = step;
       end += durationMs;
-      if (durationMs < shortestFilterMs && result !== 'failed') continue;
+      if (durationMs < shortestFilterMs && result !== 'failed' && shortcut === undefined) continue;
       const attributes: Attributes = { 'easegress.pipeline': pipeline, 'easegress.filter': node };
       if (place !== undefined) {
         attributes['easegress.flow.namespace'] = place.namespace;
         addText(attributes, 'url.template', place.template);
       }
-      if (result !== '') attributes['easegress.result'] = result;
+      addText(attributes, 'easegress.result', shortcut ?? result);
       if (result === 'failed') attributes['error.type'] = 'FilterFailed';
       const spanId = newSpanId();
       filterSpans.set(step, spanId);

@@ -168,9 +168,9 @@ export class TrafficCounter implements RequestObserver {
   private addToFilters({ unit, steps }: PipelineTrace, errors: number, failures: number): void {
     const { sample } = this;
     for (let index = 0; index < steps.length; index++) {
-      const { node, result, durationMs, place } = steps[index] as PipelineTrace['steps'][number];
+      const { node, result, durationMs, place, shortcut } = steps[index] as PipelineTrace['steps'][number];
       const isCause = index === steps.length - 1;
-      sample.code = result === '' ? 'ok' : result.length > maxResultLength ? 'other' : result;
+      sample.code = result === '' ? (shortcut ?? 'ok') : result.length > maxResultLength ? 'other' : result;
       sample.errors = isCause ? errors : 0;
       sample.failures = isCause ? failures : 0;
       if (place?.isCall === true && result !== '' && result !== 'accepted') {

@@ -53,6 +53,7 @@ export function sendCached(
   const facts = new CacheRequest(request, known, originalRequest, cache.policy);
   if (ctx.consumer !== null) facts.separateByConsumer(ctx.consumer.content.name);
   facts.separateByClaims(ctx.usedClaims);
+  facts.separateByHeaders(ctx.request?.cacheKeyHeaders, request.headers);
   const { link = null } = client;
   if (link !== null && logsIn(request.headers)) loggedIn.add(link);
   if (link !== null && loggedIn.has(link)) facts.personal = 'credentials';

@@ -2,6 +2,7 @@
 // the request both as it arrived and as the server would get it, because filters may have removed or added credentials.
 // The parts of a key are separated by line breaks, which none of them can contain.
 
+import { hash } from 'node:crypto';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Claims } from '#proxy/pipeline/claims.ts';
@@ -91,6 +92,13 @@ export class CacheRequest {
   /** Gives a user its own responses, in spite of `public` and `shareAuthenticated`: claims have shaped the request. */
   separateByClaims(used: readonly Claims[]): void {
     for (const { cacheKey } of used) this.variant += `\nclaims ${cacheKey}`;
+  }
+
+  /** A step may name the user in any header. The key only gets a digest, because the values may be long or secret. */
+  separateByHeaders(names: readonly string[] | undefined, headers: HeaderList): void {
+    if (names === undefined || names.length === 0) return;
+    const fields = JSON.stringify(names.map((name) => [name, headers.getAll(name)]));
+    this.variant += `\nheaders ${hash('sha256', fields, 'base64url')}`;
   }
 
   /** The key of the response that these request headers select (RFC 9111 4.1). */

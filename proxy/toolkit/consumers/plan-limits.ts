@@ -171,7 +171,13 @@ function windowOf({ windows, quota }: Plan, { name, endOf }: Period, time: numbe
   return (windows[name] = { start: end - period, end, headers });
 }
 
-/** Whether the gateway itself answered with an error. A gRPC deadline is the client's own choice, and must not make a call free. */
-function isOwnRefusal({ aborted }: RequestContext, { status, upstream }: PipelineResponse): boolean {
-  return status >= 400 && upstream === undefined && aborted?.code !== 'DeadlineExceeded';
+/**
+ * Whether the gateway answered with an error before any server had responded. A gRPC deadline is the client's own choice,
+ * and must not make a call free.
+ */
+function isOwnRefusal(
+  { aborted, hasServerResponded }: RequestContext,
+  { status, upstream }: PipelineResponse,
+): boolean {
+  return status >= 400 && upstream === undefined && !hasServerResponded && aborted?.code !== 'DeadlineExceeded';
 }

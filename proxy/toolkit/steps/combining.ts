@@ -1,11 +1,12 @@
 // Rules for a response that is made from the responses of several calls. Steps and JSONMerger share them, so that a client
 // gets the same answer whether the calls ran in sequence or in parallel.
 
+import { isIdentityName } from '#proxy/common/primitives/text/credential-names.ts';
 import { rejectWithProblem } from '#proxy/pipeline/answers.ts';
 import type { RequestContext } from '#proxy/pipeline/filter.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
+import { forbidSharing, forbidStoring } from '#proxy/protocols/exchange/no-store.ts';
 import { decodedBody, documentText } from '#proxy/toolkit/template/http/decoded-body.ts';
 
 /** The status for the client after a call has failed with `status`. */
@@ -40,3 +41,22 @@ export function inheritCaching(combined: HeaderList, part: HeaderList): void {
 }
 
 const cacheFields = ['cache-control', 'cdn-cache-control', 'surrogate-control'];
+
+/** Standard headers that never say who the client is. */
+const impersonal =
+  /^(?:accept(?:-\w+)?|content-\w+|if-[\w-]+|range|cache-control|user-agent|origin|x-request-id|baggage)$/;
+
+/**
+ * Makes the client's response private if one of the client's `used` headers may have been a credential. A server may call
+ * its response to `/users/ada` public, but a CDN would store that response for `/me`. Any unknown header may name the
+ * user, so it counts too, unless `Vary` tells caches about it.
+ */
+export function keepPersonal(response: HeaderList, used: ReadonlySet<string> | null): void {
+  if (used === null) return;
+  const varied = response
+    .joined('vary')
+    .toLowerCase()
+    .split(/[\s,]+/);
+  if ([...used].some((name) => isIdentityName(name) || !(impersonal.test(name) || varied.includes(name))))
+    forbidSharing(response);
+}

@@ -15,11 +15,8 @@ import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type HeldBytes, holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
-import { type CallOutcome, failedCall } from './call.ts';
+import { type CallOutcome, type Cancel, failedCall, readFailure } from './call.ts';
 import { inheritCaching, jsonTextOf } from './combining.ts';
-
-/** Cancels a call, or the reading of its body. */
-export type Cancel = (cause: ProxyError) => void;
 
 export interface LoopParts {
   readonly count: number;
@@ -146,10 +143,6 @@ export class Loop {
     }
     this.advance();
   }
-}
-
-function readFailure(error: ProxyError): CallOutcome {
-  return failedCall(error.code === 'UpstreamTimeout' ? 'timeout' : 'serverError', error);
 }
 
 function unusable(response: PipelineResponse, what: string): CallOutcome {

@@ -69,6 +69,23 @@ describe('no value leaves its place', () => {
     );
   });
 
+  it('in a form', async () => {
+    await fc.assert(
+      fc.property(texts, texts, fc.array(texts), (name, a, all) => {
+        const form = { many: '{{ concat .all }}', [`n${name}`]: ['x&{{ .a }}', '{{ .a }}'], none: [], last: '1' };
+        const { body } = print({ form }, JSON.stringify({ a, all }));
+        expect(body).toMatch(/^[\w.~%&=-]*$/);
+        expect([...new URLSearchParams(body)]).toEqual([
+          ...all.map((one) => ['many', one]),
+          [`n${name}`, `x&${a}`],
+          [`n${name}`, a],
+          ['last', '1'],
+        ]);
+      }),
+      runs,
+    );
+  });
+
   it('in a header', async () => {
     await fc.assert(
       fc.property(texts, (a) => {
@@ -219,4 +236,30 @@ it.each([
   beginRun(host);
   const message = messageOf(() => new RequestTemplate({ method: 'GET', path: '/' }, each).items?.(parseJsonBody(data)));
   expect(message).toEqual(reason === '' ? '' : expect.stringContaining(reason));
+});
+
+it.each([
+  ['{{ concat .ids }}', '/?a=1&a=2'],
+  ['{{ list "" | compact }}', '/'],
+  ['{{ .ids | toJson }}', '/?a=%5B1%2C2%5D'],
+])('sends the parameter %s as %s', (a, target) => {
+  expect(print({ query: { a } }, data).target).toBe(target);
+});
+
+it.each(['{{ .ids }}', '{{ .ids | default 1 }}', '{{ list .user }}'])('refuses the parameter %s', (a) => {
+  expect(messageOf(() => print({ form: { a } }, data))).toContain('is a list or an object');
+});
+
+it.each([
+  ['{{ .req.JSONBody.absent }}', true],
+  ['{{ .req.JSONBody.none.city }}', true],
+  ['{{ .data.id }} {{ index .req.JSONBody "a-b" }}', true],
+  ['{{ with .req.JSONBody }}{{ .absent }}{{ end }}', true],
+  ['{{ add .req.JSONBody.absent .data.id }}', true],
+  ['{{ add .req.JSONBody.id .data.absent }}', false],
+  ['{{ .req.JSONBody.id }} {{ .data.absent }}', false],
+  ['{{ .req.Misspelt }}', false],
+])('blames the client for the missing value in %s: %s', (body, expected) => {
+  const json = '{"req": {"JSONBody": {"id": 1, "none": null}}, "data": {"id": 1}}';
+  expect(errorOf(() => print({ body }, json))?.blamesClient).toBe(expected);
 });

@@ -1,15 +1,16 @@
-// Compiles the templates of a step, so that no value can leave its place: a segment of the path, a query parameter, a
-// header, or one value of the JSON body. The operator compiles them too, to report mistakes. Nothing here does I/O.
+// Compiles the templates of a step, so that no value can leave its place: a segment of the path, a parameter of the
+// query or form, a header, or one value of the JSON body. The operator compiles them too, to report mistakes. Nothing here
+// does I/O.
 
 import { stepLimits, type StepLoop, type StepRequest } from '#proxy/common/contract/units/flow.ts';
-import { isMapping } from '#proxy/common/primitives/mapping.ts';
+import { isMapping, listOf } from '#proxy/common/primitives/mapping.ts';
 import { escapeUrl } from '#proxy/common/primitives/paths/request-path.ts';
 import { controlCharacter } from '#proxy/toolkit/fields/header-schema.ts';
 import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
-import { TemplateError } from '#proxy/toolkit/template/errors.ts';
+import { FieldFault, TemplateError } from '#proxy/toolkit/template/errors.ts';
 import { jsonString, toJson } from '#proxy/toolkit/template/formats/json.ts';
 import { percentEncoded } from '#proxy/toolkit/template/functions/builtin.ts';
-import { maxDepth } from '#proxy/toolkit/template/limits.ts';
+import { maxDepth, spendText } from '#proxy/toolkit/template/limits.ts';
 import {
   compileText,
   compileValue,
@@ -17,17 +18,18 @@ import {
   functionOf,
   isCollection,
   parseStrict,
+  scalarText,
   soleAction,
   ValueFault,
 } from '#proxy/toolkit/template/strict.ts';
 import type { Node, Tree } from '#proxy/toolkit/template/tree.ts';
-import { fieldsOf } from '#proxy/toolkit/template/uses.ts';
+import { fieldsOf, type FieldUse } from '#proxy/toolkit/template/uses.ts';
 
 /** A field of a step has a mistake, or cannot use the data of a request. */
 export class StepFieldError extends Error {
   /** Such as `request.body.amount`. */
   readonly field: string;
-  /** A value that the client has sent does not fit its place. */
+  /** A value that the client should send is missing, or does not fit its place. */
   readonly blamesClient: boolean;
 
   constructor(field: string, reason: string, { cause, blamesClient = false }: ErrorOptions & Blame = {}) {
@@ -57,34 +59,39 @@ export class RequestTemplate {
   readonly trees = new Map<string, Tree>();
   /** The items of `each`, or null for a step without a loop. Throws StepFieldError. */
   readonly items: Print<readonly unknown[]> | null;
+  /** The value of `if`, or null for a step without a condition. Throws StepFieldError. */
+  readonly condition: Print<boolean> | null;
   /** The names of the data that come from the client. */
   private readonly clientData = new Set(['req', 'params']);
   private readonly path: Print;
-  private readonly query: readonly (readonly [name: string, value: Print])[];
+  private readonly query: Print;
   private readonly headers: readonly (readonly [name: string, value: Print])[];
   private readonly body: Print | null;
 
   /** Throws StepFieldError for the first mistake. */
-  constructor({ path, query = {}, headers = {}, body }: StepRequest, each: StepLoop | undefined) {
+  constructor(
+    { path, query = {}, headers = {}, body, form }: StepRequest,
+    each: StepLoop | undefined,
+    condition?: string,
+  ) {
+    this.condition = condition === undefined ? null : this.compileExpression('if', condition, asBoolean);
     this.items = each === undefined ? null : this.compileList(each);
     this.path = this.compile('request.path', path, compilePath);
-    this.query = Object.entries(query).map(([name, source]) => [
-      escapeComponent(name),
-      this.compile(`request.query.${name}`, source, (tree) => compileText(tree, asPrinted)),
-    ]);
+    this.query = this.compileParameters('request.query', query);
     this.headers = Object.entries(headers).flatMap(([name, source]) => {
       if (typeof source !== 'string') return [];
       const check = headerCheck(name, source.trim());
       return [[name, this.compile(`request.headers.${name}`, source, (tree) => compileText(tree, check))] as const];
     });
-    this.body = body === undefined ? null : this.compileJson('request.body', body, 0);
+    if (form !== undefined) this.body = this.compileParameters('request.form', form);
+    else this.body = body === undefined ? null : this.compileJson('request.body', body, 0);
   }
 
   /** Throws StepFieldError. The caller has begun a run of the template engine. */
   print(data: unknown): PrintedRequest {
-    let target = this.path(data);
-    for (const [index, [name, value]] of this.query.entries())
-      target += `${index === 0 ? '?' : '&'}${name}=${escapeComponent(value(data))}`;
+    const path = this.path(data);
+    const query = this.query(data);
+    const target = query === '' ? path : `${path}?${query}`;
     const headers = this.headers.map(([name, value]) => [name, headerBytes(value(data))] as const);
     const size = headers.reduce((sum, [, value]) => sum + value.length, target.length);
     if (size > stepLimits.headBytes) {
@@ -99,48 +106,77 @@ export class RequestTemplate {
 
   /** Adds the field to the errors of compiling and of printing. */
   private compile<T>(field: string, source: string, compile: (tree: Tree) => Print<T>): Print<T> {
-    const located = (error: unknown, readsClient: boolean): unknown => {
-      if (!(error instanceof TemplateError)) return error;
-      const { cause, message } = error;
-      const blamesClient = readsClient && cause instanceof ValueFault && !cause.isMissing;
-      return new StepFieldError(field, message, { cause, blamesClient });
-    };
+    let tree: Tree;
     let print: Print<T>;
-    let readsClient: boolean;
     try {
-      const tree = parseStrict(source);
+      tree = parseStrict(source);
       this.trees.set(field, tree);
-      readsClient = this.readsClient(tree);
       print = compile(tree);
     } catch (error) {
-      throw located(error, false);
+      throw error instanceof TemplateError ? new StepFieldError(field, error.message, { cause: error.cause }) : error;
     }
     return (data) => {
       try {
         return print(data);
       } catch (error) {
-        throw located(error, readsClient);
+        if (!(error instanceof TemplateError)) throw error;
+        throw new StepFieldError(field, error.message, { cause: error.cause, blamesClient: this.blames(tree, error) });
       }
     };
+  }
+
+  /** Whether the client has caused the error. A missing group of `.params` is a mistake of the route instead. */
+  private blames(tree: Tree, { cause, offset }: TemplateError): boolean {
+    const fields = fieldsAround(tree, offset);
+    if (cause instanceof ValueFault && !cause.isMissing)
+      return fields.some(({ names }) => this.clientData.has(names[0] ?? ''));
+    if (!(cause instanceof ValueFault || cause instanceof FieldFault)) return false;
+    const isSent = ({ names }: FieldUse): boolean =>
+      names[0] === 'item' ? this.clientData.has('item') : sentByClient.test(names.join('.'));
+    return fields.length > 0 && fields.every(isSent);
   }
 
   private readsClient(tree: Tree): boolean {
     return fieldsOf(tree).some(({ names: [first = ''], fromRoot }) => fromRoot && this.clientData.has(first));
   }
 
-  private compileList({ in: expression, limit }: StepLoop): Print<readonly unknown[]> {
-    const mistake = 'expected one expression without braces, such as `.responses.order.JSONBody.lines`';
-    if (expression.trimStart().startsWith('{{')) throw new StepFieldError('each.in', mistake);
-    return this.compile('each.in', `{{${expression}}}`, (tree) => {
+  private compileExpression<T>(
+    field: keyof typeof examples,
+    expression: string,
+    convert: Convert<unknown, T>,
+  ): Print<T> {
+    const mistake = `expected one expression without braces, such as \`${examples[field]}\``;
+    if (expression.trimStart().startsWith('{{')) throw new StepFieldError(field, mistake);
+    return this.compile(field, `{{${expression}}}`, (tree) => {
       const action = soleAction(tree);
-      if (action === null) throw new StepFieldError('each.in', mistake);
-      if (this.readsClient(tree)) this.clientData.add('item');
-      return compileValue(tree, action, (list, name): readonly unknown[] => {
-        if (!Array.isArray(list)) throw new ValueFault(`${name} is not a list`);
-        if (list.length > limit) throw new ValueFault(`${name} has ${list.length} items, but \`limit\` is ${limit}`);
-        return list;
-      });
+      if (action === null) throw new StepFieldError(field, mistake);
+      if (field === 'each.in' && this.readsClient(tree)) this.clientData.add('item');
+      return compileValue(tree, action, convert);
     });
+  }
+
+  private compileList({ in: expression, limit }: StepLoop): Print<readonly unknown[]> {
+    return this.compileExpression('each.in', expression, (list, name): readonly unknown[] => {
+      if (!Array.isArray(list)) throw new ValueFault(`${name} is not a list`);
+      if (list.length > limit) throw new ValueFault(`${name} has ${list.length} items, but \`limit\` is ${limit}`);
+      return list;
+    });
+  }
+
+  /** Prints `a=1&b=2`. The parameters with a `valueFrom` are left out, because they are only added when a call is sent. */
+  private compileParameters(field: string, parameters: NonNullable<StepRequest['query']>): Print {
+    const pairs = Object.entries(parameters).flatMap(([name, value]) => {
+      const compile = (tree: Tree): Print => compileParameter(`&${escapeComponent(name)}=`, tree);
+      if (typeof value === 'string') return this.compile(`${field}.${name}`, value, compile);
+      return Array.isArray(value)
+        ? value.map((item, index) => this.compile(`${field}.${name}[${index}]`, item, compile))
+        : [];
+    });
+    return (data) => {
+      let text = '';
+      for (const print of pairs) text += print(data);
+      return text.slice(1);
+    };
   }
 
   private compileJson(field: string, value: unknown, depth: number): Print {
@@ -169,7 +205,28 @@ export class RequestTemplate {
 
 const asPrinted = (text: string): string => text;
 
-// ── path and query ──
+const examples = { if: 'eq .responses.order.JSONBody.state "open"', 'each.in': '.responses.order.JSONBody.lines' };
+
+/** The text `false` and the number 0 of a body would count as true in a template's own `if`. */
+function asBoolean(value: unknown, name: string): boolean {
+  if (typeof value === 'boolean') return value;
+  throw new ValueFault(`${name} is neither true nor false; compare it with \`eq\`, or test it with \`empty\``);
+}
+
+const sentByClient = /^(?:req|requests\.DEFAULT)\.(?:JSONBody|YAMLBody|Header|FormValue|URL\.Query)\b/;
+
+/**
+ * The fields from which the value at `offset` may come: the field at that offset, or else those of its action. Inside
+ * `with` or `range`, the origin is unknown, so all fields of the template count.
+ */
+function fieldsAround(tree: Tree, offset: number): FieldUse[] {
+  const all = fieldsOf(tree).filter(({ fromRoot }) => fromRoot);
+  const [start, end] = [tree.source.lastIndexOf('{{', offset), tree.source.indexOf('}}', offset)];
+  const nearby = [all.filter(({ at }) => at === offset), all.filter(({ at }) => at > start && at < end)];
+  return nearby.find(({ length }) => length > 0) ?? all;
+}
+
+// ── path, query and form ──
 
 function compilePath(tree: Tree): Print {
   const [first] = tree.root;
@@ -207,7 +264,27 @@ function escapeSegment(text: string, name: string): string {
   return escapeComponent(text);
 }
 
-function escapeComponent(text: string): string {
+const buildsList =
+  /^(?:must)?(?:list|tuple|concat|compact|uniq|without|append|push|prepend|rest|initial|reverse|slice|splitList|regexSplit|regexFindAll|toStrings|sortAlpha|keys|values|pluck)$/i;
+
+/** `start` is `&name=`. A client that sends a list instead of one ID must not repeat the name, unless the template says so. */
+function compileParameter(start: string, tree: Tree): Print {
+  const action = soleAction(tree);
+  if (action === null || !buildsList.test(functionOf(action.commands.at(-1)))) {
+    const print = compileText(tree, asPrinted);
+    return (data) => start + escapeComponent(print(data));
+  }
+  return compileValue(tree, action, (list, name) => {
+    const pairs = listOf(list).map((item) => {
+      const pair = start + escapeComponent(scalarText(item, `an item of ${name}`));
+      spendText(pair.length);
+      return pair;
+    });
+    return pairs.join('');
+  });
+}
+
+export function escapeComponent(text: string): string {
   return /^[\w.~-]*$/.test(text) ? text : percentEncoded(text, /[\w.~-]/, '%20');
 }
 

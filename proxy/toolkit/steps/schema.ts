@@ -3,13 +3,23 @@
 import { z } from 'zod';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { stepLimits, stepMethods, stepResults } from '#proxy/common/contract/units/flow.ts';
+import { durationField } from '#proxy/common/primitives/schema/duration.ts';
 import { integer, list, map, requiredText, statusCode, text } from '#proxy/common/primitives/schema/fields.ts';
+import { sourcedOrList } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { checkOneLine, headerName, sourcedHeaderMap } from '#proxy/toolkit/fields/header-schema.ts';
+
+const parameter = sourcedOrList(
+  text('A template, a list of templates, or a `valueFrom`.', 2048),
+  stepLimits.listedValues,
+);
 
 const request = z.strictObject({
   method: z.enum(stepMethods).meta({ description: 'Method of the request.' }).default('GET'),
   path: requiredText('Template of the path, such as `/users/{{ .params.id }}`. Values are escaped.', 2048),
-  query: map(text('Template of the value.', 2048), 64, 'Query parameters. Names and values are escaped.').optional(),
+  query: map(parameter, 64, 'Query parameters. Names and values are escaped.').optional(),
+  form: map(parameter, 64, 'Fields of a URL-encoded form, which is sent instead of `body`.')
+    .meta({ guesses: ['formData', 'formParams', 'urlencoded'] })
+    .optional(),
   headers: sourcedHeaderMap('Headers to set. Each value is a template, or a `valueFrom`.').optional(),
   copyHeaders: list(headerName('A header name.'), 64, "Headers to copy from the client's request.").optional(),
   body: z
@@ -27,6 +37,12 @@ const each = z.strictObject({
 export const stepFields = {
   request: request
     .meta({ description: 'Makes the node a step: its filter, a Proxy or a Function, sends this request.' })
+    .optional(),
+  if: requiredText('Expression without braces that gives true or false. If it is false, the step is skipped.', 2048)
+    .meta({ restricts: true, guesses: ['when', 'condition', 'onlyIf', 'runIf', 'unless', 'skipIf'] })
+    .optional(),
+  reuse: durationField('How long each thread uses a successful response again, for all clients. For service tokens.')
+    .meta({ guesses: ['cache', 'cacheFor', 'ttl'] })
     .optional(),
   each: each
     .meta({ description: 'Repeats the step for the items of a list, which templates read as `.item` and `.index`.' })

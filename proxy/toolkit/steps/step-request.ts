@@ -2,12 +2,12 @@
 // server unless the step names it.
 
 import type { StepRequest } from '#proxy/common/contract/units/flow.ts';
-import { sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { isElsewhere, sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { credentialText } from '#proxy/toolkit/credentials/credential-text.ts';
-import type { PrintedRequest } from './request-template.ts';
+import { escapeComponent, type PrintedRequest } from './request-template.ts';
 
 /** The forwarding headers that the gateway has written, the request ID, and the trace context. */
 const alwaysCopied = [
@@ -15,28 +15,42 @@ const alwaysCopied = [
   'traceparent tracestate b3 x-b3-traceid x-b3-spanid x-b3-parentspanid x-b3-sampled x-b3-flags',
 ].flatMap((names) => names.split(' '));
 
+type Pairs = PrintedRequest['headers'];
+
 export class RequestAssembler {
-  /** The headers with a `valueFrom`, and their values. */
-  readonly sourced: readonly (readonly [name: string, value: string])[];
+  /** The values of `valueFrom`, by their place. The names and values of parameters are escaped. */
+  readonly sourced: Readonly<Record<'headers' | 'query' | 'form', Pairs>>;
   private readonly method: string;
+  private readonly contentType: string;
   /** In lower case. */
   private readonly copied: ReadonlySet<string>;
+  /** The headers that the step writes or copies, in lower case. */
+  private readonly named: readonly string[];
   private readonly copiesHost: boolean;
 
   /** `values` are in base64, by `sourceId`. Throws if a value is missing or is not one line of text. */
-  constructor({ method, headers = {}, copyHeaders = [] }: StepRequest, values: Readonly<Record<string, string>> = {}) {
+  constructor(request: StepRequest, values: Readonly<Record<string, string>> = {}) {
+    const { method, headers = {}, copyHeaders = [], query, form } = request;
     this.method = method;
+    this.contentType = form === undefined ? 'application/json' : 'application/x-www-form-urlencoded';
     const copied = new Set([...alwaysCopied, ...copyHeaders.map((name) => name.toLowerCase())]);
     this.copiesHost = copied.delete('host');
     this.copied = copied;
-    this.sourced = Object.entries(headers).flatMap(([name, field]) => {
-      if (typeof field === 'string') return [];
-      const bytes = (): Buffer => Buffer.from(values[sourceId(field.valueFrom)] ?? '', 'base64');
-      return [[name, Buffer.from(credentialText({ bytes }, field)).toString('latin1')] as const];
-    });
+    this.named = [...Object.keys(headers), ...copyHeaders].map((name) => name.toLowerCase()).toSorted();
+    const resolve = (fields: StepRequest['query'], encode: (text: string) => string): Pairs =>
+      Object.entries(fields ?? {}).flatMap(([name, field]) => {
+        if (!isElsewhere(field)) return [];
+        const bytes = (): Buffer => Buffer.from(values[sourceId(field.valueFrom)] ?? '', 'base64');
+        return [[encode(name), encode(credentialText({ bytes }, field))] as const];
+      });
+    this.sourced = {
+      headers: resolve(headers, (text) => Buffer.from(text).toString('latin1')),
+      query: resolve(query, escapeComponent),
+      form: resolve(form, escapeComponent),
+    };
   }
 
-  /** `client` is the client's request as earlier filters have left it. The result lacks the `sourced` headers. */
+  /** `client` is the client's request as earlier filters have left it. The result lacks all values of `valueFrom`. */
   assemble({ target, headers: printed, body }: PrintedRequest, client: PipelineRequest | undefined): PipelineRequest {
     const headers = new HeaderList();
     if (client !== undefined) {
@@ -44,7 +58,7 @@ export class RequestAssembler {
       for (const [index, name] of names.entries())
         if (this.copied.has(name.toLowerCase())) headers.append(name, values[index] ?? '');
     }
-    if (body !== null) headers.set('Content-Type', 'application/json');
+    if (body !== null) headers.set('Content-Type', this.contentType);
     const authority = this.copiesHost ? (client?.authority ?? '') : '';
     const request: PipelineRequest = {
       method: this.method,
@@ -55,18 +69,32 @@ export class RequestAssembler {
       body: body === null ? null : new BufferBody(body),
       tunnel: null,
       host: authority === '' ? 'ofPool' : 'own',
+      cacheKeyHeaders: this.named,
     };
     return withHeaders(request, printed);
   }
 
-  /** A copy to send. Only the copy has the `sourced` headers, so that no template can read them from `.requests`. */
-  toSend(request: PipelineRequest): PipelineRequest {
-    const body = request.body instanceof BufferBody ? request.body.copy() : null;
-    return withHeaders({ ...request, headers: request.headers.clone(), body }, this.sourced);
+  /** A copy to send. Only the copy has the values of `valueFrom`, so that no template can read them from `.requests`. */
+  toSend(request: PipelineRequest, printed: PrintedRequest): PipelineRequest {
+    const { target, body } = this.withParameters(printed);
+    const copy = { ...request, target, headers: request.headers.clone(), body: body && new BufferBody(body) };
+    return withHeaders(copy, this.sourced.headers);
+  }
+
+  /** Adds the parameters with a `valueFrom`. `mask` replaces their values. */
+  withParameters({ target, body }: PrintedRequest, mask?: string): Pick<PrintedRequest, 'target' | 'body'> {
+    const full = { target, body };
+    for (const [name, value] of this.sourced.query)
+      full.target += `${full.target.includes('?') ? '&' : '?'}${name}=${mask ?? value}`;
+    if (this.sourced.form.length > 0) {
+      const pairs = this.sourced.form.map(([name, value]) => `${name}=${mask ?? value}`);
+      full.body = Buffer.from([body?.toString(), ...pairs].filter(Boolean).join('&'));
+    }
+    return full;
   }
 }
 
-function withHeaders(request: PipelineRequest, headers: PrintedRequest['headers']): PipelineRequest {
+function withHeaders(request: PipelineRequest, headers: Pairs): PipelineRequest {
   for (const [name, value] of headers) {
     if (name.toLowerCase() !== 'host') request.headers.set(name, value);
     else if (value !== '') Object.assign(request, { authority: value, host: 'own' });

@@ -1,8 +1,8 @@
 // A step: a node of a flow that builds a request from templates, has its Proxy or Function send it, and judges the
 // response. All requests of a step are built before the first is sent, so a mistake never leaves a loop half done.
 //
-//   read the bodies that the templates use ─▶ print the requests ─▶ one call, or a loop ─▶ result
-//                                                   └─▶ buildErr ──────────────────────────┘
+//   `if` ─▶ read the bodies that the templates use ─▶ print the requests ─▶ one call, or a loop ─▶ its body ─▶ result
+//    └─▶ skipped, or reused                                   └─▶ buildErr
 //
 // A failure that `jumpIf` does not handle becomes the client's response, even if an earlier node has made one.
 
@@ -10,15 +10,18 @@ import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { nodeName, stepLimits } from '#proxy/common/contract/units/flow.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { wholeRequest } from '#proxy/pipeline/bodies/whole-body.ts';
+import { noReaders } from '#proxy/pipeline/bodies/whole-response.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
 import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
 import { safeMethods } from '#proxy/pipeline/side-effects.ts';
-import type { FilterScope, HandleResult, PipelineRequest } from '#proxy/pipeline/filter.ts';
+import type { FilterScope, HandleResult } from '#proxy/pipeline/filter.ts';
 import type { ResultOrToken } from '#proxy/pipeline/later.ts';
+import { ParallelNode } from '#proxy/pipeline/parallel.ts';
 import { RecentStates } from '#proxy/pipeline/recent-states.ts';
 import type { StepParts } from '#proxy/pipeline/build/create-step.ts';
 import type { Step } from '#proxy/pipeline/step.ts';
 import { type AbandonedWorkflows, Workflow } from '#proxy/pipeline/workflow.ts';
+import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { type Bodies, BodyUse } from '#proxy/toolkit/template/http/template-bodies.ts';
 import { TemplateData } from '#proxy/toolkit/template/http/template-data.ts';
@@ -26,25 +29,36 @@ import { ClientFault } from '#proxy/toolkit/template/http/template-http.ts';
 import { hostOf } from '#proxy/toolkit/template/http/template-run.ts';
 import { beginRun, withMemory } from '#proxy/toolkit/template/limits.ts';
 import { ValueFault } from '#proxy/toolkit/template/strict.ts';
-import { type CallOutcome, failedCall, startCall } from './call.ts';
-import { answerFailedCall, statusAfter } from './combining.ts';
-import { type Cancel, Loop } from './loop.ts';
-import { isObserved, publishNotice, shownMessage, showResponse } from './notices.ts';
+import { type CallOutcome, type Cancel, failedCall, type OnOutcome, startCall } from './call.ts';
+import { answerFailedCall, keepPersonal, statusAfter } from './combining.ts';
+import { Loop } from './loop.ts';
+import { isObserved, StepNotices } from './notices.ts';
 import { RequestAssembler } from './step-request.ts';
 import { type PrintedRequest, RequestTemplate, StepFieldError } from './request-template.ts';
+import type { BodyWait } from './response-body.ts';
+import { ReusedResponse } from './reuse.ts';
 
 interface StepDeps extends Pick<FilterScope, 'now' | 'random'> {
   readonly abandoned: AbandonedWorkflows;
 }
 
 export class StepNode implements Step {
+  readers = noReaders;
   private readonly parts: StepParts;
   private readonly deps: StepDeps;
   private readonly title: string;
+  private readonly clock: BodyWait['clock'];
+  /** The step does not begin a workflow. */
   private readonly isSafe: boolean;
+  /** In lower case. */
+  private readonly copyHeaders: readonly string[];
+  private reused: ReusedResponse | null = null;
   private readonly template: RequestTemplate;
   private readonly assembler: RequestAssembler;
+  private readonly notices: StepNotices;
   private readonly bodies: BodyUse;
+  /** Apart from `bodies`, so that a skipped step leaves an upload streaming. */
+  private readonly conditionBodies: BodyUse;
   /** A request may succeed although a step fails, so the statistics of its route would not show the failure. */
   private readonly failures: RecentStates;
 
@@ -53,16 +67,21 @@ export class StepNode implements Step {
     this.parts = parts;
     this.deps = deps;
     this.title = `step ${nodeName(node)} (namespace ${node.namespace})`;
-    this.isSafe = safeMethods.has(node.request.method);
-    this.template = new RequestTemplate(node.request, node.each);
+    this.isSafe = safeMethods.has(node.request.method) || node.reuse !== undefined;
+    this.clock = { now: deps.now, timer: deps.abandoned.timer };
+    this.copyHeaders = (node.request.copyHeaders ?? []).map((name) => name.toLowerCase());
+    this.template = new RequestTemplate(node.request, node.each, node.if);
     this.assembler = new RequestAssembler(node.request, node.values);
-    this.bodies = new BodyUse([...this.template.trees.values()]);
+    const { if: condition, ...others } = Object.fromEntries(this.template.trees);
+    this.bodies = new BodyUse(Object.values(others));
+    this.conditionBodies = new BodyUse(condition === undefined ? [] : [condition]);
+    this.notices = new StepNotices({ pipeline: parts.call.title, step: this.title }, this.assembler, deps.now);
     this.failures = new RecentStates('step', 60_000, deps.now);
-    siblings.readsClientBody ||= this.bodies.readsRequest(defaultNamespace);
+    siblings.readsClientBody ||= [this.bodies, this.conditionBodies].some((use) => use.readsRequest(defaultNamespace));
   }
 
   readsResponse(namespace: string): boolean {
-    return this.bodies.readsResponse(namespace);
+    return this.bodies.readsResponse(namespace) || this.conditionBodies.readsResponse(namespace);
   }
 
   states(): Iterable<LiveState> {
@@ -70,6 +89,24 @@ export class StepNode implements Step {
   }
 
   handle(ctx: Context): HandleResult {
+    ctx.onResponse(({ headers }) => keepPersonal(headers, ctx.shared.usedHeaders));
+    const { condition } = this.template;
+    if (condition === null) return this.begin(ctx);
+    return this.conditionBodies.read(ctx, (bodies) => {
+      const holds = this.evaluate(ctx, bodies, condition);
+      if (holds instanceof StepFieldError) return this.failToBuild(ctx, holds);
+      if (holds) return this.begin(ctx);
+      ctx.shared.skippedNamespaces = [...ctx.skippedNamespaces, ctx.namespace];
+      return this.notices.withoutCall(ctx, 'skipped');
+    });
+  }
+
+  private begin(ctx: Context): ResultOrToken {
+    const kept = this.reusedFor(ctx)?.take() ?? null;
+    if (kept !== null) {
+      ctx.response = kept;
+      return this.notices.withoutCall(ctx, 'reused');
+    }
     const workflow = (ctx.shared.workflow ??= new Workflow(this.deps.abandoned));
     const run = (): ResultOrToken => this.bodies.read(ctx, (bodies) => this.build(ctx, workflow, bodies));
     const begins = !this.isSafe && !workflow.isBegun;
@@ -83,13 +120,32 @@ export class StepNode implements Step {
     return turn;
   }
 
-  answerFailure(ctx: Context, failure: ProxyError): void {
+  /** Null without `reuse`. An edit of a pool does not rebuild the step, so the step compares the pools itself. */
+  private reusedFor(ctx: Context): ReusedResponse | null {
+    const { node, upstreams } = this.parts;
+    if (node.reuse === undefined) return null;
+    const pools = upstreams.map((upstream) => ctx.upstreamOf(upstream).content);
+    if (this.reused?.pools.every((pool, index) => pool === pools[index]) !== true)
+      this.reused = new ReusedResponse(node.reuse, this.clock, pools);
+    return this.reused;
+  }
+
+  describeFailure(ctx: Context, failure: ProxyError): ReturnType<Step['describeFailure']> {
     const { namespace } = this.parts.node;
     const { upstream, status = 0 } = ctx.responses.get(namespace) ?? {};
     const isBuildError = failure.cause instanceof StepFieldError;
     const what = upstream !== undefined && status >= 300 ? `answered ${status}` : 'gave no usable response';
+    return {
+      namespace,
+      status: failure.status,
+      detail: isBuildError ? `cannot build ${namespace}` : `${namespace} ${what}`,
+    };
+  }
+
+  answerFailure(ctx: Context, failure: ProxyError): void {
+    const { namespace, detail } = this.describeFailure(ctx, failure);
     ctx.namespace = defaultNamespace;
-    answerFailedCall(ctx, namespace, failure, isBuildError ? `cannot build ${namespace}` : `${namespace} ${what}`);
+    answerFailedCall(ctx, namespace, failure, detail);
   }
 
   /** Continues the step from a callback, whose caller is a connection and must not see an exception. */
@@ -104,25 +160,30 @@ export class StepNode implements Step {
     }
   }
 
-  private build(ctx: Context, workflow: Workflow, bodies: Bodies | ProxyError): ResultOrToken {
-    let requests: readonly PrintedRequest[];
+  private evaluate<T>(ctx: Context, bodies: Bodies | ProxyError, run: (data: TemplateData) => T): T | StepFieldError {
+    if (bodies instanceof ProxyError) return new StepFieldError('request', bodies.message, { cause: bodies });
     try {
-      if (bodies instanceof ProxyError) throw new StepFieldError('request', bodies.message, { cause: bodies });
-      requests = withMemory(maxBuiltBytes(bodies), () => this.print(ctx, workflow, bodies));
+      return withMemory(maxBuiltBytes(bodies), () => {
+        beginRun(hostOf(ctx, this.deps));
+        return run(new TemplateData(ctx, bodies));
+      });
     } catch (error) {
-      if (error instanceof StepFieldError) return this.failToBuild(ctx, error);
+      if (error instanceof StepFieldError) return error;
       throw error;
     }
+  }
+
+  private build(ctx: Context, workflow: Workflow, bodies: Bodies | ProxyError): ResultOrToken {
+    const requests = this.evaluate(ctx, bodies, (data) => this.print(ctx, workflow, data));
+    if (requests instanceof StepFieldError) return this.failToBuild(ctx, requests);
     workflow.calls += requests.length;
     workflow.isBegun ||= !this.isSafe && requests.length > 0;
     return this.send(ctx, requests);
   }
 
   /** Throws StepFieldError. The requests of a loop share one run of the engine, so its limits bound the whole loop. */
-  private print(ctx: Context, { calls }: Workflow, bodies: Bodies): PrintedRequest[] {
+  private print(ctx: Context, { calls }: Workflow, data: TemplateData): PrintedRequest[] {
     const { template } = this;
-    const data = new TemplateData(ctx, bodies);
-    beginRun(hostOf(ctx, this.deps));
     const items = template.items?.(data) ?? null;
     if (calls + (items?.length ?? 1) > stepLimits.calls)
       throw new StepFieldError('request', `one request may make at most ${stepLimits.calls} calls`);
@@ -141,19 +202,28 @@ export class StepNode implements Step {
   }
 
   private send(ctx: Context, requests: readonly PrintedRequest[]): ResultOrToken {
-    const client = ctx.requests.get(defaultNamespace);
+    const { parts, assembler } = this;
+    const reused = this.reusedFor(ctx);
+    const { each } = parts.node;
+    const client = reused === null ? ctx.requests.get(defaultNamespace) : undefined;
+    for (const name of this.copyHeaders) if (client?.headers.has(name) === true) ctx.noteHeaderUse(name);
     const done = (outcome: CallOutcome, index: number | null = null): void => {
-      if (ctx.aborted !== null) outcome.response.body?.cancel(ctx.aborted);
+      const { body } = outcome.response;
+      if (ctx.aborted !== null) body?.cancel(ctx.aborted);
+      else if (each === undefined && body instanceof BufferBody) keepBuilt(ctx, body.length);
       this.resume(ctx, () => this.finish(ctx, outcome, index));
     };
-    const call = (index: number, onOutcome: (outcome: CallOutcome) => void): Cancel => {
+    const call = (index: number, onOutcome: OnOutcome): Cancel => {
       const printed = requests[index] as PrintedRequest;
-      const request = this.assembler.assemble(printed, client);
-      if (this.parts.node.each === undefined) ctx.setRequest(request);
-      const sent = this.assembler.toSend(request);
-      if (isObserved()) return this.observedCall(ctx, { sent, body: printed.body, index }, onOutcome);
-      const own = startCall(this.parts, ctx, sent, onOutcome);
-      return (cause) => own.abort(cause);
+      const request = assembler.assemble(printed, client);
+      if (each === undefined) ctx.setRequest(request);
+      const sent = assembler.toSend(request, printed);
+      const receive = isObserved()
+        ? this.notices.observe(ctx, { sent, printed, index: each && index }, onOutcome)
+        : onOutcome;
+      const start = (caller: Context, onEnd: OnOutcome): Cancel =>
+        startCall(parts, { ctx: caller, request: sent, waitFor: (outcome) => this.waitFor(caller, outcome) }, onEnd);
+      return reused === null ? start(ctx, receive) : reused.join(ctx, start, receive);
     };
     let cancel: Cancel | null = null;
     const turn = ctx.defer({
@@ -162,7 +232,6 @@ export class StepNode implements Step {
         return this.finish(ctx, failedCall(cause.code === 'UpstreamTimeout' ? 'timeout' : 'clientError', cause), null);
       },
     });
-    const { each } = this.parts.node;
     if (each === undefined) {
       cancel = call(0, done);
       return turn;
@@ -179,33 +248,26 @@ export class StepNode implements Step {
     return turn;
   }
 
-  /** Makes a call, and publishes a notice about it before the step goes on. */
-  private observedCall(
-    ctx: Context,
-    { sent, body, index }: { readonly sent: PipelineRequest; readonly body: Buffer | null; readonly index: number },
-    done: (outcome: CallOutcome) => void,
-  ): Cancel {
-    const startedAt = this.deps.now();
-    const request = shownMessage(`${sent.method} ${sent.target}`, sent.headers, body?.toString() ?? '');
-    const step = this.parts.node.each === undefined ? this.title : `${this.title}, item ${index}`;
-    const sourcedHeaders = this.assembler.sourced.map(([name]) => name);
-    let received: CallOutcome | null = null;
-    const own = startCall(this.parts, ctx, sent, (outcome) => {
-      const { result, error } = (received = outcome);
-      const notice = { pipeline: this.parts.call.title, step, request, sourcedHeaders, result };
-      const publish = (response: ReturnType<typeof shownMessage> | null): void => {
-        publishNotice(ctx, {
-          ...notice,
-          response,
-          error: error?.message ?? '',
-          durationMs: this.deps.now() - startedAt,
-        });
-        done(outcome);
-      };
-      if (error === null) showResponse(outcome.response, publish);
-      else publish(null);
-    });
-    return (cause) => (received === null ? own.abort(cause) : received.response.body?.cancel(cause));
+  /** Null if the step does not wait for the body of this response. */
+  private waitFor(ctx: Context, { result, response }: CallOutcome): BodyWait | null {
+    const { node, isInBranch } = this.parts;
+    const endsRequest = !isInBranch && !Object.hasOwn(node.jumpIf, result);
+    // A loop must learn of a failure at once, so that it starts no further calls.
+    if (result !== '' && (endsRequest || (node.each?.concurrency ?? 1) > 1)) return null;
+    // Later nodes never see the bodies of these calls while they arrive.
+    if (node.each !== undefined || node.reuse !== undefined) return { ctx, clock: this.clock, totalMs: Infinity };
+    let [isStreamed, isCallNext, totalMs] = [false, false, Infinity];
+    const readers = ctx.laterReaders.length === 0 ? this.readers : [...this.readers, ...ctx.laterReaders];
+    for (const { filter, namespace } of readers) {
+      isStreamed ||= filter?.streamedNamespace === node.namespace;
+      if (filter?.bodyTimeout && filter.readsResponse?.(node.namespace, namespace) === true)
+        totalMs = Math.min(totalMs, filter.bodyTimeout);
+      isCallNext ||= filter instanceof StepNode || filter instanceof ParallelNode;
+    }
+    // A JSON document gains nothing by streaming after another call, and that call may read it or need its place.
+    const isNeeded =
+      !isStreamed || result !== '' || (isCallNext && /json/i.test(response.headers.get('content-type') ?? ''));
+    return isNeeded ? { ctx, clock: this.clock, totalMs } : null;
   }
 
   private failToBuild(ctx: Context, cause: StepFieldError): string {
@@ -216,10 +278,7 @@ export class StepNode implements Step {
     const isSafeToShow = cause.cause === undefined || cause.cause instanceof ValueFault;
     if (status >= 500)
       this.noteFailure(isSafeToShow ? reason : `the template of ${cause.field} failed; see the access log`);
-    if (isObserved()) {
-      const notice = { pipeline: this.parts.call.title, step: this.title, result: 'buildErr', error: reason };
-      publishNotice(ctx, { ...notice, request: null, sourcedHeaders: [], response: null, durationMs: 0 });
-    }
+    this.notices.withoutCall(ctx, 'buildErr', reason);
     ctx.response = failedCall('buildErr', failure).response;
     return this.fail(ctx, 'buildErr', failure);
   }
@@ -253,7 +312,7 @@ export class StepNode implements Step {
   }
 }
 
-/** The statuses are those of other templates, except that an unfit value from the client is the client's fault. */
+/** The statuses are those of other templates, except that a missing or unfit value from the client is the client's fault. */
 function classify({ cause, blamesClient }: StepFieldError): Pick<ProxyError, 'code' | 'status'> {
   if (cause instanceof ProxyError) return cause;
   if (cause instanceof ClientFault) return { code: 'FilterRejected', status: cause.status };

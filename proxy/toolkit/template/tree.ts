@@ -1,7 +1,5 @@
 // The syntax tree of a template.
 
-import type { JsonNumber } from './values.ts';
-
 /** `at` is always the offset in the source. */
 export type Node =
   | { readonly kind: 'text'; readonly text: string; readonly at: number }
@@ -50,7 +48,7 @@ export interface NumberConstant {
   readonly int: bigint | null;
   readonly float: number;
   /** Value for parameters of any type. It is a JsonNumber where the digits must be kept. */
-  readonly ideal: bigint | number | JsonNumber;
+  readonly ideal: bigint | number | { readonly text: string };
   readonly at: number;
 }
 

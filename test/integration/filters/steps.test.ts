@@ -316,7 +316,7 @@ describe('a loop', () => {
   it.each([
     ['too many items', items(...Array(6).fill('text/1')), 400],
     ['no list', { do: 'text' }, 400],
-    ['a missing value in the last item', items('text/1', 'text/2', 'text'), 503],
+    ['a missing value in the last item', items('text/1', 'text/2', 'text'), 400],
   ])('makes no call for %s', async (_, body, expected) => {
     expect((await send('/loop', body)).status).toBe(expected);
     expect(app.calls).toEqual([]);

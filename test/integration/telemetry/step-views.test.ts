@@ -29,7 +29,14 @@ const rights = {
   each: { in: 'list 1 2' },
   request: { path: '/status/{{ base .req.URL.Path }}' },
 };
-const checks = (second: object = rights) => pipeline('checks', [proxy], { flow: [user, second] });
+const audit = {
+  filter: 'app',
+  namespace: 'audit',
+  if: 'eq .req.Method "PUT"',
+  reuse: '1m',
+  request: { method: 'POST', path: '/audit', form: { a: 'canary' } },
+};
+const checks = (second: object = rights) => pipeline('checks', [proxy], { flow: [user, second, audit] });
 const world = await startWorld({
   graceMs: 0,
   operatorFlags: { 'ingress-ports': `${port},${securePort}` },
@@ -75,6 +82,7 @@ it('draws two steps of one filter apart, each with its own failures, for viewers
   expect(drawn.map(({ namespace, request }) => `${namespace}: ${request}`)).toEqual([
     'user: GET /text/1',
     'rights: each: GET /status/{{ base .req.URL.Path }}',
+    'audit: reused: POST /audit (form) if eq .req.Method "PUT"',
   ]);
   const shares = drawn.map(({ traffic }) =>
     [traffic?.errorRate, traffic?.failureRate].map((rate) => Math.round((4 * (rate ?? NaN)) / (traffic?.rate ?? NaN))),
@@ -82,6 +90,7 @@ it('draws two steps of one filter apart, each with its own failures, for viewers
   expect(shares).toEqual([
     [0, 0],
     [3, 2],
+    [0, 0],
   ]);
   expect(JSON.stringify(flows)).not.toContain('canary');
   await expect(pipelinePage({ ...allRights, object: ({ kind }) => kind !== 'Pipeline' })).rejects.toThrow(/./);
@@ -91,6 +100,7 @@ it('names the namespace and path template in spans, and counts no call of a loop
   await world.stopProxy(0);
   const named = sink.spans.filter(({ name }) => name === 'step rights');
   expect(named[0]?.attributes).toMatchObject({ 'url.template': rights.request.path, 'easegress.filter': 'app' });
+  expect(sink.spans.find(({ name }) => name === 'step audit')?.attributes['easegress.result']).toBe('skipped');
   const calls = sink.spans.filter(({ parentSpanId }) => named.some(({ spanId }) => spanId === parentSpanId));
   expect(calls.length).toBeGreaterThanOrEqual(named.length);
   expect(sink.spans.filter(({ attributes }) => 'http.request.resend_count' in attributes)).toEqual([]);
@@ -98,7 +108,7 @@ it('names the namespace and path template in spans, and counts no call of a loop
 
 it('sends steps to older proxies, which then refuse the pipeline', () => {
   const content = world.control.compiler.units().get('pipeline/default/checks')?.unit.content as PipelineContent;
-  expect(contentFor('pipeline', content, 22).flow).toEqual(content.flow);
+  for (const minor of [22, 23]) expect(contentFor('pipeline', content, minor).flow).toEqual(content.flow);
 });
 
 const site = server('web', 8080, [route('/', 'checks')]);
@@ -107,12 +117,14 @@ it('explains what each step sends, and not the target of the client', async () =
   const argv = ['http://a.test:8080/path', '-f', '-'];
   const { out } = await runCommand((...given) => explainCommand(...given, explain), argv, manifest(site, checks()));
   expect(out).toContain('user: GET /text/1 by app (Proxy) → rights: GET /status/{{ base .req.URL.Path }} for each of');
+  expect(out).toContain('POST /audit with a form if eq .req.Method "PUT" (reused for up to 60 s)');
   expect(out).not.toContain('asks for');
 });
 
 it.each([
   [{ request: { path: '/other' } }, /Other filters\n.*\n.*Step rights\.request\.path changes/],
   [{ request: { ...rights.request, method: 'DELETE' } }, /Step rights\.request\.method: GET → DELETE/],
+  [{ if: 'true' }, /Less protected[^]*possibly lost: step rights has a new `if`/],
   [{ accept: [403] }, /Other protection.*\n.*\n.*Step rights\.accept: none → \[403\]/],
   [
     { request: { ...rights.request, copyHeaders: ['Cookie'] } },
@@ -120,4 +132,11 @@ it.each([
   ],
 ])('reports the change %j of a step', async (change, expected) => {
   expect((await diff([site, checks()], [site, checks({ ...rights, ...change })])).out).toMatch(expected);
+});
+
+it('reports a removed step as a possible loss of protection, but not a renamed or added step', async () => {
+  const shorter = pipeline('checks', [proxy], { flow: [user, audit] });
+  expect((await diff([site, checks()], [site, shorter])).out).toMatch(/Less protected[^]*step rights is removed/);
+  for (const before of [shorter, checks({ ...rights, namespace: 'renamed' })])
+    expect((await diff([site, before], [site, checks()])).out).not.toContain('Less protected');
 });

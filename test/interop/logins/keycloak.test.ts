@@ -1,7 +1,6 @@
 // People log in to a real Keycloak with Chromium, through OIDCAdaptor and through ForwardAuth with a real oauth2-proxy.
 // Programs bring its tokens to a Validator.
 
-import { execFileSync } from 'node:child_process';
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,43 +13,13 @@ import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
 import { type Mirrored, readMirrored, startMirror } from '#test/support/servers/mirror.ts';
+import { administer, installed, startKeycloak, startUntil, token } from './keycloak.ts';
 
 const secret = 'a-secret-of-thirty-two-letters-x';
 const tokenSeconds = 5;
 const run = new AsyncDisposableStack();
 let browser: Browser;
 let [keycloak, issuer, site] = ['', '', ''];
-
-const installed = (name: string): string =>
-  execFileSync(join(import.meta.dirname, `../../../hack/install/test-servers/${name}.sh`), { encoding: 'utf8' }).trim();
-
-async function startUntil(program: Program, url: string): Promise<void> {
-  const answers = () =>
-    program.check().then(() =>
-      fetch(url).then(
-        ({ ok }) => ok,
-        () => false,
-      ),
-    );
-  await until(`${run.use(program).name} has started`, answers, 300);
-}
-
-async function token(realm: string, fields: Record<string, string>): Promise<string> {
-  const body = new URLSearchParams({ grant_type: 'password', ...fields });
-  const response = await fetch(`${keycloak}/realms/${realm}/protocol/openid-connect/token`, { method: 'POST', body });
-  return JSON.parse(await response.text()).access_token;
-}
-
-async function administer(path: string, body: object): Promise<void> {
-  const bearer = await token('master', { client_id: 'admin-cli', username: 'admin', password: 'admin' });
-  const headers = { authorization: `Bearer ${bearer}`, 'content-type': 'application/json' };
-  const response = await fetch(`${keycloak}/admin/realms${path}`, {
-    method: 'POST',
-    headers,
-    body: JSON.stringify(body),
-  });
-  if (!response.ok) throw new Error(await response.text());
-}
 
 const user = (username: string, realmRoles: string[]) => ({
   username,
@@ -91,25 +60,8 @@ beforeAll(async () => {
   // Another host name, so that the browser treats the provider as another site.
   [keycloak, site] = [`http://127.0.0.1:${keycloakPort}`, `http://localhost:${port}`];
   issuer = `${keycloak}/realms/shop`;
-  const flags = [
-    'start',
-    '--optimized',
-    '--cache=local',
-    '--http-enabled=true',
-    '--http-host=127.0.0.1',
-    `--http-port=${keycloakPort}`,
-  ];
-  const admin = ['--hostname-strict=false', '--bootstrap-admin-username=admin', '--bootstrap-admin-password=admin'];
-  const command = [
-    'JAVA_OPTS_APPEND=-XX:TieredStopAtLevel=1',
-    join(installed('keycloak'), 'bin/kc.sh'),
-    ...flags,
-    ...admin,
-  ];
-  // The script starts Java as a child, which must end with it.
-  const contained = ['--map-root-user', '--pid', '--fork', '--kill-child', 'env', ...command];
-  await startUntil(new Program('keycloak', 'unshare', contained, dir), `${keycloak}/realms/master`);
-  await administer('', {
+  await startKeycloak(run, keycloakPort, dir);
+  await administer(keycloak, '', {
     realm: 'shop',
     enabled: true,
     accessTokenLifespan: tokenSeconds,
@@ -132,7 +84,7 @@ beforeAll(async () => {
   };
   const line = Object.entries(settings).map(([flag, value]) => `--${flag}=${value}`);
   await startUntil(
-    new Program('oauth2-proxy', installed('oauth2-proxy'), line, dir),
+    run.use(new Program('oauth2-proxy', installed('oauth2-proxy'), line, dir)),
     `http://127.0.0.1:${oauth2}/ping`,
   );
   const origin = run.use(await startMirror('origin'));
@@ -192,11 +144,16 @@ it('ForwardAuth returns to the page, passes renewed cookies on, and logs out', a
 
 it('a Validator checks roles, and follows a rotation of the keys', async () => {
   const statusOf = async (username: string): Promise<number> => {
-    const bearer = await token('shop', { client_id: 'shop', client_secret: secret, username, password: 'password' });
+    const bearer = await token(keycloak, 'shop', {
+      client_id: 'shop',
+      client_secret: secret,
+      username,
+      password: 'password',
+    });
     return (await fetch(`${site}/api/`, { headers: { authorization: `Bearer ${bearer}` } })).status;
   };
   expect([await statusOf('ada'), await statusOf('bob')]).toEqual([200, 401]);
   const key = { name: 'next', providerId: 'rsa-generated', providerType: 'org.keycloak.keys.KeyProvider' };
-  await administer('/shop/components', { ...key, config: { priority: ['1000'] } });
+  await administer(keycloak, '/shop/components', { ...key, config: { priority: ['1000'] } });
   await expect.poll(() => statusOf('ada'), { timeout: 30_000, interval: 1000 }).toBe(200);
 });

@@ -795,7 +795,7 @@ spec:
                         x-kubernetes-list-type: atomic
                       rename:
                         type: object
-                        description: Fields to rename, after `pick`.
+                        description: Fields to rename, after `pick` and `omit`.
                         maxProperties: 256
                         additionalProperties:
                           type: string

@@ -1,7 +1,7 @@
 // Turns the flow of a pipeline into steps and links that the page can draw.
 
 import { statsId } from '#proxy/common/contract/reports/traffic.ts';
-import { nodeIds } from '#proxy/common/contract/units/flow.ts';
+import { nodeIds, shownCondition } from '#proxy/common/contract/units/flow.ts';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import type { Flow, FlowStep, Traffic } from '../api.ts';
@@ -80,8 +80,10 @@ export function flowOf(
 }
 
 /** The query of a branch's `path` is left out, because it may hold a key. */
-function requestOf({ request, each, path = '' }: FlowNode): string {
-  return request === undefined ? path.replace(/\?.*/s, '') : `${each ? 'each: ' : ''}${request.method} ${request.path}`;
+function requestOf({ request, each, reuse, if: condition, path = '' }: FlowNode): string {
+  if (request === undefined) return path.replace(/\?.*/s, '');
+  const line = `${each ? 'each: ' : ''}${reuse ? 'reused: ' : ''}${request.method} ${request.path}${request.form ? ' (form)' : ''}`;
+  return condition === undefined ? line : `${line} if ${shownCondition(condition)}`;
 }
 
 function nameOf({ alias, filter }: FlowNode): string {

@@ -6,7 +6,7 @@ import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts'
 import { allNodes, branchNode, type NodeContent } from '#proxy/common/contract/units/flow.ts';
 import { type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { type Mapping, setMember, textOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, pick, setMember, textOf } from '#proxy/common/primitives/mapping.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { redact, redactedText } from '#proxy/common/primitives/schema/redact.ts';
 import { sourceId, sourcesIn } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -31,6 +31,8 @@ export class Treatment {
   readonly weaknesses = new Set<string>();
   /** Headers with an identity that the route sets, so that clients cannot. */
   readonly overwritten = new Set<string>();
+  /** Any step may be a permission check. */
+  readonly steps: NodeContent[] = [];
   /** Each server that gets the requests, with the filters that run for the requests to that server. */
   readonly servers: { readonly name: string; readonly filters: readonly RouteFilter[] }[] = [];
   /** The unit names of the pipelines that the requests pass through. */
@@ -99,15 +101,21 @@ export class Treatment {
       addSettings(this.settings, { kind: 'other-filters', name: this.numbered('data') }, data, redactedText);
   }
 
-  /** `accept` and `copyHeaders` bear on access: a step may be a permission check, and a header may be a credential. */
-  private addStep({ namespace, request, each, accept, values }: NodeContent): void {
+  /** `accept`, `reuse` and `copyHeaders` bear on access: a step may be a permission check, and a header a credential. */
+  private addStep(node: NodeContent): void {
+    const { namespace, request, each, accept, values, if: condition, reuse } = node;
+    this.steps.push(node);
     const name = this.numbered(`Step ${namespace}`);
     const { copyHeaders, ...sent } = request ?? {};
     const secrets = values && Object.values(values).toSorted();
-    const own = { request: sent, each };
+    const own = { request: sent, each, if: condition };
     addSettings(this.settings, { kind: 'other-filters', name }, own, redact(branchNode, own));
     addSettings(this.settings, { kind: 'other-filters', name: `${name}.valueFrom` }, secrets, redactedText);
-    addSettings(this.settings, { kind: 'other-protection', name }, { accept, request: { copyHeaders } });
+    addSettings(
+      this.settings,
+      { kind: 'other-protection', name },
+      { accept, reuse: reuse && `${reuse / 1000}s`, request: { copyHeaders } },
+    );
   }
 
   private addDirectory({ consumers: unit }: Filter): Directory | undefined {
@@ -227,10 +235,33 @@ export function differencesOf(before: Treatment, after: Treatment): Difference[]
   // Comparing the filters is costly, and finds nothing if their settings and Consumers are equal.
   const hasSameFilters = settings.length === 0 && before.consumersVersion === after.consumersVersion;
   return [
-    ...[...lost, ...gained].map((text) => ({ kind: 'less-protected' as const, text })),
+    ...[...lost, ...lostSteps(before.steps, after.steps), ...gained].map((text) => ({
+      kind: 'less-protected' as const,
+      text,
+    })),
     ...(hasSameFilters ? [] : accessDifferences(before.filters, after.filters, hasSameBackend)),
     ...settings,
   ];
+}
+
+/** Describes the steps that some requests no longer pass. A step that keeps its request or its namespace is still there. */
+function lostSteps(before: readonly NodeContent[], after: readonly NodeContent[]): string[] {
+  const [removed, unpaired] = [new Set(before), new Set(after)];
+  const texts: string[] = [];
+  for (const fields of [['namespace', 'request', 'if'], ['request'], ['namespace']]) {
+    const keyOf = (step: NodeContent): string => canonicalJson(pick(step, ...fields));
+    const candidates = Map.groupBy(unpaired, keyOf);
+    for (const old of removed) {
+      const now = candidates.get(keyOf(old))?.shift();
+      if (now === undefined) continue;
+      removed.delete(old);
+      unpaired.delete(now);
+      if (now.if !== undefined && now.if !== old.if)
+        texts.push(`step ${old.namespace} has ${old.if === undefined ? 'a new' : 'another'} \`if\``);
+    }
+  }
+  for (const { namespace } of removed) texts.push(`step ${namespace} is removed`);
+  return texts.map((text) => `possibly lost: ${text}, and a step may be a permission check`);
 }
 
 /** The flow with numbers in place of names. */

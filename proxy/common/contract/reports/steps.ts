@@ -13,7 +13,7 @@ export interface StepMessage {
   readonly body: string | null;
 }
 
-/** One call of a step, or a step that has made no call because its request could not be built. */
+/** One call of a step, or a step that has made no call: it was skipped, has reused a response, or could not be built. */
 export interface StepNotice {
   /** The same object for all notices of one request. */
   readonly workflow: object;
@@ -25,6 +25,8 @@ export interface StepNotice {
   readonly request: StepMessage | null;
   /** The headers of `request` whose values come from a `valueFrom`. */
   readonly sourcedHeaders: readonly string[];
+  /** The values of the parameters with a `valueFrom`. `request` lacks them, but a server may echo them. */
+  readonly sourcedValues?: readonly string[];
   /** Null if no server has responded. */
   readonly response: StepMessage | null;
   readonly result: string;

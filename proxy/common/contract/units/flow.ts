@@ -1,7 +1,8 @@
 // The flow of a pipeline unit: its nodes, their branches, and the fields of steps. A step is a node with a `request`.
 
 import { z } from 'zod';
-import { sourced } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { sourced, sourcedOrList } from '#proxy/common/primitives/schema/sourced-text.ts';
+import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 
 export const stepMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
 
@@ -20,13 +21,23 @@ export const stepLimits = {
   printedBytes: 8 * 1024 * 1024,
   /** How long a begun workflow goes on after its client has left. */
   overtimeMs: 60_000,
+  /** Values in the YAML list of one parameter. */
+  listedValues: 256,
+  /** Bytes of a response that `reuse` keeps. */
+  reusedBytes: 64 * 1024,
+  /** How long the call of a step with `reuse` may take. No client can end that call by leaving. */
+  sharedCallMs: 30_000,
 } as const;
+
+/** Proxies before protocol 1.24 only accept strings, and so refuse a list or a `valueFrom`. */
+const parameters = z.record(z.string(), sourcedOrList(z.string(), stepLimits.listedValues));
 
 /** All strings are templates, except the method and the names of parameters, headers and members. */
 const stepRequest = z.strictObject({
   method: z.enum(stepMethods),
   path: z.string(),
-  query: z.record(z.string(), z.string()).optional(),
+  query: parameters.optional(),
+  form: parameters.optional().meta({ since: 24, protects: true }),
   headers: z.record(z.string(), sourced(z.string(), { secrets: true })).optional(),
   copyHeaders: z.array(z.string()).optional(),
   body: z.unknown().meta({ secret: 'byName' }).optional(),
@@ -54,9 +65,13 @@ export const branchNode = z.strictObject({
   path: z.string().optional().meta({ since: 20, protects: true }),
   request: stepRequest.optional().meta(ofSteps),
   each: stepLoop.optional().meta(ofSteps),
+  /** A template expression without braces. The step is skipped if the expression is false. */
+  if: z.string().optional().meta({ since: 24, protects: true }),
+  /** Milliseconds for which a successful response is used again. */
+  reuse: z.number().min(1).optional().meta({ since: 24, protects: true }),
   /** Statuses that count as success. */
   accept: z.array(z.number().int()).optional().meta(ofSteps),
-  /** Values that the headers of `request` refer to, in base64, by `sourceId`. */
+  /** Values that the headers and parameters of `request` refer to, in base64, by `sourceId`. */
   values: z
     .record(z.string(), z.string().meta({ secret: true }))
     .optional()
@@ -88,8 +103,21 @@ export function nodeName({ alias, filter }: Pick<NodeContent, 'alias' | 'filter'
 }
 
 /** The request of a step in one line, such as `GET /users/{{ .item }} for each of .req.JSONBody`; `` for other nodes. */
-export function requestLine({ request, each }: NodeContent): string {
-  return request === undefined ? '' : `${request.method} ${request.path}${each ? ` for each of ${each.in}` : ''}`;
+export function requestLine({ request, each, if: condition, reuse }: NodeContent): string {
+  if (request === undefined) return '';
+  const details = [
+    request.form && 'with a form',
+    each && `for each of ${each.in}`,
+    condition && `if ${shownCondition(condition)}`,
+    reuse && `(reused for up to ${reuse / 1000} s)`,
+  ];
+  return [request.method, request.path, ...details.filter(Boolean)].join(' ');
+}
+
+/** A condition may compare a header with a key, so its strings are hidden if it names a credential. */
+export function shownCondition(condition: string): string {
+  const namesCredential = condition.split(/[^\w-]+/).some(isCredentialName);
+  return namesCredential ? condition.replaceAll(/"(?:[^"\\]|\\.)*"|`[^`]*`/g, '"***"') : condition;
 }
 
 /**

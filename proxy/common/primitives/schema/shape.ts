@@ -29,6 +29,8 @@ export interface FieldMeta {
   readonly inactiveValues: readonly unknown[];
   /** For an inactive field: the alternative, as an imperative sentence. `` = none. */
   readonly instead: string;
+  /** Names that other products have for the field, and that users may therefore try. */
+  readonly guesses: readonly unknown[];
   readonly format: string;
   /** It names a server that the filter contacts directly (server-text.ts). */
   readonly server: boolean;
@@ -86,6 +88,7 @@ function deriveMeta(schema: z.ZodType): FieldMeta {
     inactive: found['inactive'] === true,
     inactiveValues: Array.isArray(found['inactiveValues']) ? found['inactiveValues'] : [],
     instead: typeof found['instead'] === 'string' ? found['instead'] : '',
+    guesses: Array.isArray(found['guesses']) ? found['guesses'] : [],
     format: typeof found['format'] === 'string' ? found['format'] : '',
     server: found['server'] === true,
     since: typeof found['since'] === 'number' ? found['since'] : 0,

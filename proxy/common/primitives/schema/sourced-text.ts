@@ -40,6 +40,7 @@ export type SourcedText = string | { readonly valueFrom: ValueSource };
 /** The `format` in the meta of a sourced field, with and without Secrets. */
 export const sourcedFormat = 'text or `valueFrom`';
 export const openFormat = 'text or `valueFrom` without Secrets';
+export const sourcedListFormat = 'text, list of text or `valueFrom`';
 
 /**
  * Creates a sourced field. `inline` validates inline text and describes the field. The text may come from a Secret if
@@ -48,6 +49,13 @@ export const openFormat = 'text or `valueFrom` without Secrets';
 export function sourced(inline: z.ZodString, { secrets = metaOf(inline).secret } = {}): z.ZodType<SourcedText> {
   const format = secrets ? sourcedFormat : openFormat;
   return z.union([inline, secrets ? elsewhere : openElsewhere]).meta({ ...inline.meta(), format });
+}
+
+/** Like sourced() with Secrets, for a field that also takes a list of up to `maxItems` inline texts. */
+export function sourcedOrList(inline: z.ZodString, maxItems: number): z.ZodType<SourcedText | string[]> {
+  return z
+    .union([inline, z.array(inline).max(maxItems), elsewhere])
+    .meta({ ...inline.meta(), format: sourcedListFormat });
 }
 
 const naming = new WeakMap<z.ZodType, (text: string) => ValueSource | null>();
@@ -135,7 +143,7 @@ export function isSourced(schema: z.ZodType): boolean {
 
 function holderOf(schema: z.ZodType, { file }: ValueSource): Pick<SourceUse, 'holder'> {
   if (file === undefined || !isSourced(schema)) return {};
-  return { holder: metaOf(schema).format === sourcedFormat ? 'Secret' : 'ConfigMap' };
+  return { holder: metaOf(schema).format === openFormat ? 'ConfigMap' : 'Secret' };
 }
 
 function collect(schema: z.ZodType, value: unknown, path: SourceUse['path'], found: SourceUse[]): void {

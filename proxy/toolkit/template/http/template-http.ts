@@ -4,9 +4,9 @@
 import { STATUS_CODES } from 'node:http';
 import { protocolName } from '#proxy/protocols/exchange/version.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
-import type { Peer, PeerTls } from '#proxy/protocols/exchange/exchange.ts';
+import type { PeerTls } from '#proxy/protocols/exchange/exchange.ts';
 import { canonicalName, type HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
+import type { PipelineRequest, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { decodedPathOf } from '#proxy/common/primitives/paths/decoded-path.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
@@ -38,18 +38,28 @@ const strings: readonly string[] = [];
 
 /** http.Header, with names in canonical form such as `X-Name`. */
 class HeaderMap extends GoMap {
-  private readonly list: HeaderList;
+  private readonly message: MessageObject;
   private found: ReadonlyMap<string, readonly string[]> | null = null;
 
-  constructor(list: HeaderList) {
+  constructor(message: MessageObject) {
     super('http.Header', new Map(), strings);
-    this.list = list;
+    this.message = message;
   }
 
   override get entries(): ReadonlyMap<string, unknown> {
+    this.message.use('*');
+    return this.byName();
+  }
+
+  override get(key: string): unknown {
+    this.message.use(key.toLowerCase());
+    return this.byName().get(key);
+  }
+
+  private byName(): ReadonlyMap<string, unknown> {
     if (this.found !== null) return this.found;
     const found = new Map<string, string[]>();
-    const { names, values } = this.list;
+    const { names, values } = this.message.headers;
     for (const [i, name] of names.entries()) {
       const key = canonicalName(name);
       // Go removes it; templates use `.Host`.
@@ -64,7 +74,7 @@ class HeaderMap extends GoMap {
 
   first(name: string): string {
     const lower = name.toLowerCase();
-    const value = lower === 'host' ? undefined : this.list.get(lower);
+    const value = lower === 'host' ? undefined : this.message.use(lower).get(lower);
     return value === undefined ? '' : headerText(value);
   }
 
@@ -257,6 +267,11 @@ abstract class MessageObject extends GoObject {
     this.content = body;
   }
 
+  /** Returns the headers to a caller that reads the one with this lower-case name, or all of them for `*`. */
+  use(_name: string): HeaderList {
+    return this.headers;
+  }
+
   get body(): Buffer | null {
     if (this.content === unread) throw new BodyNeeded(this.headers);
     return this.content;
@@ -289,7 +304,7 @@ abstract class MessageObject extends GoObject {
 
 const messageMembers = members<MessageObject>(
   {
-    Header: ({ headers }) => new HeaderMap(headers),
+    Header: (self) => new HeaderMap(self),
     ContentLength: ({ length }) => int64(BigInt(Number.isSafeInteger(length) ? length : -1)),
   },
   {
@@ -319,17 +334,24 @@ export class ClientFault extends Fault {
   }
 }
 
+type Client = Pick<RequestContext, 'peer' | 'sentTarget'> & Partial<Pick<RequestContext, 'noteHeaderUse'>>;
+
 export class RequestObject extends MessageObject {
   readonly type = '*httpprot.builderRequest';
   readonly request: PipelineRequest;
-  readonly peer: Peer;
-  readonly sentTarget: string;
+  readonly client: Client;
 
-  constructor(request: PipelineRequest, body: Buffer | null, { peer, sentTarget }: { peer: Peer; sentTarget: string }) {
+  constructor(request: PipelineRequest, body: Buffer | null, client: Client) {
     super(request.headers, body);
     this.request = request;
-    this.peer = peer;
-    this.sentTarget = sentTarget;
+    this.client = client;
+  }
+
+  override use(name: string): HeaderList {
+    const { headers, request, client } = this;
+    // Requests that a template has built have no HTTP version.
+    if (request.version !== undefined && (name === '*' || headers.has(name))) client.noteHeaderUse?.(name);
+    return headers;
   }
 
   protected override read<T>(parser: (body: Buffer) => T): T {
@@ -362,10 +384,10 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
       URL: ({ request }) => new UrlObject(request.target),
       RequestURI: ({ request }) => request.target,
       NormalizedPath: ({ request }) => normalizedPathOf(request.target),
-      SentTarget: ({ sentTarget }) => sentTarget,
+      SentTarget: ({ client }) => client.sentTarget,
       Host: ({ request }) => request.authority,
-      RemoteAddr: ({ peer: { address, port } }) => joinHostPort(address, port),
-      TLS: ({ peer: { tls } }) => (tls === undefined ? null : new TlsObject(tls)),
+      RemoteAddr: ({ client: { peer } }) => joinHostPort(peer.address, peer.port),
+      TLS: ({ client: { peer } }) => (peer.tls === undefined ? null : new TlsObject(peer.tls)),
       Proto: ({ request }) => protocolName(request.version),
       ProtoMajor: ({ request }) => BigInt(request.version?.[0] ?? 1),
       ProtoMinor: ({ request }) => ((request.version ?? '1.1') === '1.1' ? 1n : 0n),
@@ -373,14 +395,14 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
     {
       UserAgent: ({ headers }) => headerText(headers.get('user-agent') ?? ''),
       Referer: ({ headers }) => headerText(headers.get('referer') ?? ''),
-      Cookies: ({ headers }) => cookiesOf(headers, 'cookie'),
+      Cookies: (self) => cookiesOf(self.use('cookie'), 'cookie'),
       // Used by the function `username`.
-      username: ({ headers }) => usernameOf(headers.get('authorization') ?? ''),
+      username: (self) => usernameOf(self.use('authorization').get('authorization') ?? ''),
     },
     {
       FormValue: ({ request }, name) => (queryOf(request.target).get(name) as string[] | undefined)?.[0] ?? '',
-      Cookie({ headers }, name) {
-        const cookie = cookiesOf(headers, 'cookie').find((one) => one.name === name);
+      Cookie(self, name) {
+        const cookie = cookiesOf(self.use('cookie'), 'cookie').find((one) => one.name === name);
         if (cookie === undefined) throw new Fault(`the request has no cookie \`${name}\``);
         return cookie;
       },

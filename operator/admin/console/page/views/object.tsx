@@ -39,6 +39,11 @@ function Detail({ detail }: { readonly detail: ObjectDetail }) {
   const changes = useRecentChanges(detail.name).filter(({ objects }) =>
     objects.map(objectLink).includes(objectLink(detail)),
   );
+  const recent = changes.length > 0 && (
+    <Card title="Recent changes" aside={<a href={linkTo('changes', { q: detail.name })}>See all</a>}>
+      <ChangeList rows={changes.slice(0, 3)} />
+    </Card>
+  );
   const allRoutes = <a href={linkTo('routes', { q: detail.name })}>Search all {count(routes.total)}</a>;
   return (
     <>
@@ -48,11 +53,8 @@ function Detail({ detail }: { readonly detail: ObjectDetail }) {
           <StateList states={states} />
         </Card>
       )}
-      {changes.length > 0 && (
-        <Card title="Recent changes" aside={<a href={linkTo('changes', { q: detail.name })}>See all</a>}>
-          <ChangeList rows={changes.slice(0, 3)} />
-        </Card>
-      )}
+      {/* A large change would push a flow off the screen. */}
+      {flows.length === 0 && recent}
       <EffectiveSettings listing={detail.backends} object={detail} />
       {routes.total > 0 && (
         <Card title="Routes" aside={routes.total > routes.rows.length && allRoutes}>
@@ -62,6 +64,7 @@ function Detail({ detail }: { readonly detail: ObjectDetail }) {
       {flows.map((flow) => (
         <FlowCard key={flow.id} flow={flow} />
       ))}
+      {flows.length > 0 && recent}
       <div class="columns">
         <Card title="Manifest" aside="Secrets are redacted.">
           <Scroller title="Manifest">
