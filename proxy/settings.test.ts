@@ -56,15 +56,17 @@ describe('the proxy configuration', () => {
   });
 
   it.each([
-    ['all but one of a machine of its own', { usable: 64, all: 64 }, 63],
-    ['those that a limit leaves', { usable: 4, all: 64, request: '1' }, 3],
-    ['two of a node that it shares', { usable: 64, all: 64, request: '1' }, 2],
-    ['two where nothing is requested', { usable: 64, all: 64, request: '0' }, 2],
-    ['as many as are requested', { usable: 64, all: 64, request: '8' }, 8],
-    ['one on a small node', { usable: 2, all: 2, request: '1' }, 1],
-    ['one on the smallest', { usable: 1, all: 1 }, 1],
-  ])('has data threads for %s', (_, { usable, all, ...more }, threads) => {
-    expect(usualThreads({ usable, all, request: undefined, ...more })).toBe(threads);
+    ['all but one of a machine of its own', { usable: 64 }, 63],
+    ['those that a limit leaves', { usable: 4, limit: 4, request: '1' }, 3],
+    ['two of a node that it shares', { usable: 64, request: '1' }, 2],
+    ['two where nothing is requested', { usable: 64, request: '0' }, 2],
+    ['as many as are requested', { usable: 64, request: '8' }, 8],
+    ['the request, whatever the cpuset', { usable: 92, request: '1' }, 2],
+    ['no more than the flag allows', { usable: 384 }, 256],
+    ['one on a small node', { usable: 2, request: '1' }, 1],
+    ['one on the smallest', { usable: 1 }, 1],
+  ])('has data threads for %s', (_, cpus, threads) => {
+    expect(usualThreads({ limit: Infinity, request: undefined, ...cpus })).toBe(threads);
   });
 
   it.each([
@@ -75,8 +77,8 @@ describe('the proxy configuration', () => {
     [4096, 7],
   ])('has, with 8 CPUs and a memory limit of %d MiB, %d data threads', (mebibytes, threads) => {
     const limit = mebibytes * 2 ** 20;
-    expect(usualThreads({ usable: 8, all: 64, request: undefined }, limit)).toBe(threads);
-    expect(usualThreads({ usable: 64, all: 64, request: '7' }, limit)).toBe(threads);
+    expect(usualThreads({ usable: 8, limit: 8, request: undefined }, limit)).toBe(threads);
+    expect(usualThreads({ usable: 64, limit: Infinity, request: '7' }, limit)).toBe(threads);
   });
 
   const wrong: [line: string, message: string][] = [

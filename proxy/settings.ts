@@ -1,7 +1,7 @@
 // Every flag and environment variable of `easegress proxy`. Read once, by the composition root.
 
 import { isIP } from 'node:net';
-import { availableParallelism, cpus } from 'node:os';
+import { availableParallelism } from 'node:os';
 import { z } from 'zod';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { oneOf, readSettings, SettingsError } from '#proxy/common/process/flags.ts';
@@ -11,6 +11,7 @@ import { listField, networksField } from '#proxy/common/process/list-flags.ts';
 import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.ts';
 import { type OtelVariables, readOtelVariables } from '#proxy/telemetry/tracing/otel-variables.ts';
 import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
+import { cpuLimit } from '#proxy/common/process/machine.ts';
 
 export const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
 
@@ -35,6 +36,8 @@ export const addressField = z
   .transform(splitHostPort)
   .refine(({ port }) => port <= 65535, 'a port up to 65535');
 
+const maxThreads = 256;
+
 export const proxySettingsSchema = z.strictObject({
   name: z.string().min(1).max(253).prefault('proxy').describe('name of the proxy in logs'),
   nodeName: z.string().max(253).default('').describe('node of the proxy, for Services with `trafficDistribution`'),
@@ -43,8 +46,8 @@ export const proxySettingsSchema = z.strictObject({
     .string()
     .default('')
     .describe('folder for data that survives a restart, such as the last good configuration; default: not saved'),
-  threads: numberField(0, 256)
-    .prefault(String(Math.max(1, availableParallelism() - 1)))
+  threads: numberField(0, maxThreads)
+    .prefault(String(Math.max(1, Math.min(maxThreads, availableParallelism() - 1))))
     .describe('number of data threads; 0: the main thread serves requests'),
   admin: addressField.prefault(':9090').describe('address of /healthz, /readyz and /metrics'),
   debugPort: numberField(0, 65535).nullable().default(null).describe('port of /debug on loopback; default: off'),
@@ -181,7 +184,7 @@ export function readProxySettings(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): ProxySettings {
-  const cpuStats = { usable: availableParallelism(), all: cpus().length, request: env['CPU_REQUEST'] };
+  const cpuStats = { usable: availableParallelism(), limit: cpuLimit(), request: env['CPU_REQUEST'] };
   const [threads, threadsForCpus] = [usualThreads(cpuStats, memoryLimit()), usualThreads(cpuStats)];
   const usual = {
     EASEGRESS_THREADS: String(threads),
@@ -206,16 +209,18 @@ export function readProxySettings(
  * limit it is the CPU request passed by the chart, because the node is shared and an idle thread takes 27 MB. The
  * minimum is then two, if the CPUs allow it, since one may be busy. A memory limit, in bytes, can lower the count to one.
  */
-export function usualThreads({ usable, all, request }: CpuStats, memory = Number.POSITIVE_INFINITY): number {
-  const maxThreads = Math.max(1, Math.min(usable - 1, Math.floor(memory / limitPerThread)));
+export function usualThreads({ usable, limit, request }: CpuStats, memory = Number.POSITIVE_INFINITY): number {
+  const cpus = Math.min(usable, Math.ceil(limit));
+  const most = Math.max(1, Math.min(maxThreads, cpus - 1, Math.floor(memory / limitPerThread)));
   const requested = Number(request);
-  return Number.isNaN(requested) || usable < all ? maxThreads : Math.min(maxThreads, Math.max(2, requested));
+  return Number.isNaN(requested) || Number.isFinite(limit) ? most : Math.min(most, Math.max(2, requested));
 }
 
 interface CpuStats {
+  /** A cpuset lowers this number too, but is no limit: the kubelet gives one cpuset to all Pods that share CPUs. */
   readonly usable: number;
-  /** The machine's CPU count. */
-  readonly all: number;
+  /** The container's quota, which a LimitRange may have added. Infinite if there is none. */
+  readonly limit: number;
   /** Whole CPUs; undefined = the container has a limit, or is not in a Pod. */
   readonly request: string | undefined;
 }

@@ -4,6 +4,7 @@
 
 import { createServer, type AddressInfo, type ListenOptions, type Server, type Socket } from 'node:net';
 import { guarded } from '#proxy/protocols/http/socket-events.ts';
+import { bindServer } from '#proxy/common/process/machine.ts';
 
 const backlog = 4096;
 /**
@@ -37,13 +38,13 @@ export class ListenSockets {
 
   /** Rejects with the system error if the address cannot be bound. No socket listens then. */
   async listen({ host, port, reusePort }: ListenAddress): Promise<void> {
-    const options = { ...(host === '' ? {} : { host }), reusePort, backlog };
-    const first = await this.open({ ...options, port });
+    const options = { reusePort, backlog };
+    const first = await bindServer(host, (address) => this.open({ ...options, host: address, port }));
     this.servers.push(first);
     ({ address: this.host, port: this.port } = first.address() as AddressInfo);
     try {
       while (reusePort && this.servers.length < socketsOfSharedPort) {
-        this.servers.push(await this.open({ ...options, port: this.port }));
+        this.servers.push(await this.open({ ...options, host: this.host, port: this.port }));
       }
     } catch (error) {
       this.close();

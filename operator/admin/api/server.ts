@@ -3,7 +3,7 @@
 
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { whyNotLocal } from '#operator/admin/console/access/local-guard.ts';
 import { decodeText } from '#operator/resources/yaml/text.ts';
 import { maxFileBytes, writeYaml } from '#operator/resources/yaml/yaml.ts';
@@ -11,6 +11,7 @@ import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { Refusal, serverTimeouts } from '#proxy/common/process/http-server.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
+import { bindServer } from '#proxy/common/process/machine.ts';
 import { route, type Answer, type Call, type Route } from './route.ts';
 
 /** Runs before the body is read. Rejects with a Refusal, or resolves with whether the caller was authorized. */
@@ -88,17 +89,12 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     };
     for (const prefix of prefixes) server.route({ method, url: prefix + path.replace(/\{(\w+)\}/g, ':$1'), handler });
   }
-  await (address.host === '' ? listenEverywhere(server, address.port) : server.listen(address));
+  await bindServer(address.host, (host) => server.listen({ host, port: address.port }));
   return {
     port: (server.server.address() as AddressInfo).port,
     responses,
     [Symbol.asyncDispose]: () => server.close(),
   };
-}
-
-/** Falls back to IPv4 on a machine without IPv6. */
-function listenEverywhere(server: FastifyInstance, port: number): Promise<string> {
-  return server.listen({ host: '::', port }).catch(() => server.listen({ host: '0.0.0.0', port }));
 }
 
 function listOf(routes: readonly Route[]): Route {

@@ -2,11 +2,11 @@
 // kubeconfig. It only rewrites the arguments, to those that name the gateway's socket as a debug address.
 
 import { existsSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import path from 'node:path';
 import type { z } from 'zod';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { type Grammar, parseArguments, SettingsError } from '#proxy/common/process/flags.ts';
+import { homeFolder } from '#proxy/common/process/machine.ts';
 import { fetchFrom, socketScheme } from '../call-port.ts';
 import { allSockets, localGateway, type LocalGateway } from '../run/local-socket.ts';
 import type { Terminal } from '../terminal.ts';
@@ -57,7 +57,8 @@ export async function withLocalGateway(
 
 function hasCluster(env: Terminal['env']): boolean {
   return (
-    Boolean(env['KUBECONFIG'] || env['KUBERNETES_SERVICE_HOST']) || existsSync(path.join(homedir(), '.kube', 'config'))
+    Boolean(env['KUBECONFIG'] || env['KUBERNETES_SERVICE_HOST']) ||
+    existsSync(path.join(homeFolder(), '.kube', 'config'))
   );
 }
 

@@ -1,10 +1,10 @@
 // Makes the manifests of a site, and prints them for `serve --print` and `convert openapi`.
 
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import path from 'node:path';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
 import { readCommandLine, SettingsError } from '#proxy/common/process/flags.ts';
+import { homeFolder } from '#proxy/common/process/machine.ts';
 import { checkManifests } from '../openapi/check-manifests.ts';
 import { servedApi } from '../openapi/serve-api.ts';
 import { lines } from '../print.ts';
@@ -32,7 +32,7 @@ export async function printSite(site: Site, terminal: Terminal): Promise<number>
 
 export async function prepareSite(site: Site, terminal: Terminal): Promise<{ text: string; stateDir: string }> {
   const api = site.openapi === undefined ? undefined : await servedApi(site.openapi, site, terminal);
-  const stateHome = terminal.env['XDG_STATE_HOME'] || path.join(homedir(), '.local', 'state');
+  const stateHome = terminal.env['XDG_STATE_HOME'] || path.join(homeFolder(), '.local', 'state');
   const stateDir = path.resolve(site.stateDir || path.join(stateHome, 'easegress', 'serve'));
   // A FileServer hides names that begin with a dot, and a path that leaves its folder begins with two.
   const isExposed = site.mounts.some(

@@ -10,6 +10,7 @@ import type { LoadRouter } from '#operator/admin/explain/request.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { parseArguments, SettingsError, settingsOf } from '#proxy/common/process/flags.ts';
+import { listen } from '#proxy/common/process/http-server.ts';
 import { lines } from '../print.ts';
 import { runEnvironment } from '../run/run-environment.ts';
 import { runArgumentsOf, runFields, runGateway } from '../run/run.ts';
@@ -57,12 +58,9 @@ function defaultsOf({ tls }: Site): Terminal['env'] {
 
 /** A gateway would keep retrying the port. With only one site, it is better to fail at once. */
 async function checkPort(address: string, port: number): Promise<void> {
-  const server = createServer((socket) => socket.destroy()).listen({
-    port,
-    ...(address === '' ? {} : { host: address }),
-  });
+  const server = createServer((socket) => socket.destroy());
   try {
-    await once(server, 'listening');
+    await listen(server, { host: address, port });
   } catch (error) {
     const messages: Readonly<Record<string, string>> = {
       EADDRINUSE: `port ${port} is in use; stop the process that uses it, or choose another one with --port`,

@@ -20,6 +20,7 @@ import { trackSockets } from '#proxy/common/process/http-server.ts';
 import { UnverifiedConnections } from '#proxy/common/process/unverified-connections.ts';
 import { certificateMs, oldestTls, unverifiedLimits } from '#proxy/common/process/unverified-limits.ts';
 import { TimeShares, type TimeShare } from '#proxy/common/process/time-shares.ts';
+import { bindServer } from '#proxy/common/process/machine.ts';
 import { type AdmissionRequest, answerTo, readReview, type Verdict } from './review.ts';
 
 export interface WebhookOptions {
@@ -118,7 +119,7 @@ export async function startWebhook(options: WebhookOptions): Promise<Webhook> {
       daily();
     });
   };
-  await server.listen({ host: address.host === '' ? '::' : address.host, port: address.port });
+  await bindServer(address.host, (host) => server.listen({ host, port: address.port }));
   daily();
   const { port } = server.server.address() as AddressInfo;
   options.log.info({ port }, 'listening for admission reviews');

@@ -2,8 +2,8 @@
 // folder, and finally the cluster that we run in.
 
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { homeFolder } from '#proxy/common/process/machine.ts';
 import { ClusterError, type Cluster } from './cluster.ts';
 import { inCluster } from './in-cluster.ts';
 import { clusterFromKubeconfig, EmptyKubeconfigError } from './kubeconfig.ts';
@@ -20,7 +20,7 @@ export async function openCluster(
   }
   const inside = (env['KUBERNETES_SERVICE_HOST'] ?? '') !== '';
   const named = env['KUBECONFIG'] ?? '';
-  const usual = join(homedir(), '.kube', 'config');
+  const usual = join(homeFolder(), '.kube', 'config');
   const whence = named === '' ? 'the default of kubectl' : 'the environment variable KUBECONFIG';
   if (named !== '' || existsSync(usual)) {
     try {

@@ -1,6 +1,5 @@
 // Every flag and environment variable of `easegress operator`. Read once, by the composition root.
 
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
@@ -9,6 +8,7 @@ import { connectFields } from '#operator/control/connect-policy.ts';
 import type { FlagFault, Settings, Extension } from '#operator/extension.ts';
 import { flagFieldsOf } from '#operator/startup/combine.ts';
 import { extensions } from '#operator/startup/extensions.ts';
+import { homeFolder } from '#proxy/common/process/machine.ts';
 import { adminApiFault, adminApiFields } from './admin-api.ts';
 import { clusterFields } from './cluster.ts';
 import { consoleFault, consoleFields } from './console.ts';
@@ -55,7 +55,7 @@ const coreFields = {
   ...connectFields,
   stateDir: z
     .string()
-    .prefault(join(homedir(), '.local', 'state', 'easegress', 'operator'))
+    .prefault(join(homeFolder(), '.local', 'state', 'easegress', 'operator'))
     .describe('folder for the certificate authority, the token, and certificates by ACME'),
   tokenFile: z
     .string()

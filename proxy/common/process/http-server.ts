@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Address } from '../primitives/net/address.ts';
+import { bindServer } from './machine.ts';
 
 /** Milliseconds. */
 export const serverTimeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connectionsCheckingInterval: 1_000 };
@@ -19,8 +20,8 @@ export class Refusal extends Error {
 }
 
 /** An empty host means all addresses. Resolves with the bound port. */
-export async function listen(server: Server, { host, port }: Address): Promise<number> {
-  await once(server.listen({ port, host: host === '' ? undefined : host }), 'listening');
+export async function listen(server: Server, address: Address): Promise<number> {
+  await bindServer(address.host, (host) => once(server.listen({ host, port: address.port }), 'listening'));
   return (server.address() as AddressInfo).port;
 }
 

@@ -2,13 +2,14 @@
 // address, checks that no other process shares it, and picks a number for port 0. A failure, here or when a thread
 // binds, only rejects that listener, and the runtime retries it.
 
-import net, { createServer, isIP, type AddressInfo } from 'node:net';
+import net, { createServer, isIP } from 'node:net';
 import type { Rejection } from '#proxy/common/contract/messages.ts';
 import type { ListenerContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
 import { OtherListeners } from './other-listeners.ts';
 import { addressText, bindRejection, inUse, rejectionOf } from '#proxy/runtime/threads/bind-rejection.ts';
 import type { BindAddress } from '#proxy/runtime/threads/thread-messages.ts';
+import { listen } from '#proxy/common/process/http-server.ts';
 
 interface Claim {
   /** `host:port` as written in the unit. */
@@ -100,26 +101,15 @@ export class Addresses implements AsyncDisposable {
 }
 
 /** Lets the system choose a number for port 0. No client knows it yet, so none notices the brief opening. */
-function freePort(host: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen({ host: bindHost(host), port: 0, exclusive: true }, () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
+async function freePort(host: string): Promise<number> {
+  await using server = createServer();
+  return await listen(server, { host, port: 0 });
 }
 
 /** Keeps the system from giving the port to another program before the threads bind it. Needs Linux and Node 26.4. */
 function reserve(address: BindAddress): Disposable | null {
   if (process.platform !== 'linux' || !Object.hasOwn(net, 'BoundSocket') || isIP(address.host) === 0) return null;
   return new net.BoundSocket(address);
-}
-
-/** `::` also accepts IPv4. Node falls back to 0.0.0.0 only when no host is given. */
-function bindHost(host: string): string | undefined {
-  return host === '' ? undefined : host;
 }
 
 function configuredText(content: ListenerContent): string {

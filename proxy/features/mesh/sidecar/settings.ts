@@ -1,7 +1,7 @@
 // Every flag and environment variable of `easegress sidecar`. Flags shared with the proxy have the same meaning.
 
 import { isIP } from 'node:net';
-import { homedir, hostname } from 'node:os';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
@@ -18,6 +18,7 @@ import {
 } from '#proxy/settings.ts';
 import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
 import { forwardedProbes, parseProbes } from '#proxy/common/contract/sidecar-probes.ts';
+import { homeFolder } from '#proxy/common/process/machine.ts';
 import { requirePod, setupFlags } from '../interception/setup.ts';
 
 /** Nacos clients add this to their configured port. */
@@ -29,7 +30,7 @@ const dnsLabel = z
   .regex(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/, 'up to 63 lower-case letters, digits and hyphens');
 const ipAddress = z.string().refine((text) => isIP(text) !== 0, 'an IP address');
 /** Where `easegress operator --files` writes its token and CA by default. */
-const operatorFolder = join(homedir(), '.local', 'state', 'easegress', 'operator');
+const operatorFolder = join(homeFolder(), '.local', 'state', 'easegress', 'operator');
 
 const labelsField = listField()
   .refine(
