@@ -73,7 +73,7 @@ export function switchEndpoint(call: FailingCall): boolean {
 
 /** Tries the target's next address, then another target. Endpoint updates lag behind Pod termination. */
 function chooseNext(call: FailingCall, refused: ReadonlySet<string>, now: number): boolean {
-  const next = call.target.next(call.tried, now, call.owner.silent);
+  const next = call.target.next(call.tried, now, call.owner.silent, call.address);
   if (next !== -1) {
     call.address = next;
     return true;

@@ -39,6 +39,8 @@ import { checkProgress, startBodyTimeout } from './response-timeouts.ts';
 
 /** Maximum number of addresses that a call tries to connect to. */
 const maxConnects = 4;
+/** How long a connection, with its TLS handshake, may take over an unproven address family before the other one is tried. */
+const otherFamilyAfterMs = 1000;
 
 export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectionWaiter, Deadline, AwaitingCall {
   due = 0;
@@ -170,6 +172,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   connected(connection: OriginConnection): void {
     this.cancelConnect = null;
     this.reused = false;
+    this.target.connected(this.address);
     this.use(connection);
   }
 
@@ -178,10 +181,25 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.cancelConnect = null;
     const now = owner.now();
     target.refused(this.address, now);
-    this.countFailure(error);
+    const isUnproven = target.isUnproven(this.address);
+    if (!isUnproven) this.countFailure(error);
     if (isUnanswered(error)) markSilent(this, now);
-    if (this.connects >= maxConnects || !switchEndpoint(this)) return this.fail(error);
-    if (this.target !== target || !changesFamily(this)) this.noteAttempt(error);
+    const continues = this.connects < maxConnects && switchEndpoint(this);
+    const triesOtherFamily = continues && this.target === target && changesFamily(this);
+    if (isUnproven && !triesOtherFamily) this.countFailure(error);
+    if (!continues) return this.fail(error);
+    if (!triesOtherFamily) this.noteAttempt(error);
+    this.connect();
+  }
+
+  /** The slow address is not ruled out, so the call can return to it if the other family fails. */
+  private tryOtherFamily(): void {
+    const { target, owner, address } = this;
+    if (!this.connecting || this.connects > 1) return;
+    const other = target.next(this.tried, owner.now(), owner.silent, address);
+    if (other === -1 || target.familyAt(other) === target.familyAt(address)) return;
+    this.cancelConnect?.();
+    this.address = other;
     this.connect();
   }
 
@@ -392,6 +410,8 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.endpoint = pool.endpoint;
     this.connectingSince = this.owner.now();
     if (this.owner.silent.some) this.owner.silent.asked(this.endpoint, this.connectingSince);
+    if (this.connects === 1 && this.target.isUnproven(this.address))
+      this.owner.clock.timer(otherFamilyAfterMs, this.tryOtherFamily.bind(this));
     this.cancelConnect = pool.connect(this, this.needsHttp1);
   }
 

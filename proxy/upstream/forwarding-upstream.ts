@@ -84,7 +84,7 @@ export class ForwardingUpstream implements Forwarder {
     const under = this.lookups.get(host);
     if (under !== undefined) return under;
     if (this.lookups.size >= maxLookups) return Promise.reject(new Error('too many names are being resolved'));
-    const looking = lookupAddresses(host)
+    const looking = lookupAddresses(host, this.names.get(host)?.addresses)
       .then((addresses) => {
         this.names.set(host, { addresses, until: this.deps.now() + freshMs });
         if (this.names.size > maxServers)

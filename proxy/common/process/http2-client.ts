@@ -2,7 +2,7 @@
 // writing. If the other side has vanished, that socket stays open for minutes and keeps the process from exiting.
 
 import { connect, type ClientHttp2Session, type SecureClientSessionOptions } from 'node:http2';
-import { socketLookup } from './dns/lookup.ts';
+import { socketLookup } from './dns/name-cache.ts';
 
 export interface Http2Client {
   readonly session: ClientHttp2Session;

@@ -8,7 +8,7 @@ import { unbracketed } from '../primitives/net/address.ts';
 import type { ConnectPolicy } from '../primitives/net/connect-policy.ts';
 import { contentDecoders, isGzip } from '../primitives/content-codings.ts';
 import { explained, statusError } from '../primitives/net/outbound-errors.ts';
-import { socketLookup } from './dns/lookup.ts';
+import { socketLookup } from './dns/name-cache.ts';
 
 /** Bytes. Key sets and verdicts are a few KB. */
 const maxBodyBytes = 1024 * 1024;

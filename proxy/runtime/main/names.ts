@@ -3,9 +3,10 @@
 
 import { isIP } from 'node:net';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
+import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { listOf, memberOf } from '#proxy/common/primitives/mapping.ts';
-import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
+import { goneAfterMs, type Resolver, type UnresolvedName } from '#proxy/common/primitives/net/resolver.ts';
 
 export class NamesInUse {
   private readonly byUnit = new Map<string, readonly string[]>();
@@ -28,6 +29,18 @@ export class NamesInUse {
     return this.counts.keys();
   }
 
+  *states(resolver: Resolver): Generator<UnitState> {
+    const reasons = new Map(Array.from(resolver.unresolved(), (each) => [each.name, whyUnresolved(each)]));
+    if (reasons.size === 0) return;
+    for (const [unit, names] of this.byUnit) {
+      for (const name of names) {
+        const reason = reasons.get(name);
+        if (reason === undefined) continue;
+        yield { unit, kind: 'name', subject: `host name ${name}`, state: 'unresolved', degraded: true, reason };
+      }
+    }
+  }
+
   private set(unit: string, names: readonly string[]): boolean {
     const former = this.byUnit.get(unit) ?? [];
     if (former.length === names.length && former.every((name) => names.includes(name))) return false;
@@ -41,6 +54,12 @@ export class NamesInUse {
     else this.byUnit.set(unit, names);
     return true;
   }
+}
+
+function whyUnresolved({ isGone, hasAddresses }: UnresolvedName): string {
+  if (!isGone) return 'DNS gives no address for it';
+  const effect = hasAddresses ? `, so it loses its addresses within ${goneAfterMs / 1000} s` : '';
+  return `DNS says that it does not exist${effect}`;
 }
 
 /**

@@ -201,6 +201,7 @@ class MainRuntime implements Runtime {
     this.breakers = new Breakers(this.memory.arena);
     this.events = new FilterEvents(deps.series, settings.easegressMetrics === true ? easegressCounters : undefined);
     const { addresses, names, resolver, events, memory } = this;
+    this.states.add(() => names.states(resolver));
     this.planDeps = { addresses, names, resolver, series: deps.series, events, memory, timer: deps.timer };
   }
 

@@ -1,10 +1,12 @@
 // One target of an upstream: the unit that the balancer chooses. A server from a spec is one target, however many
 // addresses its name has. Each address of an endpoints unit is also one target. A target uses its addresses in turn,
-// and temporarily avoids an address that refused a connection if there is an alternative.
+// and temporarily avoids an address that refused a connection if there is an alternative. Of a name with IPv4 and IPv6
+// addresses, it uses the family that has last connected, and a call alternates the families after a failure (RFC 8305 4).
 
 import { isIP } from 'node:net';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { bracketed } from '#proxy/common/primitives/net/address.ts';
+import type { IpVersion } from '#proxy/common/primitives/net/ip.ts';
 import type { BalancerTarget } from './balancer.ts';
 import type { Pool } from '../connections/pool.ts';
 import type { SilentEndpoints } from '../health/silent.ts';
@@ -13,6 +15,12 @@ type Server = UpstreamContent['servers'][number];
 
 /** How long an address is tried last after a failed connection. */
 const avoidMs = 5_000;
+
+/** What is known about a name with addresses of both families. It outlasts changes of those addresses. */
+export interface DualStack {
+  /** The family of the last successful connection. */
+  working: IpVersion | null;
+}
 
 /** Upstreams share targets, so a target holds nothing that belongs to one route. */
 export class Target implements BalancerTarget {
@@ -28,11 +36,14 @@ export class Target implements BalancerTarget {
   readonly upgrades: boolean;
   /** True if it represents a single address of a name. */
   private isAddress = false;
+  /** Null if all addresses have the same family. */
+  readonly dualStack: DualStack | null;
   private turn = 0;
   /** By pool index; null = no address has refused a connection yet. */
   private avoidUntil: number[] | null = null;
 
-  constructor(server: Server, pools: readonly Pool[]) {
+  constructor(server: Server, pools: readonly Pool[], dualStack: DualStack | null = null) {
+    this.dualStack = dualStack;
     this.weight = server.weight;
     this.pathPrefix = server.path;
     const own = hostOf(server);
@@ -75,20 +86,48 @@ export class Target implements BalancerTarget {
     return Object.assign(copy, this, { pools, upgrades: pools[0]?.upgrades === true, avoidUntil: null });
   }
 
-  /** The pool index for an attempt, or -1. `tried` is a bit set of the pools that have failed in this call. */
-  next(tried: number, now: number, silent: SilentEndpoints): number {
-    const { pools } = this;
+  /**
+   * The pool index for an attempt, or -1. `tried` is a bit set of the pools that have failed in this call, and `failed`
+   * is the index of the last of them.
+   */
+  next(tried: number, now: number, silent: SilentEndpoints, failed = -1): number {
+    const { pools, dualStack } = this;
     if (pools.length === 1) return tried === 0 ? 0 : -1;
     const start = this.turn++;
     let fallback = -1;
+    let ofOtherFamily = -1;
     for (let i = 0; i < pools.length; i++) {
       const index = (start + i) % pools.length;
       if (index < 31 && (tried & (1 << index)) !== 0) continue;
       const isSilent = silent.some && silent.isAvoided(pools[index]?.endpoint ?? '', now);
-      if (!isSilent && (this.avoidUntil?.[index] ?? 0) <= now) return index;
-      if (fallback === -1) fallback = index;
+      if (isSilent || (this.avoidUntil?.[index] ?? 0) > now) {
+        if (fallback === -1) fallback = index;
+      } else if (dualStack === null) return index;
+      else if (this.isPreferred(this.familyAt(index), failed)) {
+        // Otherwise this address would also get the turns of the skipped family.
+        this.turn = index + 1;
+        return index;
+      } else if (ofOtherFamily === -1) ofOtherFamily = index;
     }
-    return fallback;
+    return ofOtherFamily === -1 ? fallback : ofOtherFamily;
+  }
+
+  /** Until a family has worked, the system's order decides. */
+  private isPreferred(family: IpVersion, failed: number): boolean {
+    return failed === -1 ? family === (this.dualStack?.working ?? this.familyAt(0)) : family !== this.familyAt(failed);
+  }
+
+  familyAt(index: number): IpVersion {
+    return this.pools[index]?.endpoint.startsWith('[') === true ? 6 : 4;
+  }
+
+  /** Whether the name has both families, and the family of this address is not known to work. */
+  isUnproven(index: number): boolean {
+    return this.dualStack !== null && this.dualStack.working !== this.familyAt(index);
+  }
+
+  connected(index: number): void {
+    if (this.dualStack !== null) this.dualStack.working = this.familyAt(index);
   }
 
   refused(index: number, now: number): void {

@@ -5,7 +5,7 @@
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
-import { fitted } from '#proxy/common/primitives/collections.ts';
+import { fitted, getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { createPool } from './create-pool.ts';
@@ -16,7 +16,7 @@ import { queueOf, type UpstreamDeps, type UpstreamQueues } from '../deps.ts';
 import type { Pool } from './pool.ts';
 import { type ClientTargets, withProxyHeader } from './relayed-pool.ts';
 import type { Logins } from './logins.ts';
-import { Target } from '../balancing/target.ts';
+import { type DualStack, Target } from '../balancing/target.ts';
 
 type Server = UpstreamContent['servers'][number] & { readonly meshId?: string };
 
@@ -47,6 +47,8 @@ export class PoolSet {
   private resolved: ReadonlyMap<string, readonly string[]> | null = null;
   /** Null if the targets have to be built again. */
   private built: readonly Target[] | null = null;
+  /** By host name. */
+  private dualStacks: Map<string, DualStack> | null = null;
   private secureContext: SecureContext | null = null;
 
   /** Throws if the TLS settings cannot be used. */
@@ -104,7 +106,7 @@ export class PoolSet {
     for (const server of configuredServers(this.settings, endpoints)) {
       const addresses = isIP(server.host) === 0 ? (resolved?.get(server.host) ?? []) : [server.host];
       const pools = addresses.map((address) => poolOf(server, address));
-      if (pools.length > 0) targets.push(new Target(server, pools));
+      if (pools.length > 0) targets.push(new Target(server, pools, this.dualStackOf(server.host, addresses)));
     }
     for (const server of endpointServers(endpoints, targets.length > 0, this.settings.endpointScheme)) {
       targets.push(new Target(server, [poolOf(server, server.ip)]));
@@ -115,6 +117,11 @@ export class PoolSet {
     return targets;
   }
 
+  private dualStackOf(host: string, addresses: readonly string[]): DualStack | null {
+    if (new Set(addresses.map(isIP)).size < 2) return null;
+    return getOrInsert((this.dualStacks ??= new Map<string, DualStack>()), host, () => ({ working: null }));
+  }
+
   /**
    * Takes over the pools that both versions need, and those of `logins`. Returns false, and takes nothing, if the TLS
    * settings or the PROXY protocol have changed.
@@ -123,6 +130,7 @@ export class PoolSet {
     if (!sameValue(this.settings.tls, previous.settings.tls)) return false;
     if (this.settings.proxyProtocol !== previous.settings.proxyProtocol) return false;
     this.built = previous.built = null;
+    for (const [host, own] of this.dualStacks ?? []) own.working ??= previous.dualStacks?.get(host)?.working ?? null;
     const former = byKey(previous.pools);
     this.pools = this.pools.map((own) => {
       const taken = former.get(own.key);

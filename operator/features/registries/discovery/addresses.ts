@@ -1,8 +1,8 @@
 // Turns the instances of a registry into addresses for proxies. Host names are resolved here, every ten seconds, so that
-// a proxy only gets addresses. A name that stops resolving keeps its last ones.
+// a proxy only gets addresses. A name keeps its last addresses while DNS fails.
 
 import { isIP } from 'node:net';
-import { lookupAll } from '#proxy/common/process/dns/lookup.ts';
+import { resolveName } from '#proxy/common/process/dns/lookup.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createResolver, type Resolver } from '#proxy/common/primitives/net/resolver.ts';
@@ -129,8 +129,8 @@ function namesIn(instances: readonly Instance[]): Set<string> {
 }
 
 /** One family only, so that no instance counts twice. */
-async function addressesOfName(name: string): Promise<string[]> {
-  const all = await lookupAll(name);
+async function addressesOfName(name: string, previous: readonly string[]): Promise<string[]> {
+  const { addresses: all } = await resolveName(name, previous);
   const usual = all.filter(({ family }) => family === 4);
   return (usual.length > 0 ? usual : all).map(({ address }) => address).toSorted();
 }

@@ -7,7 +7,7 @@ import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
-import { lookupAll } from '#proxy/common/process/dns/lookup.ts';
+import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -84,7 +84,7 @@ export class Transport {
     this.spec = spec;
     this.credentials = credentials;
     this.allows = allows;
-    this.lookup = lookup ?? lookupAll;
+    this.lookup = lookup ?? (async (name) => (await nameCache.resolve(name)).addresses);
     this.round = Math.floor(turn / spec.endpoints.length);
     this.signal = signal;
     this.clock = clock;

@@ -42,6 +42,16 @@ describe('the connect policy of a proxy in a cluster', () => {
     ]);
   });
 
+  it('judges a NAT64 address by the IPv4 address in it', () => {
+    const ofTenants = tenantConnectPolicy(clusterConnectPolicy([], ['10.96.0.1']), { allowed: ['10.1.0.0/16'] });
+    const verdicts = (isTenant: boolean): boolean[] =>
+      ['808:808', '10.1.0.1', '10.2.0.1', '10.96.0.1', 'a9fe:1'].map((end) =>
+        ofTenants.allows(`64:ff9b::${end}`, isTenant),
+      );
+    expect(verdicts(false)).toEqual([true, true, true, false, false]);
+    expect(verdicts(true)).toEqual([true, true, false, false, false]);
+  });
+
   it('refuses additional addresses, such as the API server', () => {
     expect(clusterConnectPolicy([], ['10.96.0.1']).allows('10.96.0.1')).toBe(false);
   });

@@ -3,6 +3,7 @@
 // spec must not reach the node (loopback, link-local, the metadata service).
 
 import { BlockList, isIP } from 'node:net';
+import { addressBytes } from './ip.ts';
 
 export interface ConnectPolicy {
   /**
@@ -24,10 +25,7 @@ export function clusterConnectPolicy(allowed: readonly string[] = [], refused: r
   const refuse = blockList([...neverAService, ...refused]);
   return {
     allows(address) {
-      const family = isIP(address);
-      if (family === 0) return false;
-      const type = family === 4 ? 'ipv4' : 'ipv6';
-      return !refuse.check(address, type) || allow.check(address, type);
+      return isIP(address) !== 0 && (!covers(refuse, address) || covers(allow, address));
     },
   };
 }
@@ -45,8 +43,7 @@ export function tenantConnectPolicy(
   return {
     allows(address, outside = false) {
       if (!around.allows(address)) return false;
-      const type = isIP(address) === 4 ? 'ipv4' : 'ipv6';
-      return !outside || !cluster.check(address, type) || allow.check(address, type);
+      return !outside || !covers(cluster, address) || covers(allow, address);
     },
   };
 }
@@ -76,13 +73,21 @@ const neverAService = [
   '::/128',
   '::1/128',
   'fe80::/10',
-  // IPv4-compatible (deprecated, RFC 4291 2.5.5.1), NAT64 (RFC 6052), 6to4 (RFC 3056).
+  // IPv4-compatible (deprecated, RFC 4291 2.5.5.1), 6to4 (RFC 3056).
   '::/96',
-  '64:ff9b::/96',
   '2002::/16',
   // The metadata service of EC2 over IPv6.
   'fd00:ec2::254/128',
 ];
+
+const nat64 = blockList(['64:ff9b::/96']);
+
+/** A NAT64 address also counts as the IPv4 address in its last four bytes (RFC 6052 2.2). */
+function covers(list: BlockList, address: string): boolean {
+  if (isIP(address) === 4) return list.check(address, 'ipv4');
+  if (list.check(address, 'ipv6')) return true;
+  return nat64.check(address, 'ipv6') && list.check(addressBytes(address, 16).subarray(12).join('.'), 'ipv4');
+}
 
 function blockList(cidrs: readonly string[]): BlockList {
   const list = new BlockList();

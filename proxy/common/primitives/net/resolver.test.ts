@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { type Addresses, createResolver } from './resolver.ts';
+import { type Addresses, createResolver, LookupError } from './resolver.ts';
 
 /** A fake DNS that answers when the test tells it to. */
 class FakeDns {
@@ -17,10 +17,10 @@ class FakeDns {
   }
 
   /** Answers all pending queries from the table. A name that is not in the table does not resolve. */
-  async answer(table: Record<string, readonly string[]>): Promise<void> {
+  async answer(table: Record<string, readonly string[]>, failure = new Error('ENOTFOUND')): Promise<void> {
     for (const question of this.open.splice(0)) {
       const found = table[question.name];
-      if (found === undefined) question.reject(new Error('ENOTFOUND'));
+      if (found === undefined) question.reject(failure);
       else question.resolve(found);
     }
     await settle();
@@ -83,6 +83,21 @@ describe('the resolver', () => {
     await dns.answer({ 'a.test': [] });
     expect(changes).toEqual([]);
     expect(resolver.current()).toEqual({ 'a.test': ['10.0.0.1'] });
+    resolver.dispose();
+  });
+
+  it('reports the first NXDOMAIN, and drops the addresses after 30 s without another answer', async () => {
+    const { clock, dns, resolver } = setUp();
+    void resolver.use(['a.test']);
+    await dns.answer({ 'a.test': ['10.0.0.1'] });
+    const seen: (boolean | undefined)[] = [];
+    for (const isGone of [true, false, true, true, true, true]) {
+      clock.advance(10_000);
+      await dns.answer({}, new LookupError('a.test', 'ENOTFOUND', isGone));
+      seen.push([...resolver.unresolved()][0]?.hasAddresses);
+    }
+    expect(seen).toEqual([true, undefined, true, true, true, false]);
+    expect(resolver.current()).toEqual({ 'a.test': [] });
     resolver.dispose();
   });
 

@@ -1,7 +1,8 @@
 // Keeps the addresses of a set of host names, so that no request waits for DNS. A proxy resolves its static servers
 // with it, and the operator the instances of registries. A name is looked up on first use and then every ten seconds.
-// The last result stays valid while DNS fails. Only changes are reported. Unanswered lookups cannot block the others:
-// new names go first, and a lookup stops counting towards `concurrency` after `slowMs`.
+// The last result stays valid while DNS fails, but not if DNS keeps saying that the name does not exist. Only changes
+// are reported. Unanswered lookups cannot block the others: new names go first, and a lookup stops counting towards
+// `concurrency` after `slowMs`.
 
 import { codeOf } from '../errors.ts';
 
@@ -9,7 +10,7 @@ export type Addresses = Readonly<Record<string, readonly string[]>>;
 
 export interface ResolverOptions {
   /** All addresses of a name, in the system's order of preference; rejects when it does not resolve. */
-  readonly lookup: (name: string) => Promise<readonly string[]>;
+  readonly lookup: (name: string, previous: readonly string[]) => Promise<readonly string[]>;
   readonly timer: (ms: number, fn: () => void) => () => void;
   /** Called with the names whose addresses changed, including after the first lookup. */
   readonly changed: (names: Addresses) => void;
@@ -25,9 +26,39 @@ export interface Resolver {
   use(names: Iterable<string>): Promise<Addresses>;
   /** The known addresses of the names in use; an empty list = does not resolve. */
   current(): Addresses;
+  /** The names in use that do not exist, or that have no address for another reason. */
+  unresolved(): Iterable<UnresolvedName>;
   dispose(): void;
 }
 
+export interface UnresolvedName {
+  readonly name: string;
+  readonly isGone: boolean;
+  readonly hasAddresses: boolean;
+}
+
+/** Has the message and the fields of an error of `dns.lookup`. */
+export class LookupError extends Error {
+  readonly hostname: string;
+  readonly code: string;
+  /** Every search candidate got NXDOMAIN. `ENOTFOUND` alone can also mean that the machine is offline. */
+  readonly isGone: boolean;
+
+  constructor(hostname: string, code: string, isGone: boolean) {
+    super(`getaddrinfo ${code} ${hostname}`);
+    this.hostname = hostname;
+    this.code = code;
+    this.isGone = isGone;
+  }
+}
+
+export function isNameGone(error: unknown): boolean {
+  return error instanceof LookupError && error.isGone;
+}
+
+export const refreshMs = 10_000;
+/** A restarting DNS server may deny a name briefly. Later, the old addresses may belong to somebody else. */
+export const goneAfterMs = 30_000;
 const slowMs = 250;
 
 export function createResolver(options: ResolverOptions): Resolver {
@@ -43,8 +74,8 @@ class NameResolver implements Resolver {
   private readonly newNames = new Set<string>();
   private readonly queue = new Set<string>();
   private readonly pending = new Set<string>();
-  /** Names in use whose last lookup failed. */
-  private readonly failed = new Set<string>();
+  /** Names in use whose last lookup failed, each with its number of NXDOMAIN answers in a row. */
+  private readonly failed = new Map<string, number>();
   /** The pending names that count towards `concurrency`. */
   private readonly running = new Set<string>();
   private waiting: (() => void)[] = [];
@@ -53,7 +84,7 @@ class NameResolver implements Resolver {
 
   constructor(options: ResolverOptions) {
     this.options = options;
-    this.interval = options.intervalMs ?? 10_000;
+    this.interval = options.intervalMs ?? refreshMs;
     this.concurrency = options.concurrency ?? 32;
   }
 
@@ -81,6 +112,13 @@ class NameResolver implements Resolver {
 
   current(): Addresses {
     return Object.fromEntries([...this.names].map(([name, addresses]) => [name, addresses ?? []]));
+  }
+
+  *unresolved(): Generator<UnresolvedName> {
+    for (const [name, denials] of this.failed) {
+      const hasAddresses = (this.names.get(name)?.length ?? 0) > 0;
+      if (denials > 0 || !hasAddresses) yield { name, isGone: denials > 0, hasAddresses };
+    }
   }
 
   dispose(): void {
@@ -122,11 +160,13 @@ class NameResolver implements Resolver {
     });
     let found: readonly string[] = [];
     let reason = 'no address';
+    let isGone = false;
     try {
-      found = await this.options.lookup(name);
+      found = await this.options.lookup(name, this.names.get(name) ?? []);
     } catch (error) {
       // A failed lookup is not an internal error. The last good addresses stay in use.
       reason = codeOf(error) || String(error);
+      isGone = isNameGone(error);
     }
     cancelTimer();
     this.pending.delete(name);
@@ -134,22 +174,22 @@ class NameResolver implements Resolver {
     if (this.disposed) return;
     const known = this.names.get(name);
     if (known !== undefined) {
-      this.logOutcome(name, found.length > 0 ? null : reason);
+      this.noteOutcome(name, found.length > 0 ? null : reason, isGone);
       this.learn(name, known, found);
     }
     this.pump();
     this.wake();
   }
 
-  private logOutcome(name: string, reason: string | null): void {
-    if (this.failed.has(name) === (reason !== null)) return;
+  private noteOutcome(name: string, reason: string | null, isGone: boolean): void {
+    if (this.failed.has(name) !== (reason !== null)) this.options.failing?.(name, reason);
     if (reason === null) this.failed.delete(name);
-    else this.failed.add(name);
-    this.options.failing?.(name, reason);
+    else this.failed.set(name, isGone ? (this.failed.get(name) ?? 0) + 1 : 0);
   }
 
   private learn(name: string, known: readonly string[] | null, found: readonly string[]): void {
-    const addresses = found.length > 0 ? found : (known ?? []);
+    const goneMs = ((this.failed.get(name) ?? 0) - 1) * this.interval;
+    const addresses = found.length > 0 || goneMs >= goneAfterMs ? found : (known ?? []);
     if (known !== null && sameSet(known, addresses)) return;
     this.names.set(name, addresses);
     this.options.changed({ [name]: addresses });

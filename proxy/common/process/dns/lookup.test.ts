@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { codeOf } from '../../primitives/errors.ts';
-import { lookupAll } from './lookup.ts';
+import { isNameGone } from '../../primitives/net/resolver.ts';
+import { type NameService, resolveName } from './lookup.ts';
 import { readResolverConfig, type ResolverFiles } from './resolver-config.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -60,9 +61,49 @@ it.each<[string, string, Zone, string, Partial<ResolverFiles>?]>([
       resolve4: (each: string) => (asked.push(each), answer(each)),
       resolve6: (each: string) => answer(`6 ${each}`),
     },
-    system: () => Promise.resolve([{ address: 'system', family: 4 }]),
+    system: () =>
+      Promise.resolve([
+        { address: 'system', family: 4 },
+        { address: 'fd00::1', family: 6 },
+      ]),
+    hasRoute: () => Promise.resolve(true),
   };
-  const result = lookupAll(name, {}, service).then(([first]) => first?.address, codeOf);
+  const result = resolveName(name, [], service).then(({ addresses: [first] }) => first?.address, codeOf);
   await vi.runAllTimersAsync();
   expect(`${asked.join(' ')}: ${await result}`).toBe(expected);
+});
+
+/** `answer` returns an address or an error code. getaddrinfo finds nothing, and only the `routed` families have a route. */
+function serviceOf(answer: (name: string, family: number) => string, routed = [4, 6]): NameService {
+  const settle = (text: string): Promise<string[]> =>
+    text.startsWith('E') ? Promise.reject(Object.assign(new Error(text), { code: text })) : Promise.resolve([text]);
+  return {
+    config: readResolverConfig(usual),
+    dns: { resolve4: (name) => settle(answer(name, 4)), resolve6: (name) => settle(answer(name, 6)) },
+    system: () => settle('ENOTFOUND').then(() => []),
+    hasRoute: ({ family }) => Promise.resolve(routed.includes(family)),
+  };
+}
+
+it.each([
+  ['ESERVFAIL', 'fd00::2', [4, 6], 'fd00::2 10.0.0.1'],
+  ['10.0.0.2', 'ETIMEOUT', [4, 6], '10.0.0.2 fd00::1'],
+  ['ENODATA', 'fd00::2', [4, 6], 'fd00::2'],
+  ['ESERVFAIL', 'fd00::2', [4], '10.0.0.1'],
+  ['10.0.0.2', 'fd00::2', [6], 'fd00::2'],
+  ['10.0.0.2', 'fd00::2', [], '10.0.0.2 fd00::2'],
+])('takes the answers %s and %s, with routes for IPv%j, as %s', async (...[ipv4, ipv6, routed, expected]) => {
+  const service = serviceOf((_, family) => (family === 4 ? ipv4 : ipv6), routed);
+  const { addresses } = await resolveName('web', ['10.0.0.1', 'fd00::1'], service);
+  expect(addresses.map(({ address }) => address).join(' ')).toBe(expected);
+});
+
+it.each([
+  ['ENOTFOUND', true],
+  ['ENODATA', false],
+  ['ESERVFAIL', false],
+  ['ETIMEOUT', false],
+])('with %s for one search candidate and NXDOMAIN for the others, calls the name gone: %s', async (code, isGone) => {
+  const service = serviceOf((name) => (name === 'web.b' ? code : 'ENOTFOUND'));
+  expect(await resolveName('web', [], service).catch(isNameGone)).toBe(isGone);
 });

@@ -5,7 +5,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { connect, isIP } from 'node:net';
-import { lookupAll } from '#proxy/common/process/dns/lookup.ts';
+import { resolveName } from '#proxy/common/process/dns/lookup.ts';
 import type { InstanceReport } from '#proxy/common/contract/sidecar.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { timeoutSignal, sleep } from '#proxy/common/process/timers.ts';
@@ -124,7 +124,8 @@ async function ownAddress({ advertise, incoming, operator }: SidecarSettings): P
   if (isIP(incoming.host) !== 0 && incoming.host !== '0.0.0.0' && incoming.host !== '::') return incoming.host;
   const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(operator[0] ?? '') ?? [];
   try {
-    const { address, family } = (await lookupAll(host, { order: 'ipv4first' }))[0] ?? {};
+    const { addresses } = await resolveName(host);
+    const { address, family } = addresses.find((each) => each.family === 4) ?? addresses[0] ?? {};
     // Connecting a UDP socket selects a route and sends nothing.
     await using socket = createSocket(family === 6 ? 'udp6' : 'udp4');
     socket.connect(Number(port), address);
