@@ -5,13 +5,13 @@
 # given.
 set -eu
 root=$(dirname "$0")/../..
-version=$(sed -n 's/^ *"node": "\([0-9.]*\)",$/\1/p' "$root/package.json")
+version=$(sed -n 's/^ *"node": "\([0-9.]*\)"$/\1/p' "$root/hack/build/project-node/package.json")
 pins=$(grep -F "\"version\":\"$version\"" "$root/hack/launcher/node-pins.json" || true)
 
 found=$(if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi <"$root/node_modules/node/bin/node")
 found=${found%% *}
 # Under Rosetta, npm installs the program of another architecture than `uname` reports, so any of the digests passes.
-case $pins in *"\"sha256\":\"$found\""*) exit 0 ;; esac
+if grep -qF "\"sha256\":\"$found\"" "$root/hack/launcher/node-pins.json"; then exit 0; fi
 
 platform=$(uname -sm | tr 'A-Z ' 'a-z-' | sed 's/x86_64/x64/; s/aarch64/arm64/')
 case $pins in

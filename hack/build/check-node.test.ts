@@ -9,7 +9,7 @@ import lockfile from '../../package-lock.json' with { type: 'json' };
 const script = `${import.meta.dirname}/check-node.sh`;
 
 it('pins one version of Node for the tests, the image, the launcher on Linux and the warning', () => {
-  expect(lockfile.packages[''].devDependencies.node).toBe(testedNode);
+  expect(lockfile.packages['hack/build/project-node'].optionalDependencies.node).toBe(testedNode);
   expect(lockfile.packages['node_modules/node'].version).toBe(testedNode);
   expect([pins['linux-x64'].version, pins['linux-arm64'].version]).toEqual([testedNode, testedNode]);
 });
@@ -20,7 +20,7 @@ function checkOtherProgram(pinned: object, ...flags: string[]) {
   for (const name of ['hack/launcher', 'node_modules/node/bin'])
     mkdirSync(`${folder.path}/${name}`, { recursive: true });
   cpSync(script, `${folder.path}/hack/build/check-node.sh`);
-  cpSync(`${import.meta.dirname}/../../package.json`, `${folder.path}/package.json`);
+  cpSync(`${import.meta.dirname}/project-node`, `${folder.path}/hack/build/project-node`, { recursive: true });
   writeFileSync(`${folder.path}/hack/launcher/node-pins.json`, JSON.stringify(pinned));
   writeFileSync(`${folder.path}/node_modules/node/bin/node`, 'another program');
   const { status, stderr } = spawnSync('sh', [`${folder.path}/hack/build/check-node.sh`, ...flags]);

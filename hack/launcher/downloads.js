@@ -17,13 +17,38 @@ import path from 'node:path';
 const nodePins = JSON.parse(fs.readFileSync(new URL('node-pins.json', import.meta.url), 'utf8'));
 
 const { env } = process;
-const cache = env['EASEGRESS_CACHE'] || path.join(env['XDG_CACHE_HOME'] || path.join(homedir(), '.cache'), 'easegress');
+const cache = env['EASEGRESS_CACHE'] || path.join(env['XDG_CACHE_HOME'] || path.join(homeFolder(), '.cache'), 'easegress');
+const platform = `${process.platform}-${process.arch}`;
+const dayMs = 86_400_000;
 const isOff = !['', '0', 'false'].includes(env['EASEGRESS_NO_DOWNLOAD'] ?? '');
 
-/** Returns the path of the program. Throws an error with the remedy. */
-export function pinnedNode() {
-  const platform = `${process.platform}-${process.arch}`;
-  const problem = `Node 24.12 or newer is needed, and this is Node ${process.versions.node}`;
+/**
+ * For a Node that can run the gateway, but that clients can crash. Returns the path of a safe one, or null if there is none.
+ * @param {(version: string) => boolean} isCrashable
+ */
+export function saferNode(isCrashable) {
+  const pin = nodePins[platform];
+  if (isOff || pin === undefined || isCrashable(pin.version)) return null;
+  // Without a registry, every command would otherwise wait for npm.
+  const failure = path.join(cache, `node-${pin.version}-${platform}.failed`);
+  if (fs.existsSync(failure) && Date.now() - fs.statSync(failure).mtimeMs < dayMs) return null;
+  const problem = `any client can crash the TLS servers of Node ${process.versions.node}`;
+  try {
+    return pinnedNode(problem, ['--fetch-retries=0', '--fetch-timeout=30000']);
+  } catch (error) {
+    console.error(`easegress: ${error instanceof Error ? error.message : String(error)}`);
+    console.error(`easegress: continuing with Node ${process.versions.node}.`);
+    // If the file cannot be written, the next command tries again.
+    fs.writeFile(failure, '', () => {});
+    return null;
+  }
+}
+
+/**
+ * Returns the path of the program. Throws an error with the remedy.
+ * @param {string[]} npmFlags
+ */
+export function pinnedNode(problem = `Node 24.12 or newer is needed, and this is Node ${process.versions.node}`, npmFlags = []) {
   const remedy = 'install a newer Node from https://nodejs.org/en/download';
   if (isOff) throw new Error(`${problem}; ${remedy}, or unset EASEGRESS_NO_DOWNLOAD to have one fetched`);
   const pin = nodePins[platform];
@@ -34,7 +59,7 @@ export function pinnedNode() {
   console.error(`easegress: ${problem}. Fetching Node ${nodeVersion} once, into ${path.dirname(node)}.`);
   console.error('easegress: your own `node` stays as it is. EASEGRESS_NO_DOWNLOAD=1 turns this off.');
   inWorkFolder(`cannot fetch Node ${nodeVersion}`, remedy, (work) => {
-    npm(work, 'pack', `${name}@${nodeVersion}`, '--pack-destination', work);
+    npm(work, 'pack', `${name}@${nodeVersion}`, '--pack-destination', work, ...npmFlags);
     const archive = path.join(work, `${name}-${nodeVersion}.tgz`);
     const found = createHash('sha512').update(fs.readFileSync(archive)).digest('base64');
     if (found !== digest) throw new Error(`${name} has the digest sha512-${found}, but sha512-${digest} is expected`);
@@ -134,6 +159,15 @@ function moveIntoPlace(from, to) {
     fs.rmSync(from, { recursive: true, force: true });
     // Ignore the error if a concurrent command has already put its copy there.
     if (!fs.existsSync(to)) throw error;
+  }
+}
+
+/** A user without `HOME` and without an entry in /etc/passwd has none. */
+function homeFolder() {
+  try {
+    return homedir();
+  } catch {
+    return '/';
   }
 }
 

@@ -2,6 +2,7 @@
 // The installed command. It is JavaScript, because it must start on the user's Node, however old, and without a build.
 //
 //   Node is too old?  ─▶ fetch the pinned one (downloads.js), and run this file with it as a child
+//   crashable?        ─▶ the same, if a safe one can be fetched
 //   no bundle?        ─▶ build it; npm makes none when it installs from git with scripts turned off
 //   then              ─▶ import the bundle
 
@@ -20,9 +21,9 @@ const lifelineVariable = 'EASEGRESS_LAUNCHER_FD';
 /** @type {NodeJS.Signals[]} */
 const signals = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'];
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-if (major < 24 || (major === 24 && minor < 12)) {
-  runWith(await download((downloads) => downloads.pinnedNode()));
+const otherNode = await replacement();
+if (otherNode !== null) {
+  runWith(otherNode);
 } else {
   await endWithLauncher();
   let entry = path.join(root, 'dist', 'easegress.js');
@@ -30,6 +31,31 @@ if (major < 24 || (major === 24 && minor < 12)) {
   // Threads and the runner start from this file.
   process.argv[1] = entry;
   void import(pathToFileURL(entry).href);
+}
+
+/**
+ * Any client can crash the TLS servers of these versions. Node 25 ended before the fix.
+ * @param {string} version
+ */
+function isCrashable(version) {
+  return isBefore(version, version.startsWith('24.') ? '24.22.3' : '26.13.1');
+}
+
+/**
+ * @param {string} version
+ * @param {string} other
+ */
+function isBefore(version, other) {
+  const others = other.split('.').map(Number);
+  const differences = version.split('.').map((part, at) => Number.parseInt(part, 10) - (others[at] ?? 0));
+  return (differences.find((difference) => difference !== 0) ?? 0) < 0;
+}
+
+/** Returns the path of the Node that takes the place of the running one, or null. */
+async function replacement() {
+  const own = process.versions.node;
+  if (isBefore(own, '24.12.0')) return download((downloads) => downloads.pinnedNode());
+  return isCrashable(own) ? (await import('./downloads.js')).saferNode(isCrashable) : null;
 }
 
 /** @param {(downloads: typeof import('./downloads.js')) => string} step */

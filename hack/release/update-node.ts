@@ -51,7 +51,8 @@ function updateNode(wanted = newestUpTo(versionsOf('node'), `${Number.parseInt(t
   writeFileSync(path.join(root, 'hack/launcher/node-pins.json'), `{\n${pins.join(',\n')}\n}\n`);
   const buildFile = path.join(root, 'proxy/common/process/build.ts');
   writeFileSync(buildFile, readFileSync(buildFile, 'utf8').replace(/(?<=testedNode = ')[\d.]+/, wanted));
-  npm('install', '--save-dev', '--save-exact', '--no-audit', '--no-fund', `node@${wanted}`);
+  npm('pkg', 'set', `optionalDependencies.node=${wanted}`, '--prefix', 'hack/build/project-node');
+  npm('update', '--no-audit', '--no-fund', 'node');
   execFileSync('sh', ['hack/build/check-node.sh'], { cwd: root, stdio: 'inherit' });
   npm('run', 'generate');
   console.log(`Node is ${wanted}. Read its changelog as docs/internals/development.md describes, and run .ci/run.`);
