@@ -106,7 +106,7 @@ export default defineConfig({
       },
       { test: { name: 'slow-isolated', ...slowOptions, include: slowIsolated } },
       // These need third-party programs, so only `.ci/run --all` runs them.
-      ...['observability', 'registries', 'logins', 'tools'].map((name) => ({
+      ...['observability', 'registries', 'logins', 'tools', 'company-network'].map((name) => ({
         test: {
           name,
           ...shared,

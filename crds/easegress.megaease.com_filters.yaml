@@ -635,6 +635,9 @@ spec:
                       tlsVerify:
                         type: boolean
                         description: 'Whether certificates of these servers are verified. Default: as `mtls` of the filter says.'
+                      useEnvProxy:
+                        type: boolean
+                        description: 'Connects to `servers` through the HTTP proxy in `HTTPS_PROXY` or `HTTP_PROXY`, if the gateway has `--use-env-proxy`. Services are always reached directly. Default: false.'
                       spanName:
                         type: string
                         maxLength: 1024
@@ -1228,6 +1231,9 @@ spec:
                     bufferRequests:
                       type: boolean
                       description: 'Receives the whole body of a request before a server is called, and sends it with `Content-Length`. gRPC calls and upgrades still stream. Default: false.'
+                    useEnvProxy:
+                      type: boolean
+                      description: 'Connects to `servers` through the HTTP proxy in `HTTPS_PROXY` or `HTTP_PROXY`, if the gateway has `--use-env-proxy`. Services are always reached directly. Default: false.'
                     serviceScheme:
                       type: string
                       description: 'Whether the endpoints of `service` and instances of registries use TLS. Default: as the Service or the registry says.'

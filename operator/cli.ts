@@ -157,6 +157,7 @@ async function runDataThread(): Promise<void> {
 async function runOperatorCommand(argv: readonly string[]): Promise<number> {
   const { readOperatorSettings } = await import('#operator/startup/settings/settings.ts');
   const settings = readOperatorSettings(argv, process.env);
+  await useHttpProxy(settings);
   await useJsonLog(settings);
   const { runOperator } = await import('./main.ts');
   await runOperator(settings, loadRouter);
@@ -169,6 +170,7 @@ async function runProxyCommand(argv: readonly string[]): Promise<number> {
   const loading = holdYoungGeneration();
   const { readProxySettings } = await import('#proxy/settings.ts');
   const settings = readProxySettings(argv, process.env);
+  await useHttpProxy(settings);
   const fault = settings.units === '' ? missing(settings) : null;
   if (fault !== null) return complain(`easegress proxy: ${fault}`, 2);
   await useJsonLog(settings);
@@ -184,6 +186,7 @@ async function runRunnerCommand(argv: readonly string[]): Promise<number> {
   if (standIns !== undefined) (await import('./commands/test/network.ts')).isolateChild(Number(standIns));
   const { readRunnerSettings } = await import('#proxy/features/functions/settings.ts');
   const settings = readRunnerSettings(argv, process.env);
+  await useHttpProxy(settings);
   const { runRunner } = await import('#proxy/features/functions/main.ts');
   return runRunner(settings);
 }
@@ -207,6 +210,7 @@ async function runSidecarCommand(argv: readonly string[]): Promise<number> {
   suspendCompilers();
   const { readSidecarSettings } = await import('#proxy/features/mesh/sidecar/settings.ts');
   const settings = readSidecarSettings(argv, process.env);
+  await useHttpProxy(settings);
   await useJsonLog(settings);
   const { runSidecar } = await import('#proxy/features/mesh/sidecar/main.ts');
   await runSidecar(settings);
@@ -290,6 +294,10 @@ async function faultOf(command: string, error: unknown): Promise<number> {
   const { sourceFrames } = await import('#proxy/common/process/source-maps.ts');
   const frames = sourceFrames(framesOf(error)).map((frame) => `\n    at ${frame}`);
   return complain(`easegress ${command}: ${String(error)}${frames.join('')}`, 1);
+}
+
+async function useHttpProxy(settings: Pick<ProxySettings, 'useEnvProxy' | 'envProxyTenantHosts'>): Promise<void> {
+  (await import('#proxy/common/process/egress/flags.ts')).applyHttpProxyFlags(settings);
 }
 
 /** If the log is JSON, prints later messages as JSON too, because a collector parses every line. */

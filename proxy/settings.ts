@@ -12,6 +12,7 @@ import { accessLogFlags } from '#proxy/telemetry/access-log/access-log-settings.
 import { type OtelVariables, readOtelVariables } from '#proxy/telemetry/tracing/otel-variables.ts';
 import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
 import { cpuLimit } from '#proxy/common/process/machine.ts';
+import { httpProxyFlags } from '#proxy/common/process/egress/flags.ts';
 
 export const switchField = z.enum(['true', 'false'], 'true or false').transform((text) => text === 'true');
 
@@ -133,6 +134,7 @@ export const proxySettingsSchema = z.strictObject({
     .describe(
       'CIDRs of Pods and Services that are public addresses, comma-separated; the operator with --tenancy strict keeps server URLs out of them, as out of private ones',
     ),
+  ...httpProxyFlags,
   fileRoots: listField()
     .nullable()
     .default(null)

@@ -131,6 +131,20 @@ watchNamespaces: []
 # trusted: all namespaces may use the same hosts, and server URLs may lead to any Service. strict: hosts, Services and Pods
 # of other namespaces need a ReferenceGrant. Use strict if namespaces belong to different teams.
 tenancy: trusted
+# A company's HTTP proxy for the gateway's own calls, AI providers and functions (docs/operations/company-network.md).
+httpProxy:
+  # For example http://proxy.example.com:3128, without a password. Empty means that all calls are direct.
+  url: ''
+  # A Secret with the keys `username` and `password`, in the namespace of the release.
+  credentialsSecret: ''
+  # The same for runners and sidecars, which read the Secret in their own namespace. Tenants can read it too.
+  tenantCredentialsSecret: ''
+  # Domains, addresses and CIDRs that are reached directly. Names of Services need no entry.
+  noProxy: []
+  # With tenancy: strict, the only domains that tenants may call through the proxy.
+  tenantHosts: []
+# Private CAs as PEM, for all servers without a configured CA. Use --set-file extraCaCerts=ca.pem.
+extraCaCerts: ''
 # The address that the operator writes to the status of Ingresses.
 publish:
   # Where the address comes from: service, nodes, none or auto. With auto it is nodes for Services of type NodePort,
@@ -225,7 +239,7 @@ functions:
     logLevel: info
     # Further flags; see `easegress help runner`.
     extraArgs: []
-    # Further environment variables of the runner, such as NODE_EXTRA_CA_CERTS. Functions do not see them.
+    # Further environment variables of the runner. Functions do not see them.
     extraEnv: []
     # Further volumes. They must exist in each namespace.
     extraVolumes: []

@@ -19,6 +19,7 @@ import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startStandInServices } from '#test/support/servers/stand-in-services.ts';
 import { loadRouter } from '#test/support/harness/router.ts';
+import { fetchOnce } from '#proxy/common/process/outbound.ts';
 import { exampleRequests, isRoutine } from './start-lines.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -173,7 +174,7 @@ async function ready(child: Child, signal: AbortSignal): Promise<void> {
   void child.ended.then(() => (over = true));
   while (!signal.aborted) {
     if (over) throw new Error(`${child.name} has exited; see its messages above`);
-    const answer = await fetch(`http://127.0.0.1:${child.adminPort}/readyz`).catch(() => null);
+    const answer = await fetchOnce(new URL(`http://127.0.0.1:${child.adminPort}/readyz`), {}).catch(() => null);
     if (answer?.ok === true) return;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }

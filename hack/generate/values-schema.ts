@@ -66,6 +66,8 @@ const rules: Readonly<Record<string, Json>> = {
   namespaceOverride: text(`^$|^${label}$`),
   'global.imagePullSecrets': { type: 'array', items: { type: ['string', 'object'] } },
   imagePullSecrets: { type: 'array', items: { type: ['string', 'object'] } },
+  'httpProxy.noProxy': texts(),
+  'httpProxy.tenantHosts': texts(),
   'image.registry': text('^$|[^/]$'),
   'image.repository': text('^[^:@]+$'),
   // `--set` passes a commit or build number that has only digits as a number.

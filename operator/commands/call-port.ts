@@ -1,9 +1,8 @@
 // Requests from commands to a gateway's debug port or admin API.
 
-import { request } from 'node:http';
 import { messageOf, rootCause } from '#proxy/common/primitives/errors.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
-import { responseTo } from '#proxy/common/process/outbound.ts';
+import { fetchOnce } from '#proxy/common/process/outbound.ts';
 import { timeoutSignal } from '#proxy/common/process/timers.ts';
 
 interface PortCall {
@@ -47,11 +46,8 @@ export async function fetchFrom(
   path: string,
   init: { readonly method?: string; readonly body?: string | null; readonly signal: AbortSignal },
 ): Promise<Response> {
-  if (!base.startsWith(socketScheme)) return fetch(base + path, init);
-  const { method, signal, body } = init;
-  const sent = request({ socketPath: base.slice(socketScheme.length), path, method, signal, agent: false });
-  const response = await responseTo(sent, body ?? undefined);
-  return new Response(ReadableStream.from(response), { status: response.statusCode ?? 500 });
+  if (!base.startsWith(socketScheme)) return await fetchOnce(new URL(base + path), init);
+  return await fetchOnce(new URL(path, 'http://localhost'), { ...init, socketPath: base.slice(socketScheme.length) });
 }
 
 /** A port alone means loopback. In a URL, the number would be read as an IPv4 address. */

@@ -9,6 +9,7 @@ import {
 } from '#proxy/common/primitives/net/connect-policy.ts';
 import { cidrField } from '#proxy/common/primitives/schema/fields.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
+import { httpProxyFlags } from '#proxy/common/process/egress/flags.ts';
 
 const networks = z
   .string()
@@ -22,6 +23,7 @@ export const connectFields = {
   ),
   allowUpstreams: networks.describe('CIDRs that are allowed despite --restrict-upstreams, comma-separated'),
   clusterNetworks: networks.describe('public CIDRs of Pods and Services, for --tenancy=strict, comma-separated'),
+  ...httpProxyFlags,
 };
 
 export function operatorPolicyOf(

@@ -17,6 +17,7 @@ import { build } from '#proxy/common/process/build.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import { ChangeTraces } from './change-traces.ts';
 import { otlpReader, withProducer } from './metric-export.ts';
 
@@ -40,6 +41,7 @@ const warningIntervalMs = 60_000;
 export function startSdk(signals: Readonly<Record<'traces' | 'metrics', boolean>>, deps: TelemetryDeps): Telemetry {
   const { env, log, run } = deps;
   const { metrics, producer } = withProducer(deps.metrics);
+  trustSystemCas();
   const errors = logErrors(log);
   try {
     const sdk = new NodeSDK({

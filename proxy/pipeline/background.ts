@@ -26,6 +26,8 @@ export interface BackgroundOptions<T> {
   /** For the log: which filter, and what it fetches. */
   readonly fields: Readonly<Record<string, unknown>>;
   readonly fetch: (signal: AbortSignal) => Promise<T>;
+  /** Appended to the error for a timeout. */
+  readonly advice?: string;
   /** 0 = fetch only once. */
   readonly refreshMs: number;
   /** The value from the filter's previous build. */
@@ -41,6 +43,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   /** How many fetches run in this thread. `easegress test` waits for them. */
   static pending = 0;
   value: T | null;
+  lastError: unknown = null;
   private readonly deps: BackgroundDeps;
   private readonly options: BackgroundOptions<T>;
   private running: AbortController | null = null;
@@ -92,7 +95,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     this.running = running;
     this.cancelTimer = this.deps.timer(maxFetchMs, () =>
-      running.abort(new Error(`no result within ${maxFetchMs / 1000} s`)),
+      running.abort(new Error(`no result within ${maxFetchMs / 1000} s${this.options.advice ?? ''}`)),
     );
     try {
       this.value = await Promise.race([this.options.fetch(signal), aborted]);
@@ -113,6 +116,7 @@ export class BackgroundFetch<T> implements Background<T>, Disposable {
   private failed(error: unknown): void {
     if (this.ended) return;
     const { now, random } = this.deps;
+    this.lastError = error;
     this.warning.report('a background fetch of a filter failed; retrying', error, now());
     const maxDelayMs = backOff(firstBackOffMs, maxBackOffMs, this.failures++);
     this.again(jittered(maxDelayMs, random));

@@ -1,8 +1,10 @@
 // A reference-counted filter instance. An update that leaves a filter's spec and upstreams unchanged reuses the
 // instance in the next pipeline. It is disposed when the last pipeline releases it.
 
+import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import type { Backgrounds } from './background.ts';
+import type { FailingCalls } from './failing-calls.ts';
 import type { FilterInstance } from './filter.ts';
 
 /** Path of a pool in the spec → its upstream. Filters have few pools, and there are as many filters as routes. */
@@ -16,6 +18,7 @@ export interface HeldFilterParts {
   readonly spec: string;
   readonly upstreams: UpstreamsByPath;
   readonly backgrounds: Backgrounds | null;
+  readonly failingCalls?: FailingCalls | null;
 }
 
 export class HeldFilter {
@@ -23,6 +26,7 @@ export class HeldFilter {
   readonly kind: string;
   readonly instance: FilterInstance;
   readonly backgrounds: Backgrounds | null;
+  private readonly failingCalls: FailingCalls | null;
   private readonly spec: string;
   readonly upstreams: UpstreamsByPath;
   private holders = 1;
@@ -36,6 +40,7 @@ export class HeldFilter {
     this.spec = parts.spec;
     this.upstreams = parts.upstreams;
     this.backgrounds = parts.backgrounds;
+    this.failingCalls = parts.failingCalls ?? null;
   }
 
   /** True if these parts would build an identical instance. Upstreams are compared by identity, not by name. */
@@ -46,6 +51,11 @@ export class HeldFilter {
     return entries.every(
       ([path, upstream]) => Object.hasOwn(this.upstreams, path) && this.upstreams[path] === upstream,
     );
+  }
+
+  *states(): Generator<LiveState> {
+    yield* this.instance.states?.() ?? [];
+    yield* this.failingCalls?.states() ?? [];
   }
 
   activate(): void {

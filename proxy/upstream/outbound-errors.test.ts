@@ -34,7 +34,9 @@ it('says how to trust a private CA', () => {
   const error = Object.assign(new Error('self-signed certificate; try running Node.js with --use-system-ca'), {
     code: 'DEPTH_ZERO_SELF_SIGNED_CERT',
   });
-  expect(String(explained(error))).toMatch(/not trusted \(self-signed certificate\); name .* `NODE_EXTRA_CA_CERTS`$/);
+  expect(String(explained(error))).toMatch(
+    /not trusted \(self-signed certificate\); name .* `SSL_CERT_FILE` \(chart: `extraCaCerts`\)$/,
+  );
 });
 
 it('lists the failure of each address of a host', () => {

@@ -39,6 +39,7 @@ import { sharedPoolsOf } from './connections/shared-pools.ts';
 import { PoolSet } from './connections/pool-set.ts';
 import { pickAnother, pickForLogin, pickForUpgrade, pickTarget } from './balancing/pick-target.ts';
 import { checksUntilStalled } from './response-timeouts.ts';
+import { adviceFor } from './connections/http-proxy.ts';
 
 export interface UpstreamStats {
   readonly targets: number;
@@ -225,7 +226,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     else target ??= mayHaveLogin ? pickForLogin(this, request, callbacks) : pickTarget(this, request, callbacks);
     if (target === null) {
       const lacking = this.targets.length === 0 ? 'usable' : 'healthy';
-      const error = new ProxyError('NoEndpoint', `${this.title} has no ${lacking} endpoint`);
+      const error = new ProxyError(
+        'NoEndpoint',
+        `${this.title} has no ${lacking} endpoint${adviceFor(this.content.servers[0])}`,
+      );
       this.failures?.failed(this.name, '', error);
       callbacks.error(error);
       return noCall;

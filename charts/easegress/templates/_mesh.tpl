@@ -27,7 +27,7 @@ true
   "securityContext" (include "easegress.securityContext" (list . $own.securityContext) | fromYaml)
   "logLevel" ($own.logLevel | default "info")
   "args" (concat $args ($own.extraArgs | default list))
-  "env" ($own.extraEnv | default list)
+  "env" (concat (include "easegress.egressEnv" (list . true) | fromYamlArray) ($own.extraEnv | default list) | default list)
   | toJson -}}
 {{- end -}}
 

@@ -114,6 +114,9 @@ env:
   - { name: OTEL_EXPORTER_OTLP_HEADERS, valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: headers, optional: true } } }
   {{- end }}
   {{- end }}
+  {{- with include "easegress.egressEnv" (list .root (eq .component "runner")) }}
+  {{- trim . | nindent 2 }}
+  {{- end }}
   {{- with $own.extraEnv }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { messageOf, rootCause } from '#proxy/common/primitives/errors.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
+import { fetchOnce } from '#proxy/common/process/outbound.ts';
 import type { ApiCall } from './server.ts';
 
 const answerMs = 30_000;
@@ -35,15 +36,15 @@ export function relayTo(base: URL, cluster: TokenSource, badToken = logInAgain):
       throw new Refusal(503, `The kubeconfig gives no token: ${error.message}`);
     });
     const url = new URL(`.${path}?${query.toString()}`, base);
-    const response = await fetch(url, {
+    const response = await fetchOnce(url, {
       method,
       headers: { authorization: `Bearer ${token}` },
       ...(method === 'POST' ? { body: JSON.stringify(body) } : {}),
-      redirect: 'error',
       signal: AbortSignal.timeout(answerMs),
     }).catch((error: Error) => {
       throw new Unreachable(base, error);
     });
+    if (response.status >= 300 && response.status < 400) throw new Unreachable(base, new Error('unexpected redirect'));
     if (response.ok) return response.text();
     const refusal = apiError.safeParse(await response.json().catch(() => null)).data;
     if (response.status !== 401) {

@@ -15,6 +15,7 @@ import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { build } from '#proxy/common/process/build.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
+import { fetchOnce } from '#proxy/common/process/outbound.ts';
 import { consoleSettings, exposedUrl, forwardConsole, newLink } from '../console.ts';
 import { SetupError } from '../setup-error.ts';
 import type { Terminal } from '../terminal.ts';
@@ -130,7 +131,7 @@ function explained(error: unknown): Error {
 
 async function byLink(debug: string): Promise<Answer> {
   const link = new URL(await newLink(debug));
-  const response = await fetch(new URL('/api/session', link), {
+  const response = await fetchOnce(new URL('/api/session', link), {
     method: 'POST',
     body: JSON.stringify({ code: new URLSearchParams(link.hash.slice(1)).get('code') }),
     signal: AbortSignal.timeout(5_000),

@@ -10,6 +10,7 @@ import {
   settingsOf,
 } from '#proxy/common/process/flags.ts';
 import { type ProxySettings, proxySettingsSchema, readProxySettings } from '#proxy/settings.ts';
+import { applyHttpProxyFlags } from '#proxy/common/process/egress/flags.ts';
 import type { Terminal } from '../terminal.ts';
 import { localSource } from './local-source.ts';
 import { type BesideProxyOptions, besideProxySettings, openBesideProxy } from './open-beside-proxy.ts';
@@ -55,6 +56,7 @@ export async function runGateway(
   options: BesideProxyOptions & RunArguments & { readonly onServing?: () => void },
 ): Promise<void> {
   const { proxy, given, env } = options;
+  applyHttpProxyFlags(proxy);
   const { runProxy } = await import('#proxy/main.ts');
   await using operator = await openBesideProxy(options);
   const { control, log, pages } = operator;

@@ -43,6 +43,8 @@ export class Network {
 
 export function isolate(): Network {
   const network = new Network();
+  // Calls must reach the stand-ins of their servers, not that of a company's HTTP proxy.
+  for (const name of Object.keys(process.env)) if (/^https?_proxy$/i.test(name)) delete process.env[name];
   replaceTcp(network);
   replaceDns(network);
   Object.assign(process.getBuiltinModule('node:dgram').Socket.prototype, { send: refuse, connect: refuse });

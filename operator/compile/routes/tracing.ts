@@ -17,7 +17,7 @@ import { readPem } from '#proxy/common/primitives/crypto/pem.ts';
 import type { TracingSpec } from '#operator/resources/http-server/tracing.ts';
 import type { Reader } from '../engine/graph.ts';
 import { shortNameWarning } from '../upstreams/short-names.ts';
-import { reachOf } from '../tenancy/servers.ts';
+import { isTenantService, reachOf } from '../tenancy/servers.ts';
 import { optionalText } from '../pipelines/values.ts';
 
 /** A common form for Easegress's exporters. */
@@ -158,7 +158,15 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
   if (typeof caText !== 'string') return { field: 'ca', message: caText.missing };
   const ca = caText === '' || url.startsWith('http:') ? '' : readPem(caText, 'ca');
   if (typeof ca !== 'string') return { field: 'ca', message: `no spans are exported, because \`ca\` ${ca.fault}` };
-  return { protocol, url, headers, gzip: compression.toLowerCase() === 'gzip', ...(ca === '' ? {} : { ca }), ...reach };
+  return {
+    protocol,
+    url,
+    headers,
+    gzip: compression.toLowerCase() === 'gzip',
+    ...(ca === '' ? {} : { ca }),
+    ...reach,
+    ...(isTenantService(read, reach) && { isService: true }),
+  };
 }
 
 /** Zipkin's format repeats them in every span of a batch. */

@@ -32,6 +32,11 @@ export function reachOf(read: Reader, host: string, from: Origin, place: Place):
   return refused === null ? outside : { refused };
 }
 
+/** Whether `reachOf` has found a Service that a tenant may use. */
+export function isTenantService(read: Reader, reach: Reach): boolean {
+  return reach === anywhere && read.get(tenancyInput, '') === 'strict';
+}
+
 interface AskedServers {
   /** Fields for the filter's entry in the unit. */
   readonly content: { readonly inside?: string[] };
@@ -63,7 +68,7 @@ export function insideOf(
 const serversOfSpec = memoizedWalk(serversIn);
 
 /** Looks up Services by cluster DNS name, including the name of a single Pod of a Service, or by address. */
-function servicesAt(read: Reader, host: string): readonly Origin[] {
+export function servicesAt(read: Reader, host: string): readonly Origin[] {
   const [last, ...rest] = host
     .toLowerCase()
     .replace(/\.$/, '')

@@ -12,6 +12,7 @@ import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { canonicalOrOriginal } from '#proxy/common/primitives/crypto/pem.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
+import { isLoopbackHost } from '#proxy/common/primitives/net/proxy-variables.ts';
 import {
   type AppliedPolicies,
   applyPolicies,
@@ -32,7 +33,7 @@ import { type ServiceReference, serviceNamed, spokenOf } from '../tenancy/refere
 import type { CompiledUnit } from '../result.ts';
 import { serviceFindings } from './service-findings.ts';
 import { shortNameWarning } from './short-names.ts';
-import { reachOf } from '../tenancy/servers.ts';
+import { reachOf, servicesAt } from '../tenancy/servers.ts';
 import type { FilterValues } from '../pipelines/values.ts';
 
 /** Fields that move from the pool and from its filter to the upstream unit. */
@@ -52,6 +53,7 @@ export const takenFromPool = [
   'bufferRequests',
   'serviceScheme',
   'tlsVerify',
+  'useEnvProxy',
   'timeout',
   'proxyProtocol',
   'setUpstreamHost',
@@ -197,7 +199,18 @@ function upstreamOf(
       found.push(reach.refused);
       return [];
     }
-    return [{ ...address, ...reach, weight: server.weight ?? -1, keepHost: server.keepHost, tags: server.tags }];
+    const isProxied =
+      pool.useEnvProxy === true && !isLoopbackHost(address.host) && servicesAt(read, address.host).length === 0;
+    return [
+      {
+        ...address,
+        ...reach,
+        ...(isProxied && { useEnvProxy: true }),
+        weight: server.weight ?? -1,
+        keepHost: server.keepHost,
+        tags: server.tags,
+      },
+    ];
   });
   const wanted = pool.service === undefined ? undefined : (filter.service ?? pool.service);
   if (wanted !== undefined) {

@@ -14,6 +14,7 @@ import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
 import { parseObjects } from '#operator/resources/pipeline/long-numbers.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import type { Access, Cluster } from './cluster.ts';
 import { PendingApiCalls, type PendingApiCall } from './flights.ts';
 import { createReach, type Reach } from './reach.ts';
@@ -230,6 +231,7 @@ class Client implements ApiClient {
 
   private tlsOf(access: Access): HttpsOptions {
     const { serverName, insecure } = this.cluster;
+    if (access.ca === '') trustSystemCas();
     return {
       rejectUnauthorized: !insecure,
       minVersion: 'TLSv1.2',

@@ -2,6 +2,7 @@
 
 import { ApiError } from '../client/client.ts';
 import { MalformedError } from './watch-lines.ts';
+import { addRemedy } from '#proxy/common/primitives/net/outbound-errors.ts';
 
 export interface Trouble {
   /** `unreachable`: no response, or one that says the API server is unavailable. */
@@ -27,6 +28,7 @@ export function isExpired(error: unknown): boolean {
 }
 
 function reasonOf(error: Error): string {
+  addRemedy(error, '', true);
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   // Messages for refused connections include a port that varies, while the code is stable.
   return code === '' || error.message.includes(code) ? error.message || code : `${error.message} (${code})`;

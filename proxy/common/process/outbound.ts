@@ -1,14 +1,20 @@
 // The HTTP client for the gateway's own calls: to login servers, collectors, and for the `fetch` of functions. They
-// carry no client traffic, so they use Node's client. The connect policy checks every address.
+// carry no client traffic, so they use Node's client. The connect policy checks every address, also if the call
+// goes through the company's HTTP proxy (egress/route.ts).
 
 import { Agent as HttpAgent, type ClientRequest, type IncomingMessage, request as requestPlainly } from 'node:http';
 import { Agent as HttpsAgent, type AgentOptions, request as requestSecurely, type RequestOptions } from 'node:https';
-import { isIP, type LookupFunction } from 'node:net';
+import { isIP, type LookupFunction, type Socket } from 'node:net';
 import { unbracketed } from '../primitives/net/address.ts';
-import type { ConnectPolicy } from '../primitives/net/connect-policy.ts';
+import { allowAll, type ConnectPolicy } from '../primitives/net/connect-policy.ts';
 import { contentDecoders, isGzip } from '../primitives/content-codings.ts';
-import { explained, statusError } from '../primitives/net/outbound-errors.ts';
+import { addRemedy, explained, ForbiddenAddress, statusError } from '../primitives/net/outbound-errors.ts';
 import { socketLookup } from './dns/name-cache.ts';
+import { serverOfUrl } from '../primitives/net/proxy-variables.ts';
+import { type Destination, httpProxyAdvice, httpProxyFor } from './egress/route.ts';
+import { trustSystemCas } from './egress/system-cas.ts';
+import { tunnelledRequest, type TunnelOption, withTunnels } from './egress/tunnel-agent.ts';
+import { openTunnel } from './egress/tunnel.ts';
 
 /** Bytes. Key sets and verdicts are a few KB. */
 const maxBodyBytes = 1024 * 1024;
@@ -39,12 +45,11 @@ type Hosts = Pick<ReadonlySet<string>, 'has'>;
 
 export class Outbound {
   private readonly policy: ConnectPolicy;
-  /** Hosts that may be inside the cluster; null = all. */
+  /** A tenant's Services, which are called directly. Its other hosts must be outside the cluster. Null = no tenant. */
   private readonly inside: Hosts | null;
   private readonly connections: AgentOptions;
   /** Created on demand: with tenants each filter has its own agents, and few filters make requests. */
-  private plain: HttpAgent | null = null;
-  private secure: HttpsAgent | null = null;
+  private readonly agents: Record<string, HttpAgent> = {};
   private readonly reading = new Map<string, Promise<string>>();
 
   constructor(policy: ConnectPolicy, inside: Hosts | null = null, connections: AgentOptions = idleConnections) {
@@ -64,34 +69,57 @@ export class Outbound {
   }
 
   close(): void {
-    this.plain?.destroy();
-    this.secure?.destroy();
+    for (const agent of Object.values(this.agents)) agent.destroy();
   }
 
   /** Starts a request, which the caller must end. Throws for a forbidden address. */
-  open(url: URL, options: RequestOptions): ClientRequest {
+  open(url: URL, options: RequestOptions & { readonly agent?: boolean }): ClientRequest {
     this.checkHost(url.hostname);
     const isSecure = url.protocol === 'https:';
-    const agent = options.agent ?? this.agent(isSecure);
-    return (isSecure ? requestSecurely : requestPlainly)(url, { lookup: this.lookup, ...options, agent });
+    if (isSecure && options.rejectUnauthorized !== false) trustSystemCas();
+    const tunnel = this.tunnelTo(url);
+    const agent = this.agent(isSecure, tunnel !== null, options.agent !== false);
+    const start = (more?: TunnelOption): ClientRequest =>
+      (isSecure ? requestSecurely : requestPlainly)(url, { lookup: this.lookup, ...options, ...more, agent });
+    const request = tunnel === null ? start() : tunnelledRequest(start, tunnel);
+    return request.on('error', (error) =>
+      addRemedy(error, this.adviceFor(url), (options.ca ?? this.connections.ca) !== undefined),
+    );
+  }
+
+  /** Returns a function that connects through the company's HTTP proxy, or null if the URL is called directly. */
+  tunnelTo(url: URL): ((signal: AbortSignal) => Promise<Socket>) | null {
+    const to = this.destinationOf(url);
+    if (to === null || httpProxyFor(to) === '') return null;
+    return (signal) => openTunnel(to, (address) => this.allows(address, to.host), signal);
+  }
+
+  /** See `httpProxyAdvice`. */
+  adviceFor(url: URL): string {
+    const to = this.destinationOf(url);
+    return to === null ? '' : httpProxyAdvice(to);
+  }
+
+  private destinationOf(url: URL): Destination | null {
+    const server = serverOfUrl(url);
+    return this.inside?.has(server.host) === true ? null : { ...server, outside: this.inside !== null };
   }
 
   /** For `net.connect` and APIs that pass their options to it. Resolves names to allowed addresses only. */
-  readonly lookup: LookupFunction = socketLookup((found, host) => {
-    const allowed = found.filter(({ address }) => this.allows(address, host));
-    if (allowed.length === 0) throw new Error(forbidden(host));
-    return allowed;
-  });
+  readonly lookup: LookupFunction = socketLookup((address, host) => this.allows(address, host));
 
   /** Throws for a forbidden address. Needed because `net.connect` only calls `lookup` for names. */
   checkHost(host: string): void {
     const address = unbracketed(host);
-    if (isIP(address) !== 0 && !this.allows(address, address)) throw new Error(forbidden(address));
+    if (isIP(address) !== 0 && !this.allows(address, address)) throw new ForbiddenAddress(address);
   }
 
-  private agent(isSecure: boolean): HttpAgent {
-    if (isSecure) return (this.secure ??= new HttpsAgent(this.connections));
-    return (this.plain ??= new HttpAgent(this.connections));
+  private agent(isSecure: boolean, isTunnelled: boolean, isShared: boolean): HttpAgent {
+    const create = (options: AgentOptions): HttpAgent => {
+      const agent = isSecure ? new HttpsAgent(options) : new HttpAgent(options);
+      return isTunnelled ? withTunnels(agent) : agent;
+    };
+    return isShared ? (this.agents[`${isSecure} ${isTunnelled}`] ??= create(this.connections)) : create({});
   }
 
   private allows(address: string, host: string): boolean {
@@ -165,6 +193,25 @@ export class Outbound {
   }
 }
 
+/** For commands. Node's own `fetch` would ignore the system's CAs, and send calls for loopback to the HTTP proxy. */
+export async function fetchOnce(
+  url: URL,
+  {
+    body,
+    ...options
+  }: Pick<RequestOptions, 'method' | 'headers' | 'signal' | 'socketPath'> & { readonly body?: string | null },
+): Promise<Response> {
+  const response = await responseTo(new Outbound(allowAll).open(url, { ...options, agent: false }), body ?? undefined);
+  const { statusCode: status = 500, headersDistinct } = response;
+  const headers = Object.entries(headersDistinct).map(([name, values = []]): [string, string] => [
+    name,
+    values.join(', '),
+  ]);
+  const isEmpty = [204, 205, 304].includes(status);
+  if (isEmpty) response.resume();
+  return new Response(isEmpty ? null : ReadableStream.from(response), { status, headers });
+}
+
 /** Ends the request. Later errors also end the response, where the caller sees them. */
 export function responseTo(request: ClientRequest, body?: string | Uint8Array): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => request.on('response', resolve).on('error', reject).end(body));
@@ -200,8 +247,4 @@ function decompressed(body: Buffer, encodingHeader = ''): Buffer {
       cause instanceof RangeError ? `longer than ${maxBodyBytes} bytes when decompressed` : `not valid ${coding}`;
     throw new Error(`the response is ${fault}`, { cause });
   }
-}
-
-function forbidden(host: string): string {
-  return `${host} is a forbidden address; use another one, or allow it with \`--allow-upstreams\` (chart: \`proxy.allowUpstreams\`)`;
 }

@@ -51,7 +51,8 @@ export class PushStream<T> {
     this.options = options;
     const settings = { enablePush: false, ...(windowBytes !== undefined && { initialWindowSize: windowBytes }) };
     this.client = connectHttp2(`https://${address}`, {
-      ca: canonicalOrOriginal(ca, 'ca'),
+      // For an empty text, Node would trust the default CAs.
+      ca: canonicalOrOriginal(ca, 'ca') || [],
       servername: serverName,
       settings,
     });

@@ -17,7 +17,8 @@ export interface FunctionNetwork {
 export function functionNetwork(policy: ConnectPolicy, confinedTo: string | null): FunctionNetwork {
   const own = (host: string): string | null =>
     confinedTo === null ? host : ownService(host.toLowerCase(), confinedTo);
-  const outbound = new Outbound(policy, { has: (host) => own(host) !== null }, idleConnections);
+  const inside = confinedTo === null ? null : { has: (host: string) => own(host) !== null };
+  const outbound = new Outbound(policy, inside, idleConnections);
   // Short names are qualified here, because the resolver's search list would also find them in other domains.
   return { outbound, lookup: (host, options, done) => outbound.lookup(own(host) ?? host, options, done) };
 }
@@ -34,7 +35,7 @@ export function ownService(name: string, namespace: string): string | null {
 /** The details of a network error that a worker receives. */
 export function describeFailure(error: unknown): { readonly message: string; readonly code: string } {
   // With several addresses, Node reports one error for each.
-  const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
+  const first: unknown = error instanceof AggregateError && error.message === '' ? error.errors[0] : error;
   const { message, code = '' } = first as NodeJS.ErrnoException;
   return { message, code };
 }

@@ -6,6 +6,7 @@ import { readSettings } from '#proxy/common/process/flags.ts';
 import { memoryLimit } from '#proxy/common/process/container-memory.ts';
 import { listField } from '#proxy/common/process/list-flags.ts';
 import { addressField, numberField, proxySettingsSchema, switchField } from '#proxy/settings.ts';
+import { httpProxyFlags } from '#proxy/common/process/egress/flags.ts';
 
 const mebibyte = 1024 * 1024;
 /** The rest of a container's limit is headroom for growth between two measurements. */
@@ -41,6 +42,7 @@ export const runnerSettingsSchema = z.strictObject({
   allowUpstreams: shape.allowUpstreams,
   refuseUpstreams: shape.refuseUpstreams,
   clusterNetworks: shape.clusterNetworks,
+  ...httpProxyFlags,
   grace: shape.grace,
   deadline: z.string().pipe(shape.deadline.unwrap()).prefault('30s').describe('time after --grace for calls to finish'),
   logLevel: shape.logLevel,

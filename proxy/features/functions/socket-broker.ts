@@ -5,6 +5,8 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import { maxConnections } from '#proxy/common/contract/units/function-unit.ts';
 import { isListed } from '#proxy/common/primitives/net/destinations.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+import { addRemedy } from '#proxy/common/primitives/net/outbound-errors.ts';
 import { describeFailure, type FunctionNetwork } from './network.ts';
 import {
   socketWindow,
@@ -125,6 +127,7 @@ export class SocketBroker implements Disposable {
   }
 
   private secure(id: number, connection: Connection, given: TlsOptions): void {
+    if (given.ca === undefined) trustSystemCas();
     const names = tlsOptionNames.filter((name) => given[name] !== undefined);
     const socket = connectSecurely({
       ...Object.fromEntries(names.map((name) => [name, given[name]])),
@@ -132,7 +135,7 @@ export class SocketBroker implements Disposable {
       host: given.host ?? connection.host,
       socket: connection.socket.removeAllListeners('data').removeAllListeners('end'),
     });
-    connection.socket = socket;
+    connection.socket = socket.on('error', (error) => addRemedy(error, '', given.ca !== undefined));
     this.follow(id, connection, 'secureConnect', () => {
       const { authorized, authorizationError, alpnProtocol } = socket;
       const [protocol, certificate] = [socket.getProtocol(), socket.getPeerCertificate()];

@@ -105,6 +105,7 @@ export const expandedAiGatewaySchema = defineFilterSchema({
         servers,
         service,
         setUpstreamHost: true,
+        useEnvProxy: true,
         retryPolicy,
         circuitBreakerPolicy,
         ...limits,

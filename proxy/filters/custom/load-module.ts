@@ -7,6 +7,7 @@ import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Position } from '#proxy/common/contract/bundled-code.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 
 /** The runtime code of `easegress/filter`; the rest of it is only types. */
 export const filterModuleText = 'export const defineFilter = (definition) => definition;\n';
@@ -34,6 +35,8 @@ export async function loadModule({ file, text }: ModuleFile): Promise<unknown> {
   const url = failed === 0 ? first : `${first}-${failed}`;
   texts.set(url, withCommonJsNames(text));
   try {
+    // The module may call `fetch`.
+    trustSystemCas();
     const { default: found } = (await import(url)) as { readonly default?: unknown };
     return found;
   } catch (error) {

@@ -131,7 +131,7 @@ export const forwardAuthSchema = defineFilterSchema({
   pools({ url, service, timeout, protocol }) {
     const servers =
       service === undefined
-        ? { servers: [{ url: splitAuthUrl(url)?.origin, keepHost: true, tags: [] }] }
+        ? { servers: [{ url: splitAuthUrl(url)?.origin, keepHost: true, tags: [] }], useEnvProxy: true }
         : { service, serviceScheme: url.startsWith('https:') ? 'https' : 'http' };
     const version = protocol === 'grpc' ? { protocol: 'http2' } : {};
     const pool = { ...poolDefaults, ...servers, ...version, timeout: durationMs(timeout) > 0 ? timeout : '10s' };

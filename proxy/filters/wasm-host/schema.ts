@@ -39,7 +39,14 @@ export function sourceOf(code: SourcedText): ValueSource | null {
 }
 
 const namedPool = poolSchema
-  .pick({ servers: true, service: true, protocol: true, loadBalance: true, circuitBreakerPolicy: true })
+  .pick({
+    servers: true,
+    service: true,
+    protocol: true,
+    loadBalance: true,
+    circuitBreakerPolicy: true,
+    useEnvProxy: true,
+  })
   .extend({ name: requiredText('What the module calls the upstream or cluster.', 253) });
 const poolDefaults = poolSchema.parse({});
 const wholePool = ({ name: _name, ...pool }: z.infer<typeof namedPool>) => ({ ...poolDefaults, ...pool });

@@ -61,7 +61,15 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
     if (ofKind !== undefined) instance.inherit?.(ofKind.instance);
     scope.close();
     const { name, kind } = content;
-    return new HeldFilter({ name, kind, instance, spec: text, upstreams, backgrounds: scope.backgrounds });
+    return new HeldFilter({
+      name,
+      kind,
+      instance,
+      spec: text,
+      upstreams,
+      backgrounds: scope.backgrounds,
+      failingCalls: scope.failingCalls,
+    });
   };
   const fail = (error: unknown): never => {
     scope.dispose();

@@ -14,6 +14,7 @@ import type { UpstreamsByPath } from '../held-filter.ts';
 import { cellOf } from '../own-events.ts';
 import { RareWarning } from '../rare-warning.ts';
 import type { ConsumerDirectory } from '../consumer-directory.ts';
+import { FailingCalls } from '../failing-calls.ts';
 
 type FilterContent = PipelineContent['filters'][number];
 
@@ -69,6 +70,7 @@ export class BuiltScope implements FilterScope {
   private readonly upstreams: UpstreamsByPath;
   /** Null = the filter has none. */
   backgrounds: Backgrounds | null = null;
+  failingCalls: FailingCalls | null = null;
   private readonly startTimer: ScopeDeps['timer'];
   private readonly counters: ScopeDeps['shared'];
   private readonly warn: ScopeDeps['warn'];
@@ -154,16 +156,28 @@ export class BuiltScope implements FilterScope {
     // The same key always has the same type of value.
     const value = (this.former?.get(key)?.value ?? null) as T | null;
     const { now, random, startTimer: timer, warn } = this;
-    const made = new BackgroundFetch<T>({ fields, fetch, refreshMs, value }, { now, random, timer, warn });
+    const url = /^https?:/.test(key) ? URL.parse(key) : null;
+    const advice = url === null ? '' : this.outbound.adviceFor(url);
+    const made = new BackgroundFetch<T>({ fields, advice, fetch, refreshMs, value }, { now, random, timer, warn });
+    // A filter that downloads its code once reports a failure itself.
+    if (url !== null && refreshMs > 0) this.trackCalls().watch(key, made);
     this.backgrounds ??= new Map();
     this.backgrounds.set(key, made);
     return made;
   }
 
-  trouble(what: string, message = 'a request that a filter depends on failed'): (error: unknown) => void {
+  trouble(what: string, message?: string): (error: unknown) => void {
     const fields = { pipeline: this.pipeline, filter: this.name, what: withoutSecrets(what) };
     const warning = new RareWarning(fields, this.warn);
-    return (error) => warning.report(message, error, this.now());
+    const calls = message === undefined ? this.trackCalls() : null;
+    return (error) => {
+      calls?.note(what, error);
+      warning.report(message ?? 'a request that a filter depends on failed', error, this.now());
+    };
+  }
+
+  private trackCalls(): FailingCalls {
+    return (this.failingCalls ??= new FailingCalls(this.name, this.now));
   }
 
   timer(ms: number, fn: () => void): () => void {

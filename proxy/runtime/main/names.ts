@@ -1,12 +1,13 @@
 // Tracks the DNS names that the table's upstreams use, so that the main thread resolves exactly those. Names are
 // reference-counted, because the cost of a change must not grow with the table.
 
-import { isIP } from 'node:net';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { listOf, memberOf } from '#proxy/common/primitives/mapping.ts';
 import { goneAfterMs, type Resolver, type UnresolvedName } from '#proxy/common/primitives/net/resolver.ts';
+import { needsLookup } from '#proxy/upstream/connections/http-proxy.ts';
+import { httpProxyAdvice } from '#proxy/common/process/egress/route.ts';
 
 export class NamesInUse {
   private readonly byUnit = new Map<string, readonly string[]>();
@@ -56,9 +57,10 @@ export class NamesInUse {
   }
 }
 
-function whyUnresolved({ isGone, hasAddresses }: UnresolvedName): string {
-  if (!isGone) return 'DNS gives no address for it';
-  const effect = hasAddresses ? `, so it loses its addresses within ${goneAfterMs / 1000} s` : '';
+function whyUnresolved({ name, isGone, hasAddresses }: UnresolvedName): string {
+  const advice = httpProxyAdvice({ scheme: 'https', host: name, port: 443 });
+  if (!isGone) return `DNS gives no address for it${advice}`;
+  const effect = hasAddresses ? `, so it loses its addresses within ${goneAfterMs / 1000} s` : advice;
   return `DNS says that it does not exist${effect}`;
 }
 
@@ -71,6 +73,6 @@ export function namesOfUnit(unit: WireUnit): readonly string[] {
   // Most upstreams have endpoints instead of servers, and validating thousands of them would delay the start.
   if (listOf(memberOf(unit.content, 'servers')).length === 0) return [];
   const parsed = upstreamContent.safeParse(unit.content);
-  const hosts = parsed.success ? parsed.data.servers.map(({ host }) => host) : [];
-  return [...new Set(hosts.filter((host) => isIP(host) === 0))];
+  const hosts = parsed.success ? parsed.data.servers.filter(needsLookup).map(({ host }) => host) : [];
+  return [...new Set(hosts)];
 }

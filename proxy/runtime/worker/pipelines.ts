@@ -75,8 +75,8 @@ export class Pipelines {
 
   *states(): Generator<UnitState> {
     for (const { name: unit, current } of this.slots.values()) {
-      for (const { instance } of current?.filters ?? []) {
-        if (instance.states !== undefined) for (const state of instance.states()) yield { ...state, unit };
+      for (const filter of current?.filters ?? []) {
+        for (const state of filter.states()) yield { ...state, unit };
       }
       for (const { filter, step } of current?.nodes ?? []) {
         for (const state of (filter instanceof ParallelNode ? filter : step)?.states?.() ?? [])

@@ -11,6 +11,9 @@ import type { Collector } from '#proxy/common/contract/units/collector.ts';
 import { bytesFields, lastField, numberField } from '#proxy/common/primitives/protobuf.ts';
 import { connectHttp2, type Http2Client } from '#proxy/common/process/http2-client.ts';
 import { type Outbound, responseTo } from '#proxy/common/process/outbound.ts';
+import { unbracketed } from '#proxy/common/primitives/net/address.ts';
+import { addRemedy } from '#proxy/common/primitives/net/outbound-errors.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import { ExportError } from './export-error.ts';
 
 export interface CollectorClient {
@@ -37,7 +40,7 @@ interface Posting {
 
 /** Connects when the first batch is sent. Idle connections do not keep the process alive. */
 export function collectorClient(collector: Collector, signal: Signal, outbound: Outbound): CollectorClient {
-  const allowed = collector.outside === true ? outbound.within([]) : outbound;
+  const allowed = outboundFor(collector, outbound);
   const { protocol } = collector;
   const rejectedIn: RejectedIn = async (body) =>
     body.length === 0 || protocol === 'zipkin'
@@ -47,6 +50,12 @@ export function collectorClient(collector: Collector, signal: Signal, outbound: 
   const usualPath = protocol === 'zipkin' ? '/api/v2/spans' : paths[signal].http;
   const type = protocol === 'http/protobuf' ? 'application/x-protobuf' : 'application/json';
   return postingClient(collector, { usualPath, type, rejectedIn }, allowed);
+}
+
+/** Applies the rules for tenants to a collector that a tenant has chosen. */
+export function outboundFor({ url, outside, isService }: Omit<Collector, 'protocol'>, outbound: Outbound): Outbound {
+  if (outside === true) return outbound.within([]);
+  return isService === true ? outbound.within([unbracketed(new URL(url).hostname)]) : outbound;
 }
 
 const compress = promisify(gzip);
@@ -111,7 +120,8 @@ const noGrpc = 'the server does not speak gRPC; check the protocol and port';
 /** Node's own messages for a wrong port or scheme name only the parser that has failed. */
 function explained(error: NodeJS.ErrnoException): Error {
   // A name with several addresses, such as localhost, fails with an error that has no message.
-  if (error instanceof AggregateError && error.errors[0] instanceof Error) return error.errors[0];
+  if (error instanceof AggregateError && error.message === '' && error.errors[0] instanceof Error)
+    return error.errors[0];
   const { code = '', message } = error;
   if (code.startsWith('HPE_')) {
     return new ExportError('the server does not speak HTTP/1.1; port 4317 usually needs the protocol grpc', null);
@@ -138,7 +148,7 @@ function grpcClient(
   { path, rejectedIn }: { readonly path: string; readonly rejectedIn: RejectedIn },
   outbound: Outbound,
 ): CollectorClient {
-  const { origin, hostname } = new URL(collector.url);
+  const url = new URL(collector.url);
   const headers = {
     'user-agent': 'easegress',
     ...collector.headers,
@@ -155,10 +165,15 @@ function grpcClient(
   };
   return {
     async send(body, signal) {
-      outbound.checkHost(hostname);
+      outbound.checkHost(url.hostname);
       const message = framed(collector.gzip ? await compress(body) : body, collector.gzip);
       if (client === null || client.session.closed || client.session.destroyed) {
-        client = connectHttp2(origin, { lookup: outbound.lookup, ca: collector.ca });
+        if (url.protocol === 'https:') trustSystemCas();
+        const openTunnel = outbound.tunnelTo(url);
+        const tunnel = openTunnel === null ? undefined : await openTunnel(signal);
+        // A concurrent batch may have connected meanwhile.
+        client?.session.close();
+        client = connectHttp2(url.origin, { lookup: outbound.lookup, ca: collector.ca }, tunnel?.unref());
         // The error of a session also reaches its streams.
         client.session.on('error', () => {}).unref();
       }
@@ -174,7 +189,10 @@ function grpcClient(
       } catch (error) {
         // A connection that has timed out may be silently dead.
         close();
-        throw error instanceof Error ? explained(error.cause instanceof Error ? error.cause : error) : error;
+        if (!(error instanceof Error)) throw error;
+        const cause = error.cause instanceof Error && !signal.aborted ? error.cause : error;
+        addRemedy(cause, outbound.adviceFor(url), collector.ca !== undefined);
+        throw explained(cause);
       }
       checkCall(fields);
       return rejectedIn(Buffer.concat(chunks));

@@ -7,6 +7,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { contain } from '#proxy/common/process/contain.ts';
 import { startTimer, timeoutSignal } from '#proxy/common/process/timers.ts';
+import { adviceOf } from '#proxy/common/primitives/net/outbound-errors.ts';
 import type { CollectorClient } from './collector-client.ts';
 import { ExportError } from './export-error.ts';
 
@@ -154,7 +155,8 @@ export class ExportQueue<T> {
       try {
         return await client.send(body, signal);
       } catch (error) {
-        if (timeout.aborted || this.closed.signal.aborted) throw new ExportError('the collector did not respond', null);
+        if (timeout.aborted || this.closed.signal.aborted)
+          throw new ExportError(`the collector did not respond${adviceOf(error)}`, null);
         const asked = error instanceof ExportError ? error.retryAfter : 0;
         const wait = Math.max(asked ?? 0, backOff * (0.8 + Math.random() * 0.4));
         if (asked === null || this.closing.signal.aborted || performance.now() + wait >= end) throw error;

@@ -6,7 +6,12 @@ import { repeatContained } from '#proxy/common/process/clock.ts';
 import type { SpanCollector } from '#proxy/common/contract/units/tracing.ts';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
-import { type CollectorClient, collectorClient, postingClient } from '#proxy/telemetry/otlp/collector-client.ts';
+import {
+  type CollectorClient,
+  collectorClient,
+  outboundFor,
+  postingClient,
+} from '#proxy/telemetry/otlp/collector-client.ts';
 import { ExportError } from '#proxy/telemetry/otlp/export-error.ts';
 import { ExportQueue } from '#proxy/telemetry/otlp/export-queue.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -25,7 +30,7 @@ function spanClient(collector: SpanCollector, outbound: Outbound): CollectorClie
   if (protocol !== 'jaeger' && protocol !== 'jaeger-agent') {
     return collectorClient({ ...collector, protocol }, 'traces', outbound);
   }
-  const allowed = collector.outside === true ? outbound.within([]) : outbound;
+  const allowed = outboundFor(collector, outbound);
   return protocol === 'jaeger'
     ? postingClient(collector, { usualPath: '/api/traces', type: 'application/x-thrift' }, allowed)
     : agentClient(new URL(collector.url), allowed);

@@ -1,6 +1,7 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { type PemKind, readPem } from '#proxy/common/primitives/crypto/pem.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import type { KafkaSpec } from './schema.ts';
 
 type Mechanism = NonNullable<KafkaSpec['sasl']>['mechanism'];
@@ -37,6 +38,7 @@ function tlsOptions(tls: NonNullable<KafkaSpec['tls']>, scope: FilterScope): Con
     key: pem('keyBase64', 'key'),
   };
   try {
+    trustSystemCas();
     const secureContext = createSecureContext(material);
     return { secureContext, servername: tls.serverName, rejectUnauthorized: !tls.insecureSkipVerify };
   } catch (error) {

@@ -51,7 +51,7 @@ export const poolAccess = {
   ...harmless('protocol', 'loadBalance', 'healthCheck', 'outlierDetection', 'proxyProtocol', 'setUpstreamHost'),
   ...harmless('timeout', 'connectTimeout', 'idleTimeout', 'maxConcurrentRequests', 'serverMaxBodySize'),
   ...harmless('retryPolicy', 'circuitBreakerPolicy', 'timeLimiterPolicy', 'failureCodes', 'compression', 'spanName'),
-  ...harmless('bufferRequests'),
+  ...harmless('bufferRequests', 'useEnvProxy'),
   ...inUpstream('rateLimiterPolicy', 'serviceScheme', 'tlsVerify'),
   memoryCache: cacheAccess,
 };

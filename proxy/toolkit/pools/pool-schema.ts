@@ -173,6 +173,9 @@ export const poolSchema = z
     bufferRequests: flag(
       'Receives the whole body of a request before a server is called, and sends it with `Content-Length`. gRPC calls and upgrades still stream. Default: false.',
     ).optional(),
+    useEnvProxy: flag(
+      'Connects to `servers` through the HTTP proxy in `HTTPS_PROXY` or `HTTP_PROXY`, if the gateway has `--use-env-proxy`. Services are always reached directly. Default: false.',
+    ).optional(),
     serviceScheme: z
       .enum(['http', 'https'])
       .meta({
@@ -207,6 +210,7 @@ export const commonPoolFields = poolSchema.pick({
   idleTimeout: true,
   serviceScheme: true,
   tlsVerify: true,
+  useEnvProxy: true,
 }).shape;
 
 export type Pool = z.infer<typeof poolSchema> & { healthCheck?: HealthCheck | undefined };

@@ -1,6 +1,6 @@
 // The only place that opens a connection to an endpoint. It checks the resolved address, connects, does the TLS
-// handshake, and gives up after the timeout of its deadline queue. It never resolves names: addresses come from the
-// main thread. Only the pools call it.
+// handshake, and gives up after the timeout of its deadline queue. Addresses come from the main thread, except
+// behind the company's HTTP proxy. Only the pools call it.
 
 import { constants } from 'node:crypto';
 import { connect as connectTcp, type OnReadOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
@@ -23,6 +23,10 @@ import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { Deadline, DeadlineQueue } from '../resilience/deadlines.ts';
 import { meshServerNames, tunnelAccepted } from '#proxy/common/contract/mesh-identity.ts';
 import { contain } from '#proxy/common/process/contain.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { explained, ForbiddenAddress } from '#proxy/common/primitives/net/outbound-errors.ts';
+import { openTunnel } from '#proxy/common/process/egress/tunnel.ts';
 
 export const connectTimeoutMs = 10_000;
 const tcpKeepAliveMs = 60_000;
@@ -70,6 +74,10 @@ export interface ConnectTarget {
   readonly alpn?: string[];
   /** See ConnectPolicy. */
   readonly outside?: boolean;
+  /** The connection goes through the company's HTTP proxy, and `address` may be a name. */
+  readonly isProxied?: boolean;
+  /** Appended to the error if there is no connection. */
+  readonly advice?: string;
   /** The PROXY header, sent before anything else, including the TLS handshake. */
   readonly relay?: Buffer;
   /** The SPIFFE ID of the sidecar at this address. `relay` and `tls` then go inside the mutual TLS of the mesh. */
@@ -98,8 +106,11 @@ export interface ConnectCallbacks {
  * Equal CAs and client certificates share one context. Sessions belong to a TlsTarget, so they are not shared. Throws if
  * a certificate or key is unusable, so that the unit is rejected and the previous version keeps serving.
  */
-export function tlsContext({ ca, certificate, key }: UpstreamContent['tls']): SecureContext {
-  const digest = [ca, certificate, key].map((pem) => sha256Hex(pem)).join();
+export function tlsContext({ ca, certificate, key, verify }: UpstreamContent['tls']): SecureContext {
+  // A context keeps the default CAs that it was made with, so one that verifies nothing is not shared with the others.
+  const usesDefaults = verify && ca === '';
+  if (usesDefaults) trustSystemCas();
+  const digest = [usesDefaults, ...[ca, certificate, key].map((pem) => sha256Hex(pem))].join();
   return contexts.getOrInsert(digest, () => createContext(ca, certificate, key));
 }
 
@@ -124,6 +135,7 @@ export function connect(
   deps: ConnectDeps,
   callbacks: ConnectCallbacks,
 ): () => void {
+  if (target.isProxied === true) return connectThroughProxy(target, onread, deps, callbacks);
   if (!deps.policy.allows(target.address, target.outside)) {
     let cancelled = false;
     queueMicrotask(() => {
@@ -140,6 +152,43 @@ export function connect(
   if (target.meshId !== undefined) return connectToSidecar(target, onread, deps, callbacks);
   const attempt = new ConnectAttempt(target, onread, deps, callbacks);
   return () => attempt.cancel();
+}
+
+function connectThroughProxy(
+  target: ConnectTarget,
+  onread: OnReadOpts | null,
+  deps: ConnectDeps,
+  callbacks: ConnectCallbacks,
+): () => void {
+  const { address: host, port, tls, outside } = target;
+  const ended = new AbortController();
+  let attempt: ConnectAttempt | undefined;
+  const cancel = (): void => {
+    ended.abort();
+    deps.deadlines.remove(waiting);
+    attempt?.cancel();
+  };
+  const fail = (code: ProxyError['code'], message: string): void => {
+    if (ended.signal.aborted) return;
+    cancel();
+    contain({ work: 'request' }, () => callbacks.failed(new ProxyError(code, message, { retry: 'unsent' })));
+  };
+  const expire = (): void =>
+    fail('ConnectTimeout', `no connection through the HTTP proxy within ${deps.deadlines.ms} ms`);
+  const waiting: Deadline = { due: 0, previous: null, next: null, expire };
+  deps.deadlines.add(waiting);
+  const to = { scheme: tls === null ? 'http' : 'https', host, port, outside } as const;
+  openTunnel(to, (address) => deps.policy.allows(address, outside), ended.signal)
+    .then((transport) => {
+      deps.deadlines.remove(waiting);
+      transport.allowHalfOpen = true;
+      if (ended.signal.aborted) transport.destroy();
+      else attempt = new ConnectAttempt({ ...target, transport }, onread, deps, callbacks);
+    })
+    .catch((error: unknown) =>
+      fail(error instanceof ForbiddenAddress ? 'ConnectForbidden' : 'ConnectFailed', messageOf(explained(error))),
+    );
+  return cancel;
 }
 
 /** Waits for the certificate of the process, which a proxy only requests when it first learns of a sidecar. */
@@ -178,8 +227,8 @@ export function noMeshCertificate(): ProxyError {
   return new ProxyError('ConnectFailed', 'this proxy has not received its certificate of the mesh from the operator');
 }
 
-/** With `tunnel`, a TLS connection to a sidecar takes the place of the TCP connection. */
-type AttemptTarget = ConnectTarget & { readonly tunnel?: TlsTarget };
+/** With `tunnel`, a TLS connection to a sidecar takes the place of the TCP connection. So does a connected `transport`. */
+type AttemptTarget = ConnectTarget & { readonly tunnel?: TlsTarget; readonly transport?: Socket };
 
 class ConnectAttempt implements Deadline {
   due = 0;
@@ -198,9 +247,10 @@ class ConnectAttempt implements Deadline {
     this.deadlines = deps.deadlines;
     this.callbacks = callbacks;
     this.onread = onread;
-    const { tls, relay, tunnel } = target;
+    const { tls, relay, tunnel, transport } = target;
     // Bytes sent before the TLS handshake need a separate TCP socket.
     if (tunnel !== undefined) this.socket = openTls(target, tunnel, null);
+    else if (transport !== undefined) this.socket = transport;
     else if (tls === null) this.socket = openTcp(target, onread);
     else this.socket = relay === undefined ? openTls(target, tls, onread) : openTcp(target, null);
     if (tunnel === undefined) this.socket.on('connect', this.onConnect);
@@ -209,11 +259,18 @@ class ConnectAttempt implements Deadline {
     this.socket.on('error', this.onError);
     this.socket.on('close', this.onClose);
     this.deadlines.add(this);
+    if (transport !== undefined) this.onConnect();
+  }
+
+  private get advice(): string {
+    return this.tcpDone ? '' : (this.target.advice ?? '');
   }
 
   expire(): void {
     const stage = this.tcpDone ? 'TLS handshake' : 'connection';
-    this.fail(new ProxyError('ConnectTimeout', `no ${stage} within ${this.deadlines.ms} ms`, { retry: 'unsent' }));
+    this.fail(
+      new ProxyError('ConnectTimeout', `no ${stage} within ${this.deadlines.ms} ms${this.advice}`, { retry: 'unsent' }),
+    );
   }
 
   cancel(): void {
@@ -231,11 +288,11 @@ class ConnectAttempt implements Deadline {
   };
 
   private readonly onConnect = (): void => {
-    const { tls, relay, tunnel } = this.target;
+    const { tls, relay, tunnel, transport } = this.target;
     this.tcpDone = true;
     if (relay !== undefined) this.socket.write(relay);
     if (tls === null) this.onReady();
-    else if ((relay ?? tunnel) !== undefined) this.secure(tls);
+    else if ((relay ?? tunnel ?? transport) !== undefined) this.secure(tls);
   };
 
   private secure(tls: TlsTarget): void {
@@ -263,8 +320,9 @@ class ConnectAttempt implements Deadline {
     socket.off('error', this.onError);
     socket.off('close', this.onClose);
     const { onread } = this;
-    const { tls, relay, tunnel } = this.target;
-    if (onread !== null && (tunnel !== undefined || (tls !== null && relay !== undefined))) feed(socket, onread);
+    const { tls, relay, tunnel, transport } = this.target;
+    if (onread !== null && ((tunnel ?? transport) !== undefined || (tls !== null && relay !== undefined)))
+      feed(socket, onread);
     try {
       this.callbacks.connected(socket);
     } catch (error) {
@@ -281,7 +339,7 @@ class ConnectAttempt implements Deadline {
     // Running out of descriptors, ports or memory is a local failure, so another address would not help.
     const own = ownLack.has(error.code ?? '');
     const code = this.tcpDone ? 'TlsFailed' : own ? 'PoolExhausted' : 'ConnectFailed';
-    this.fail(new ProxyError(code, error.code ?? error.message, { retry: 'unsent', cause: error }));
+    this.fail(new ProxyError(code, (error.code ?? error.message) + this.advice, { retry: 'unsent', cause: error }));
   };
 
   private readonly onClose = (): void => {
@@ -336,7 +394,7 @@ function openTcp({ address: host, port, open = connectTcp }: ConnectTarget, onre
 function openTls(target: ConnectTarget, tls: TlsTarget, onread: OnReadOpts | null, transport?: Socket): Socket {
   const { address: host, port } = target;
   const options: ConnectionOptions & { onread?: OnReadOpts; autoSelectFamily: boolean; allowHalfOpen: boolean } = {
-    ...(transport === undefined ? { host, port } : { socket: transport }),
+    ...(transport === undefined ? { host, port } : { host, socket: transport }),
     ...(onread === null ? {} : { onread }),
     allowHalfOpen: true,
     autoSelectFamily: false,

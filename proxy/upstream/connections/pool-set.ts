@@ -17,6 +17,7 @@ import type { Pool } from './pool.ts';
 import { type ClientTargets, withProxyHeader } from './relayed-pool.ts';
 import type { Logins } from './logins.ts';
 import { type DualStack, Target } from '../balancing/target.ts';
+import { adviceFor, needsLookup, usesHttpProxy } from './http-proxy.ts';
 
 type Server = UpstreamContent['servers'][number] & { readonly meshId?: string };
 
@@ -104,7 +105,7 @@ export class PoolSet {
     const poolOf = (server: Server, address: string): Pool => this.poolOf(server, address, { former, used });
     const targets: Target[] = [];
     for (const server of configuredServers(this.settings, endpoints)) {
-      const addresses = isIP(server.host) === 0 ? (resolved?.get(server.host) ?? []) : [server.host];
+      const addresses = needsLookup(server) ? (resolved?.get(server.host) ?? []) : [server.host];
       const pools = addresses.map((address) => poolOf(server, address));
       if (pools.length > 0) targets.push(new Target(server, pools, this.dualStackOf(server.host, addresses)));
     }
@@ -158,6 +159,8 @@ export class PoolSet {
     const parts = [server.scheme, protocol, address, server.port, server.scheme === 'https' ? servername : ''];
     const { outside = false, meshId } = server;
     if (outside) parts.push('outside');
+    const isProxied = usesHttpProxy(server);
+    if (isProxied) parts.push('proxied');
     if (this.settings.tls.mesh === true || meshId !== undefined) parts.push(this.meshGeneration, meshId ?? '');
     this.hasSidecars ||= meshId !== undefined;
     const key = parts.join(' ');
@@ -165,7 +168,17 @@ export class PoolSet {
     if (keyed === undefined) {
       const isMeshOnly = meshId !== undefined && this.settings.tls.mesh === true;
       const tls = server.scheme === 'https' && !isMeshOnly ? this.tlsTarget(servername) : null;
-      const to = { address, port: server.port, tls, protocol, ...(outside && { outside }), ...(meshId && { meshId }) };
+      const advice = adviceFor(server);
+      const egress = { ...(isProxied && { isProxied }), ...(advice && { advice }) };
+      const to = {
+        address,
+        port: server.port,
+        tls,
+        protocol,
+        ...egress,
+        ...(outside && { outside }),
+        ...(meshId && { meshId }),
+      };
       const settings = { clientTargets: this.clientTargets, clock: this.deps };
       keyed = { key, pool: createPool(to, this.connectDeps, this.budget, settings) };
     }

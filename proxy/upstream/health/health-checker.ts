@@ -1,7 +1,6 @@
 // Runs one active health check in the main thread, for all pools that have it. Each address is checked on its own schedule,
 // first as soon as it appears, and counts as healthy until checks fail.
 
-import { isIP } from 'node:net';
 import type { HealthContent, ProbeContent } from '#proxy/common/contract/units/balancing.ts';
 import type { EndpointsContent, UpstreamContent, UpstreamProtocol } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -12,6 +11,7 @@ import { endpointOf } from '../connections/pool.ts';
 import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import { createUpstream } from '../upstream-instance.ts';
+import { needsLookup } from '../connections/http-proxy.ts';
 
 /** Per checker. Further checks wait for their turn. */
 export const concurrentChecks = 32;
@@ -201,7 +201,7 @@ function addressesOf(content: UpstreamContent, endpoints: EndpointsContent | nul
   const found = new Map<string, { server: Server; address: string }>();
   const add = (server: Server): void => {
     const known = Object.hasOwn(resolved, server.host) ? resolved[server.host] : [];
-    for (const address of isIP(server.host) === 0 ? (known ?? []) : [server.host]) {
+    for (const address of needsLookup(server) ? (known ?? []) : [server.host]) {
       found.set(endpointOf({ address, port: server.port }), { server, address });
     }
   };

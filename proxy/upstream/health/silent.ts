@@ -6,6 +6,8 @@
 //
 // Probes only start when a request would have chosen the endpoint, so an endpoint that is no longer used gets none.
 
+import { isIP } from 'node:net';
+import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { connect, type ConnectDeps, connectTimeoutMs } from '../connections/connect.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -21,8 +23,8 @@ interface Silence {
 }
 
 /** Whether a connection attempt got no answer from the endpoint's machine. In a local network, ARP gives up after 3 s. */
-export function isUnanswered({ code, message }: ProxyError): boolean {
-  return code === 'ConnectTimeout' || (code === 'ConnectFailed' && message === 'EHOSTUNREACH');
+export function isUnanswered({ code, cause }: ProxyError): boolean {
+  return code === 'ConnectTimeout' || (code === 'ConnectFailed' && codeOf(cause) === 'EHOSTUNREACH');
 }
 
 /** Shared by all upstreams and TCP routes of a thread, because one Pod can back many of them. */
@@ -56,7 +58,8 @@ export class SilentEndpoints {
 
   avoid(endpoint: string, now: number): void {
     this.forgetOld(now);
-    this.silences.set(endpoint, { until: now + avoidMs, needsProbe: true });
+    // An endpoint with a name is behind the company's HTTP proxy, where a probe cannot reach it.
+    this.silences.set(endpoint, { until: now + avoidMs, needsProbe: isIP(splitHostPort(endpoint).host) !== 0 });
   }
 
   /** Records a connection attempt of a request. Other requests avoid the endpoint until its result is due. */

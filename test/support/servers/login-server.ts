@@ -4,6 +4,7 @@
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { exportJWK, generateKeyPair } from 'jose';
 // @ts-expect-error -- it comes without types
@@ -51,20 +52,21 @@ export class LoginServer implements AsyncDisposable {
   private readonly server: ReturnType<typeof createServer>;
   private answer: RequestListener = () => {};
 
-  private constructor(server: ReturnType<typeof createServer>) {
+  private constructor(server: ReturnType<typeof createServer>, origin: string) {
     this.server = server;
-    this.issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    this.issuer = `${origin}:${(server.address() as AddressInfo).port}`;
     server.on('request', (request, response) => {
       this.asked.push(request.url ?? '');
       this.answer(request, response);
     });
   }
 
-  static async start(): Promise<LoginServer> {
-    const server = createServer();
+  /** With `tls`, the server uses HTTPS, and `host` must resolve to loopback. */
+  static async start(tls?: { host: string; cert: string; key: string }): Promise<LoginServer> {
+    const server = tls === undefined ? createServer() : createSecureServer(tls);
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
-    const started = new LoginServer(server);
+    const started = new LoginServer(server, tls === undefined ? 'http://127.0.0.1' : `https://${tls.host}`);
     await started.exchangeKey('first');
     return started;
   }

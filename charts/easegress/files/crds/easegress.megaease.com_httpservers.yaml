@@ -1498,6 +1498,9 @@ spec:
                                 bufferRequests:
                                   type: boolean
                                   description: 'Receives the whole body of a request before a server is called, and sends it with `Content-Length`. gRPC calls and upgrades still stream. Default: false.'
+                                useEnvProxy:
+                                  type: boolean
+                                  description: 'Connects to `servers` through the HTTP proxy in `HTTPS_PROXY` or `HTTP_PROXY`, if the gateway has `--use-env-proxy`. Services are always reached directly. Default: false.'
                                 serviceScheme:
                                   type: string
                                   enum:

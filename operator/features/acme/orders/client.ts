@@ -9,6 +9,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
 import { build } from '#proxy/common/process/build.ts';
 import { Outbound, readAtMost, responseTo } from '#proxy/common/process/outbound.ts';
+import { adviceOf } from '#proxy/common/primitives/net/outbound-errors.ts';
 import type { ResolvedManager } from '../compile/managers.ts';
 
 /** A problem document of the CA. */
@@ -130,7 +131,10 @@ export class AcmeClient {
     };
     const request = this.outbound.open(target, { method, headers, signal, ...(ca !== '' && { ca }) });
     const response = await responseTo(request, body).catch((cause: unknown) => {
-      throw new Error(`cannot reach ${target.host}: ${signal.aborted ? 'no response' : messageOf(cause)}`, { cause });
+      throw new Error(
+        `cannot reach ${target.host}: ${signal.aborted ? `no response${adviceOf(cause)}` : messageOf(cause)}`,
+        { cause },
+      );
     });
     const text = (await readAtMost(response, maxBodyBytes))?.toString() ?? '';
     const { statusCode: status = 0, headers: fields } = response;

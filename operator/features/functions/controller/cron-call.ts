@@ -34,7 +34,8 @@ export async function callFunction(call: CronCall, gateway: Gateway, signal: Abo
   // The certificate is the tenant's and may come from any CA. The address is our own, as it is for plain HTTP.
   const tls = { servername: isIP(target.host) === 0 ? target.host : '', rejectUnauthorized: false };
   const url = new URL(`${target.tls ? 'https' : 'http'}://${joinHostPort(target.address, target.port)}`);
-  const response = await responseTo(new Outbound(allowAll).open(url, { ...options, ...tls }), call.data);
+  const insideCluster = new Outbound(allowAll, { has: () => true });
+  const response = await responseTo(insideCluster.open(url, { ...options, ...tls }), call.data);
   await finished(response.resume());
   return response.statusCode ?? 0;
 }

@@ -8,7 +8,10 @@ import type { Announcement, Announcer } from '../discovery/driver.ts';
 import { RegistryError } from '../discovery/registry-error.ts';
 import { Transport, type TransportOptions } from '../discovery/transport.ts';
 
-export interface ReconcilerOptions extends Pick<TransportOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
+export interface ReconcilerOptions extends Pick<
+  TransportOptions,
+  'spec' | 'credentials' | 'allows' | 'tenant' | 'clock'
+> {
   readonly announcer: () => Promise<Announcer>;
   readonly owner: string;
   readonly mayWrite: () => boolean;

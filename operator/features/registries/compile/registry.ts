@@ -54,15 +54,15 @@ export const registryCell: CellKind<Output> = {
       if (text === undefined || (field === 'ca' && spec.tls?.insecureSkipVerify === true)) continue;
       credentials[field] = pemField(text, field, { object: origin, path: `spec.tls.${field}` }, faults);
     }
-    let outside = false;
+    let tenant: RegistryAccess['tenant'];
     for (const [index, written] of isTenantRegistry(read, namespace) ? spec.endpoints.entries() : []) {
       const place = { object: origin, path: `spec.endpoints[${index}]` };
       const reach = reachOf(read, registryEndpoint(written)?.host ?? '', origin, place);
       if ('refused' in reach) faults.push(reach.refused);
-      else outside ||= reach.outside === true;
+      else tenant = reach.outside === true ? 'outside' : (tenant ?? 'service');
     }
     const expiring = expiringOfConnection({ ...credentials, verify: spec.tls?.insecureSkipVerify !== true });
-    const registry = faults.length === 0 ? { spec, credentials, outside, expiring } : undefined;
+    const registry = faults.length === 0 ? { spec, credentials, tenant, expiring } : undefined;
     const warnings = spec.endpoints.flatMap((written, index) => {
       const place = { object: origin, path: `spec.endpoints[${index}]` };
       return shortNameWarning(read, registryEndpoint(written)?.host ?? '', origin, place);
@@ -82,8 +82,8 @@ export interface RegistryAccess {
   readonly credentials: Readonly<
     Partial<Record<'username' | 'password' | 'token' | 'ca' | 'certificate' | 'key', string>>
   >;
-  /** A tenant controls its endpoints, so they must not be inside the cluster. */
-  readonly outside: boolean;
+  /** If a tenant controls the endpoints, they are all Services that it may use, or must be outside the cluster. */
+  readonly tenant?: 'service' | 'outside' | undefined;
 }
 
 /** The registries that a compile has changed, by object key; null = it cannot be used any more. */

@@ -24,7 +24,7 @@ import { RegistryError } from './registry-error.ts';
 import { describeRegistry, type FurtherCondition, remarksOf, registrySummary } from './status.ts';
 import { RegistryWatcher, type Timing } from './watcher.ts';
 
-export type Access = Pick<TransportOptions, 'spec' | 'credentials' | 'allows'>;
+export type Access = Pick<TransportOptions, 'spec' | 'credentials' | 'allows' | 'tenant'>;
 
 export interface RegistriesOptions {
   /** The connect policy. `outside`: a tenant has supplied the address. By default everything is allowed. */
@@ -172,9 +172,14 @@ export class Registries implements KindStatus, AsyncDisposable {
     this.stop(tracked);
     this.accesses.delete(`${kind}/${registry}`);
     if (given === null) return;
-    const { spec, credentials, outside } = given;
+    const { spec, credentials, tenant } = given;
     const { policy, timing, clock, log } = this.deps;
-    const access: Access = { spec, credentials, allows: (address) => policy?.allows(address, outside) ?? true };
+    const access: Access = {
+      spec,
+      credentials,
+      tenant,
+      allows: (address) => policy?.allows(address, tenant === 'outside') ?? true,
+    };
     this.accesses.set(`${kind}/${registry}`, access);
     tracked.watcher = new RegistryWatcher({
       ...access,

@@ -8,11 +8,16 @@ import { connect as connectTls, createSecureContext, type SecureContext } from '
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
-import { codeOf } from '#proxy/common/primitives/errors.ts';
+import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { type Clock, pause, systemClock } from '#proxy/common/process/clock.ts';
 import { readAtMost, responseTo } from '#proxy/common/process/outbound.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+import { ForbiddenAddress } from '#proxy/common/primitives/net/outbound-errors.ts';
+import { type Destination, httpProxyAdvice, httpProxyFor } from '#proxy/common/process/egress/route.ts';
+import { openTunnel } from '#proxy/common/process/egress/tunnel.ts';
+import { timeoutSignal } from '#proxy/common/process/timers.ts';
 import type { RegistryAccess } from '../compile/registry.ts';
 import { type RegistryEndpoint, registryEndpoint, type ServiceRegistrySpec } from '../resources/service-registry.ts';
 import { RegistryError, TooLargeError } from './registry-error.ts';
@@ -26,6 +31,8 @@ export interface TransportOptions {
   readonly turn: number;
   /** The connect policy, for a resolved address. */
   readonly allows: (address: string) => boolean;
+  /** See RegistryAccess. */
+  readonly tenant?: RegistryAccess['tenant'];
   /** Closes the transport. */
   readonly signal: AbortSignal;
   readonly clock?: Clock;
@@ -68,6 +75,8 @@ export class Transport {
   readonly timeoutMs: number;
   readonly syncIntervalMs: number;
   private readonly allows: TransportOptions['allows'];
+  /** Null if the company's HTTP proxy never applies: to a Service, or to ZooKeeper, which does not speak HTTP. */
+  private readonly destination: Destination | null;
   private readonly lookup: NonNullable<TransportOptions['lookup']>;
   /** How often each endpoint has been tried before. */
   private readonly round: number;
@@ -75,7 +84,7 @@ export class Transport {
   private readonly agent = new Agent({ keepAlive: true, maxFreeSockets: 16 });
   private context: SecureContext | undefined;
 
-  constructor({ spec, credentials, turn, allows, signal, clock = systemClock, lookup }: TransportOptions) {
+  constructor({ spec, credentials, turn, allows, tenant, signal, clock = systemClock, lookup }: TransportOptions) {
     const written = spec.endpoints[turn % spec.endpoints.length] ?? '';
     const endpoint = registryEndpoint(written);
     if (endpoint === null) throw new TypeError('the schema has let an invalid endpoint pass');
@@ -84,6 +93,9 @@ export class Transport {
     this.spec = spec;
     this.credentials = credentials;
     this.allows = allows;
+    const scheme = this.endpoint.secure ? 'https' : 'http';
+    const isDirect = tenant === 'service' || spec.type === 'zookeeper';
+    this.destination = isDirect ? null : { ...endpoint, scheme, outside: tenant === 'outside' };
     this.lookup = lookup ?? (async (name) => (await nameCache.resolve(name)).addresses);
     this.round = Math.floor(turn / spec.endpoints.length);
     this.signal = signal;
@@ -111,6 +123,8 @@ export class Transport {
 
   /** A connection to the host of the endpoint, after the TLS handshake if it has one. */
   async connect({ port = this.endpoint.port, alpn }: { port?: number; alpn?: string } = {}): Promise<Socket> {
+    const to = this.destination && { ...this.destination, port };
+    if (to !== null && httpProxyFor(to) !== '') return this.tunnel(to, alpn);
     let failure: unknown;
     for (const address of await this.addresses()) {
       try {
@@ -123,6 +137,22 @@ export class Transport {
       }
     }
     throw failure;
+  }
+
+  private async tunnel(to: Destination, alpn: string | undefined): Promise<Socket> {
+    const signal = AbortSignal.any([this.signal, timeoutSignal(this.timeoutMs)]);
+    const socket = await openTunnel(to, this.allows, signal).catch((cause: unknown) => {
+      throw new RegistryError(cause instanceof ForbiddenAddress ? 'AddressRefused' : 'Unreachable', messageOf(cause), {
+        cause,
+      });
+    });
+    this.sockets.add(socket);
+    socket.on('error', () => {}).once('close', () => this.sockets.delete(socket));
+    return this.endpoint.secure ? this.secured(socket, alpn) : socket;
+  }
+
+  private get advice(): string {
+    return this.destination === null ? '' : httpProxyAdvice(this.destination);
   }
 
   /** Resolves for any status code. */
@@ -155,7 +185,9 @@ export class Transport {
     if (code.startsWith('HPE_')) {
       return new RegistryError('BadResponse', `${this.authority} does not answer in HTTP; check its port and scheme`);
     }
-    return new RegistryError('Unreachable', `the connection to ${this.authority} failed (${code})`, { cause: error });
+    return new RegistryError('Unreachable', `the connection to ${this.authority} failed (${code})${this.advice}`, {
+      cause: error,
+    });
   }
 
   private async exchange<T>(call: Call, take: (response: IncomingMessage) => Promise<T>): Promise<T> {
@@ -171,7 +203,7 @@ export class Transport {
       signal: call.signal,
     });
     const cancel = this.clock.timer(ms, () => {
-      late.reject(new RegistryError('Unreachable', `${this.authority} has not answered within ${ms} ms`));
+      late.reject(new RegistryError('Unreachable', `${this.authority} has not answered within ${ms} ms${this.advice}`));
       sent.destroy();
     });
     let answered = false;
@@ -207,6 +239,7 @@ export class Transport {
     const { ca, certificate: cert, key } = this.credentials;
     const name = this.spec.tls?.serverName ?? this.endpoint.host;
     try {
+      if (!ca) trustSystemCas();
       this.context ??= createSecureContext({ ca, cert, key });
       const secure = connectTls({
         socket,
@@ -227,7 +260,7 @@ export class Transport {
     return new Promise((resolve, reject) => {
       const fail = (what: string): void => {
         cancel();
-        reject(new RegistryError('Unreachable', `the connection to ${this.authority} ${what}`));
+        reject(new RegistryError('Unreachable', `the connection to ${this.authority} ${what}${this.advice}`));
         socket.destroy();
       };
       const cancel = this.clock.timer(this.timeoutMs, () => fail(`was not established within ${this.timeoutMs} ms`));

@@ -43,7 +43,7 @@ const productTiming: Timing = {
   startMs: 90_000,
 };
 
-export interface WatcherOptions extends Pick<TransportOptions, 'spec' | 'credentials' | 'allows' | 'clock'> {
+export interface WatcherOptions extends Pick<TransportOptions, 'spec' | 'credentials' | 'allows' | 'tenant' | 'clock'> {
   readonly driver: Pick<Driver, 'watch' | 'read'>;
   readonly log: Log;
   /** `namespace/name`, for the log. */

@@ -337,6 +337,8 @@ const upstreamServer = z.strictObject({
   port: z.number().int().min(1).max(65535),
   /** A tenant chose this address, so it must not be inside the cluster. */
   outside: z.literal(true).optional().meta({ since: 8, protects: true }),
+  /** Connections go through the company's HTTP proxy, if the process is set to use one. */
+  useEnvProxy: z.literal(true).optional().meta({ since: 24 }),
   /** A prefix for the request's path; `` for none. */
   path: z.string(),
   /** -1 = not set. */

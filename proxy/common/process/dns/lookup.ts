@@ -26,6 +26,8 @@ export interface NameService {
 export interface Resolved {
   /** Never empty. */
   readonly addresses: readonly LookupAddress[];
+  /** Further addresses, which this machine cannot reach. */
+  readonly withoutRoute?: readonly string[];
   /** The name with the search domain under which DNS has found it. */
   readonly fullName: string;
 }
@@ -68,7 +70,9 @@ export async function resolveName(
     asksDns && !isLocal ? await find(name, service) : { addresses: await service.system(name), fullName: name };
   const all = [...addresses, ...previous.map(withFamily).filter(({ family }) => family === failedFamily)];
   const routes = hasBothFamilies(all) ? await Promise.all(all.map(service.hasRoute)) : [];
-  return { addresses: routes.includes(true) ? all.filter((_, index) => routes[index]) : all, fullName };
+  if (!routes.includes(true)) return { addresses: all, fullName };
+  const withoutRoute = all.filter((_, index) => !routes[index]).map(({ address }) => address);
+  return { addresses: all.filter((_, index) => routes[index]), withoutRoute, fullName };
 }
 
 export async function lookupAddresses(name: string, previous?: readonly string[]): Promise<string[]> {

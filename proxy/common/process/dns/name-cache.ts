@@ -2,10 +2,10 @@
 // ten seconds, outlasts failures of DNS, and is dropped once its name has not existed for 30 s. Nobody announces these
 // names, so they are only refreshed when a call needs them.
 
-import type { LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { goneAfterMs, isNameGone, LookupError, refreshMs } from '../../primitives/net/resolver.ts';
 import { type Resolved, resolveName, within } from './lookup.ts';
+import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
 
 /** Functions choose their own names. The least recently used name is dropped. */
 const maxNames = 1000;
@@ -89,15 +89,17 @@ export class NameCache {
 /** Shared by all calls of a thread. */
 export const nameCache = new NameCache();
 
-/** The `lookup` option of `net.connect`. `select` returns the addresses to use, and throws if there are none. */
-export function socketLookup(select = (found: LookupAddress[], _name: string) => found): LookupFunction {
+/** The `lookup` option of `net.connect`. `allows` is the connect policy. */
+export function socketLookup(allows = (_address: string, _name: string) => true): LookupFunction {
   return (name, { family: wanted, all }, done) => {
     nameCache
       .resolve(name)
       .then(({ addresses }) => {
         const found = addresses.filter(({ family }) => (wanted !== 4 && wanted !== 6) || family === wanted);
         if (found.length === 0) throw new LookupError(name, 'ENOTFOUND', false);
-        return select(found, name);
+        const allowed = found.filter(({ address }) => allows(address, name));
+        if (allowed.length === 0) throw new ForbiddenAddress(name);
+        return allowed;
       })
       .then(
         (found) => (all === true ? done(null, found) : done(null, found[0]?.address ?? '', found[0]?.family)),

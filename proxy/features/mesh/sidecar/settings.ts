@@ -19,6 +19,7 @@ import {
 import { tracingFlags } from '#proxy/telemetry/tracing/settings.ts';
 import { forwardedProbes, parseProbes } from '#proxy/common/contract/sidecar-probes.ts';
 import { homeFolder } from '#proxy/common/process/machine.ts';
+import { httpProxyFlags } from '#proxy/common/process/egress/flags.ts';
 import { requirePod, setupFlags } from '../interception/setup.ts';
 
 /** Nacos clients add this to their configured port. */
@@ -123,6 +124,7 @@ const proxyFlags = {
   withdrawnIdle: shape.withdrawnIdle,
   tunnelIdle: shape.tunnelIdle,
   restrictUpstreams: shape.restrictUpstreams,
+  ...httpProxyFlags,
   allowUpstreams: shape.allowUpstreams,
   refuseUpstreams: shape.refuseUpstreams,
   clusterNetworks: shape.clusterNetworks,

@@ -6,6 +6,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { AbstractConnector, Redis } from 'ioredis';
 import { unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 
 export interface RedisServer {
   /** `host:port`. */
@@ -54,5 +55,6 @@ function dial({ address, tls, ca }: RedisServer, policy: Policy): Socket {
   policy.checkHost(host);
   const options = { host, port: Number(port), lookup: policy.lookup };
   if (tls !== true) return connectPlainly(options);
+  if (!ca) trustSystemCas();
   return connectSecurely({ ...options, ...(isIP(host) === 0 && { servername: host }), ...(ca ? { ca } : {}) });
 }

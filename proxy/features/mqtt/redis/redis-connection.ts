@@ -9,6 +9,7 @@ import { randomUUID } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { repeatContained } from '#proxy/common/process/clock.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
 import type { StoreLimits } from '../store/store.ts';
 import { createClient, type Policy, type RedisServer } from './client.ts';
 import { decodeParcel, NODE_PREFIX, type Outcome, type Parcel, type Results } from './protocol.ts';
@@ -201,7 +202,7 @@ export class RedisConnection {
   #fail(cause: unknown): void {
     if (this.#failure) return;
     // The library's errors carry the command with its arguments, which may be a password or a payload.
-    const causeText = messageOf(cause);
+    const causeText = messageOf(explained(cause, undefined, 'set `ca` of the store to its CA'));
     const reason = /^(?:Stream isn't writeable|Connection is closed)/.test(causeText) ? CLOSED : causeText;
     const failure = new Error(`the store at ${this.#options.server.address} is unavailable: ${reason}`);
     this.#failure = failure;

@@ -10,6 +10,7 @@ import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import type { SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
 import { readClientMaterial } from '#proxy/common/primitives/crypto/key-pair.ts';
+import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import { baseProblem, explainedLdap, isUserError, resultCode } from './ldap-errors.ts';
 import type { LdapSpec } from './ldap-schema.ts';
 
@@ -217,6 +218,7 @@ function contextOf(spec: LdapSpec, scope: FilterScope): ReturnType<typeof create
     typeof field === 'string' ? Buffer.from(field, 'base64').toString() : scope.value(field);
   const material = readClientMaterial(read(spec.rootCertBase64), read(spec.certBase64), read(spec.keyBase64));
   if ('fault' in material) throw new Error(`\`${material.field}\` ${material.fault}`);
+  trustSystemCas();
   return createSecureContext(material);
 }
 

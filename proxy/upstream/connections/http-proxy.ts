@@ -1,0 +1,24 @@
+// How the company's HTTP proxy applies to the servers of pools. The proxy resolves the name of such a server, so the name
+// takes the place of the server's addresses in pools, health checks and logs.
+
+import { isIP } from 'node:net';
+import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import { httpProxyAdvice, httpProxyFor } from '#proxy/common/process/egress/route.ts';
+
+type Server = UpstreamContent['servers'][number];
+
+export function usesHttpProxy(server: Server): boolean {
+  return server.useEnvProxy === true && httpProxyFor(server) !== '';
+}
+
+export function needsLookup(server: Server): boolean {
+  return isIP(server.host) === 0 && !usesHttpProxy(server);
+}
+
+/** See `httpProxyAdvice`. Addresses in other pools are usually those of Pods, and get no advice. */
+export function adviceFor(server: Server | undefined): string {
+  if (server?.useEnvProxy === true) return httpProxyAdvice(server);
+  if (server === undefined || isIP(server.host) !== 0 || (httpProxyFor(server) || httpProxyAdvice(server)) === '')
+    return '';
+  return '; to use the HTTP proxy, set `useEnvProxy` in the pool, and `--use-env-proxy`';
+}
