@@ -12,6 +12,10 @@ type Json = { [key: string]: unknown };
 /** The changed value of a key, where it does not follow from its type or from the values that the schema allows. */
 const flipped: Readonly<Record<string, unknown>> = {
   imagePullSecrets: ['pull'],
+  'httpProxy.url': 'http://other.test:3128',
+  'httpProxy.noProxy': ['corp.test'],
+  'httpProxy.tenantHosts': ['far.test'],
+  extraCaCerts: '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----',
   'global.imagePullSecrets': ['pull'],
   'image.digest': `sha256:${'1'.repeat(64)}`,
   'image.architectures': ['arm64'],
@@ -84,6 +88,7 @@ const highPorts = twoMorePorts.slice(2).map((port, index) => ({ ...port, name: i
 
 /** The other values that a key needs in order to have an effect. */
 const needs: Readonly<Record<string, Json>> = {
+  httpProxy: { httpProxy: { url: 'http://squid.test:3128' }, functions: { namespaces: ['a'] } },
   'ingressPorts.http': { proxy: { ports: twoMorePorts } },
   'ingressPorts.https': { proxy: { ports: twoMorePorts } },
   'customFilters.enabled': { references: { configMaps: true } },
