@@ -2,12 +2,13 @@ import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { ExchangeHandler, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { ConnectionLimits } from '#proxy/protocols/http/limits.ts';
-import type { ServerContext, TunnelEnd } from '#proxy/protocols/http/server-context.ts';
+import type { TunnelEnd } from '#proxy/protocols/http/server-context.ts';
 import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { AddressSlots } from './address-slots.ts';
 import type { ClientSlots } from './client-slots.ts';
 import type { Backlog } from './overload/backlog.ts';
+import type { HandshakeScheduler } from './overload/handshake-scheduler.ts';
 import type { RawService } from './raw-connection.ts';
 import type { TlsDeps } from './tls/tls-acceptor.ts';
 import type { DispatcherOwner, HostTlsSource } from './tls/tls-dispatcher.ts';
@@ -23,7 +24,6 @@ export interface ListenerOptions {
   readonly intercept?: ((pending: PendingConnection, listener: ConnectionHandlers) => void) | undefined;
   readonly content: ListenerContent;
   readonly handler: ExchangeHandler;
-  readonly refusesEarly?: ServerContext['refusesEarly'];
   readonly limits: ConnectionLimits;
   readonly http2?: Http2Limits;
   readonly reusePort: boolean;
@@ -51,6 +51,8 @@ export interface ListenerOptions {
   readonly clients?: ClientSlots;
   /** Without it, every TLS handshake begins at once. */
   readonly backlog?: Backlog | undefined;
+  /** Without it, every TLS handshake begins at once. */
+  readonly handshakes?: HandshakeScheduler | undefined;
   readonly stats?: Int32Array;
   /** The thread was out of memory for clients and closed a connection with a slow request head. */
   readonly onHeadDropped?: () => void;

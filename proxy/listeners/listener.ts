@@ -18,7 +18,7 @@ import { PendingConnection } from './pending-connection.ts';
 import { type ListenAddress, ListenSockets } from './listen-sockets.ts';
 import type { ListenerOptions } from './listener-options.ts';
 import { MemorySweep } from './memory-sweep.ts';
-import { type HandshakeSteps, queueHandshake } from './overload/queued-handshake.ts';
+import type { HandshakeSteps } from './overload/handshake-scheduler.ts';
 import { StreamConnection, type StreamRoute } from './stream-connection.ts';
 import { closeAtExpiry, MeshAcceptor } from './tls/mesh-acceptor.ts';
 import { limitsOf, policyOf } from './port-policy.ts';
@@ -168,7 +168,6 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     const { handler, limits, onRefused = ignoreRefusal } = this.options;
     return {
       handler,
-      refusesEarly: this.options.refusesEarly,
       scheme: content.protocol,
       limits,
       keepAlive: content.keepAlive,
@@ -239,7 +238,8 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     }
     pending.noteHandshake();
     this.handshakes.set(pending.socket, pending);
-    queueHandshake(this.options.backlog, pending, steps);
+    if (this.options.handshakes === undefined) steps.begin();
+    else this.options.handshakes.add(pending.socket, steps);
   }
 
   onSecure(raw: Socket, socket: TLSSocket): void {

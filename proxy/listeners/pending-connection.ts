@@ -21,7 +21,7 @@ export interface PendingConnectionOwner {
   onClosed(connection: ServedConnection): void;
 }
 
-/** Enough for an ordinary wait in the backlog and two round trips over a slow network. */
+/** Enough for an ordinary wait for the CPU and two round trips over a slow network. */
 const usualHandshakeMs = 1000;
 
 export class PendingConnection implements ServedConnection, SocketOwner {

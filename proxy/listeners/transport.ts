@@ -26,7 +26,7 @@ export interface TransportOwner {
     readonly tls?: TlsDeps;
     readonly hostTls?: HostTlsSource;
     readonly clients?: ClientSlots;
-    readonly backlog?: Pick<Backlog, 'isRefusing'> | undefined;
+    readonly backlog?: Pick<Backlog, 'isOverloaded'> | undefined;
   };
   /** Where TCP listens. */
   readonly address: ListenAddress;

@@ -5,6 +5,7 @@
 // Instances are reference-counted. The creator holds one reference and so does each running request. The last release()
 // disposes the filters that no newer instance reuses.
 
+import { chargeTo } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -187,6 +188,7 @@ export class PipelineInstance implements RunningFlow {
 
   /** The node that `ctx` waits for has ended. Called by the context only. */
   resume(ctx: Context, result: string): void {
+    chargeTo(ctx.shared.cpu);
     this.walk(ctx, this.leave(ctx, result));
   }
 

@@ -4,6 +4,7 @@
 // A new field belongs here if it describes the client, the route or the outcome of the whole request. It belongs in
 // Context if two branches that run at the same time need different values.
 
+import { currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { Exchange, Peer } from '#proxy/protocols/exchange/exchange.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
 import type { OriginalRequest } from './original-request.ts';
@@ -27,6 +28,7 @@ const noClaims: readonly Claims[] = [];
 export class SharedState {
   readonly origin: RequestOrigin;
   readonly realIp: string;
+  readonly cpu = currentAccount();
 
   // The request path sets these before a flow starts.
   requestId = '';

@@ -47,6 +47,7 @@ const { comparedRows, plainCost } = await import('./compare/compare.ts');
 const { versions } = await import('./compare/versions.ts');
 
 const overloadRows = () => import('./overload/overload.ts');
+const patientRows = () => import('./overload/patient-clients.ts');
 const podNetwork = path.join(root, 'hack/cluster/pod-network.sh');
 const gatewayApiRows = ['listener-sets', 'attached-routes', 'route-changes', 'failing-pod', 'policy-edit'];
 
@@ -56,6 +57,9 @@ const rows: Readonly<Record<string, (settings: Settings) => Promise<readonly Fig
   overload: async (own) => (await overloadRows()).measureOverload(own, flags.peers?.split(',')),
   'hanging-backend': async (own) => (await overloadRows()).measureHangingBackend(own, flags.peers?.split(',')),
   'below-capacity': async (own) => (await overloadRows()).measureBelowCapacity(own),
+  'closed-loop': async (own) => (await patientRows()).measureClosedLoop(own),
+  burst: async (own) => (await patientRows()).measureBurst(own),
+  'expensive-host': async (own) => (await patientRows()).measureExpensiveHost(own),
   instructions: async (own) => (await import('./instructions/instructions.ts')).measureInstructions(own),
   memory: async (own) => (await import('./compare/memory.ts')).measureMemory(own),
   distance: async (own) => (await import('./distance.ts')).measureDistance(own),

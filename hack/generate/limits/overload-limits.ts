@@ -1,6 +1,6 @@
 // The rows of docs/reference/limits.md about overload. docs/operations/overload.md explains them.
 
-import { maxWaitMs } from '#proxy/listeners/overload/lateness.ts';
+import { maxWaitMs, shortWaitMs } from '#proxy/listeners/overload/wait-queue.ts';
 import { shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
 
 const counted = '503 `Overloaded` with `Retry-After`; `easegress_overload_refused_total`';
@@ -8,7 +8,7 @@ const counted = '503 `Overloaded` with `Retry-After`; `easegress_overload_refuse
 export const overloadRows = [
   [
     'wait of a new request or TLS handshake on [an overloaded thread](../operations/overload.md#cpu)',
-    `${maxWaitMs} ms`,
+    `${maxWaitMs / 1000} s; ${shortWaitMs} ms for a request while its host's clients give up`,
     '`--early-refusal`',
     counted,
   ],

@@ -124,8 +124,9 @@ export class EnginePool implements AsyncDisposable {
   private finish(thread: Thread, result: JobResult): void {
     thread.cancelWatchdog();
     if (thread.job === null) return;
-    this.queue.charge(thread.job, performance.now() - thread.startedAt);
-    this.settle(thread.job, result);
+    const engineMs = performance.now() - thread.startedAt;
+    this.queue.charge(thread.job, engineMs);
+    this.settle(thread.job, result.verdict === undefined ? result : { ...result, engineMs });
     thread.job = null;
   }
 

@@ -3,6 +3,7 @@
 
 import { hash } from 'node:crypto';
 import { channel } from 'node:diagnostics_channel';
+import { type CpuAccount, currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import {
   firewallStateKind,
   type HitReport,
@@ -52,6 +53,7 @@ interface RequestSummary {
   readonly contentType: string;
   readonly requestId: string;
   readonly clientPort: number;
+  readonly cpu: CpuAccount | null;
 }
 
 const empty = Buffer.alloc(0);
@@ -146,6 +148,7 @@ class Firewall implements FilterInstance<Result> {
       contentType: request.headers.joined('content-type'),
       requestId: ctx.requestId,
       clientPort: ctx.peer.port,
+      cpu: currentAccount(),
     };
     const blockReason = this.blocker(ctx.realIp);
     if (blockReason !== '' || this.rules.statements.length === 0) {
@@ -203,13 +206,14 @@ class Firewall implements FilterInstance<Result> {
 
   /** `body` is null if detection mode could not copy it. */
   private async inspect(
-    { head, contentType }: RequestSummary,
+    { head, contentType, cpu }: RequestSummary,
     body: Buffer | null,
     gapInHead: InspectionGap | null,
   ): Promise<Judgement | ProxyError> {
     const { maxBodySize, blocks, refusesUninspected } = this.rules;
     const request = encodeRequest({ ...head, body: toPlainUtf8(body?.subarray(0, maxBodySize) ?? empty, contentType) });
-    const { verdict, error } = await this.engine.run({ ...this.job, request });
+    const { verdict, error, engineMs = 0 } = await this.engine.run({ ...this.job, request });
+    cpu?.charge(engineMs);
     if (verdict === undefined) {
       this.scope.count(blocks ? 'unavailable' : 'skipped');
       this.warn(new Error(error));

@@ -1,98 +1,40 @@
-// Limits how much new work, that is requests and TLS handshakes, a data thread begins in one turn of its event loop. The
-// rest waits here, in one queue for each host, and the hosts take turns by their estimated cost (deficit round robin).
-// Turns therefore stay short under any load: begun work finishes, changes apply, and a quiet host hardly waits.
+// Limits the requests that a data thread begins in one turn of its event loop. The rest wait here, in one queue for each
+// host, and the hosts share each turn by their measured CPU time. Turns therefore stay short under any load: begun work
+// finishes, changes apply, and a quiet host hardly waits. docs/internals/decisions/0041-overload.md has the reasons.
 //
 //   admits()? ── yes ─▶ begins at once
-//       └── no ─▶ add() ─▶ queue of its host ─┬─ its turn comes ─▶ begin()
-//                                             └─ has waited too long, and the thread is overloaded ─▶ refuse()
-//
-// The busiest hosts wait longest, so their work is refused first. From then on their queues are kept short, and further
-// work is refused on arrival, which costs less. lateness.ts decides when the thread is overloaded.
+//       └── no ─▶ queue of its host ─┬─ fits into the host's share of a turn ─▶ begin()
+//                                    └─ has waited for 5 s, or for 200 ms while the host's clients give up ─▶ refuse()
 
-import { contain, containBug } from '#proxy/common/process/contain.ts';
+import { chargeTo } from '#proxy/protocols/exchange/cpu-meter.ts';
+import { isBudgetShort } from '#proxy/protocols/exchange/memory-budget.ts';
+import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import { flushBatches } from '#proxy/protocols/http/write-batch.ts';
 import { flushFrames } from '#proxy/protocols/http2/frame-writer.ts';
-import { handshakeQueue, HostQueue, requestMs, unroutedQueue, type Work } from './host-queue.ts';
-import { Lateness, maxWaitMs } from './lateness.ts';
-import { WaitingHandshakes } from './waiting-handshakes.ts';
+import { HostQueue, requestMs, sliceMs } from './host-queue.ts';
+import { fewDepartures, givingUpMs, maxWaitMs, recentMs, shortWaitMs, type Work } from './wait-queue.ts';
 
 export interface BacklogReport {
   /** The longest wait. */
   readonly waitMs: number;
-  readonly refused: readonly (readonly [host: string, count: number])[];
+  readonly hosts: readonly Pick<HostQueue, 'host' | 'refused' | 'usedMs'>[];
 }
-
-interface Pace {
-  /** The estimated CPU time of the work that one turn may begin. */
-  readonly sliceMs: number;
-  /** An overloaded thread takes longer turns, because each turn costs a read and a write for every busy connection. */
-  readonly overloadedSliceMs: number;
-  /** The factor for all waits before a refusal. */
-  readonly patience: number;
-}
-
-const sliceMs = 10;
-const usualPace: Pace = { sliceMs, overloadedSliceMs: 20, patience: 1 };
-/** At this pace, a handful of clients overloads a thread. */
-const rehearsalPace: Pace = { sliceMs: 0.1, overloadedSliceMs: 0.1, patience: 0 };
-/**
- * A request needs two turns, and five on a new TLS connection. Under a CPU quota, or while V8 compiles, a full slice can
- * make a turn last half a second, and clients then give up. So the slice shrinks after each turn that takes this long.
- * The time is below the 100 ms of a quota's period, so that several turns fit into one period.
- */
-const longTurnMs = 80;
-/** From this size of the backlog, the slice also shrinks before the thread counts as overloaded. */
-const longBacklog = 100;
-const leastSliceMs = 2;
-/** When a rush is noticed, thousands of requests are overdue. Refusing all in one turn would delay the quiet hosts. */
-const refusalsPerTurn = 200;
-/**
- * A refused handshake is a broken connection, whose client tries again at once, so handshakes may wait this long. A wave
- * of reconnecting clients is then served whole. In a lasting storm the newest begin first, whose clients still wait.
- */
-const maxHandshakeWaitMs = 2000;
-/** In a rush of requests, a slice may be shorter than one handshake. Each turn then begins this many beside its slice. */
-const handshakesInRush = 2;
-/** The key of the queue for the first few handshakes of each host. Further ones wait under the key `handshakeQueue`. */
-const firstHandshakes = `first ${handshakeQueue}`;
-/** A host is quiet if its demand is less than this share of the busiest host's. */
-const quietShare = 0.25;
-/** The work of a quiet host is only late because a pause has cut a slice short, or because very many hosts have work. */
-const maxQuietWaitMs = 4 * maxWaitMs;
-const demandHalfLifeMs = 1000;
-/** A host counts as one of the busiest for this long after a refusal. */
-const busyMs = 1000;
-/** How long the estimates of a host are kept at least. */
-const keepMs = 60_000;
 
 export class Backlog {
   private readonly mayRefuse: boolean;
   private readonly now: () => number;
   private readonly later: (turn: () => void) => void;
-  private pace = usualPace;
-  private lateness = new Lateness();
   private readonly queues = new Map<string, HostQueue>();
-  /** The queues that have work, in the order of their turns. */
-  private readonly round = new Set<HostQueue>();
-  /** The queues whose length is limited. */
-  private readonly limited = new Set<HostQueue>();
-  /** Work that has left its queue and waits for its refusal. */
-  private readonly overdue: { readonly work: Work; readonly queue: HostQueue }[] = [];
-  private readonly handshakes = new WaitingHandshakes();
-  private size = 0;
-  /** When the last turn with a backlog ended. */
-  private backlogAt = 0;
-  /** The time of the last turn that had a backlog or a limited queue. Refusals on arrival use it as their clock. */
-  private workedAt = 0;
-  /** The CPU time of the work that one turn may begin while the thread is overloaded or has a long backlog. */
-  private fittedSliceMs = sliceMs;
+  /** The queues that have waiting requests, or have been charged since the last turn. */
+  private readonly active = new Set<HostQueue>();
+  private isRehearsing = false;
   private isScheduled = false;
   private turnBeganAt = 0;
   private admittedMs = 0;
-  private lostClients = 0;
+  /** When a turn last left requests waiting. */
+  private behindAt = Number.NEGATIVE_INFINITY;
+  private overloadedAt = Number.NEGATIVE_INFINITY;
   private longestWaitMs = 0;
-  private prunedAt = 0;
-  private agedAt = 0;
 
   /** `later` runs its argument at the end of the current turn of the event loop. */
   constructor(mayRefuse: boolean, now = () => performance.now(), later: (turn: () => void) => void = setImmediate) {
@@ -101,274 +43,143 @@ export class Backlog {
     this.later = later;
   }
 
-  /** Whether work that arrives `now` may begin at once. Otherwise the caller must add() it. */
-  admits(now: number, costMs: number): boolean {
+  /** Whether a request that arrives `now` may begin at once. Otherwise the caller must add() it. */
+  admits(now: number): boolean {
     if (!this.isScheduled) {
       this.schedule();
       this.turnBeganAt = now;
-      this.admittedMs = 0;
-      this.lateness.keptUp(now);
-      if (this.limited.size > 0) this.reviewLimits(now);
+      // A thread that was behind a moment ago queues all requests, so that no host escapes the measurement of its cost.
+      this.admittedMs = this.isRehearsing || now - this.behindAt < recentMs ? sliceMs : 0;
     }
-    this.lateness.arrivals++;
-    this.admittedMs += costMs;
-    return this.size === 0 && this.admittedMs <= this.pace.sliceMs && now - this.turnBeganAt <= sliceMs;
+    this.admittedMs += requestMs;
+    return this.admittedMs <= sliceMs && now - this.turnBeganAt <= sliceMs;
   }
 
-  get isRefusing(): boolean {
-    return this.mayRefuse && this.lateness.isOverloaded(this.now());
+  get isBehind(): boolean {
+    return this.now() - this.behindAt < recentMs;
   }
 
-  /** Whether so many clients connect that the host of a handshake decides how long it waits. */
-  get hasWaveOfHandshakes(): boolean {
-    return this.handshakes.isWave(this.now());
+  /** The thread refuses requests, or has begun to lose waiting clients. */
+  get isOverloaded(): boolean {
+    return this.now() - this.overloadedAt < givingUpMs;
   }
 
-  /** `host` and `listener` must come from the configuration, so that clients cannot create queues. */
-  add(host: string, work: Work, listener = ''): void {
-    this.enqueue(queueKey(host, listener), host, work);
-  }
-
-  addHandshake(work: Work & { readonly handshakeFor: string }): void {
-    this.enqueue(this.handshakes.add(work.handshakeFor) ? firstHandshakes : handshakeQueue, handshakeQueue, work);
-  }
-
-  private enqueue(key: string, host: string, work: Work): void {
+  /** `host` and `key` must come from the configuration, so that clients cannot create queues. */
+  queueOf(host: string, key = host): HostQueue {
     let queue = this.queues.get(key);
     if (queue === undefined) this.queues.set(key, (queue = new HostQueue(host)));
-    queue.isUsed = true;
-    queue.recentWork++;
-    if (queue.isFull) {
-      this.countRefusal(queue);
-      return run(work, 'refuse', queue);
-    }
-    if (queue.oldest === undefined) this.round.add(queue);
+    return queue;
+  }
+
+  add(queue: HostQueue, work: Work): void {
+    if (queue.length === 0) this.active.add(queue);
     queue.push(work);
-    this.size++;
   }
 
-  get limitsQueues(): boolean {
-    return this.limited.size > 0;
+  /** Charges a host for work on a running request. A measurement is bounded, because it may include a pause of the thread. */
+  charge(queue: HostQueue, ms: number): void {
+    if (queue.usedInTurnMs === 0) this.active.add(queue);
+    queue.usedInTurnMs += Math.min(ms, sliceMs);
+    queue.usedMs += Math.min(ms, sliceMs);
   }
 
-  /** Counts a refusal and returns true if add() would refuse work for the host, unless that refusal would be logged. */
-  refusesUnlogged(host: string, listener: string): boolean {
-    const queue = this.queues.get(queueKey(host, listener));
-    if (queue?.isFull !== true || queue.refused === 0) return false;
-    this.lateness.arrivals++;
-    queue.recentWork++;
-    this.countRefusal(queue);
-    return true;
-  }
-
-  /** Until disposal, acts as if the thread were overloaded, so that a warm-up runs the code that queues and refuses. */
+  /** Until disposal, each turn begins one request and refuses the others, so that a warm-up runs that code. */
   rehearseOverload(): Disposable {
-    this.pace = rehearsalPace;
-    this.lateness.refused(this.now());
+    this.isRehearsing = true;
     return {
       [Symbol.dispose]: () => {
-        this.pace = usualPace;
-        this.lateness = new Lateness();
-        this.limitQueues(Number.POSITIVE_INFINITY);
+        this.isRehearsing = false;
+        this.behindAt = this.overloadedAt = Number.NEGATIVE_INFINITY;
       },
     };
   }
 
   /** Returns what has happened since the last call. */
   takeReport(): BacklogReport {
-    const now = this.now();
-    const refused: [string, number][] = [];
-    const prunes = now - this.prunedAt > keepMs;
-    if (prunes) this.prunedAt = now;
+    const [now, waitMs] = [this.now(), this.longestWaitMs];
+    const hosts = [];
     for (const [key, queue] of this.queues) {
-      if (queue.refused > 0) refused.push([queue.host, queue.refused]);
-      queue.begun = queue.refused = 0;
-      if (!prunes) continue;
-      if (!queue.isUsed && queue.oldest === undefined) this.queues.delete(key);
-      queue.isUsed = false;
+      const { host, refused, usedMs } = queue;
+      if (refused + usedMs > 0) hosts.push({ host, refused, usedMs });
+      if (queue.isUnused(now)) this.queues.delete(key);
+      queue.refused = queue.usedMs = 0;
     }
-    const waitMs = this.longestWaitMs;
     this.longestWaitMs = 0;
-    return { waitMs, refused };
+    return { waitMs, hosts };
   }
 
   private schedule(): void {
+    if (!this.isScheduled) this.later(this.endTurn);
     this.isScheduled = true;
-    this.later(this.endTurn);
   }
 
   private readonly endTurn = (): void => {
-    if (this.size > 0) {
-      this.work();
-      flushInThisTurn();
-    }
-    if (this.overdue.length > 0) this.refuseOverdue();
-    if (this.size > 0 || this.overdue.length > 0) this.schedule();
-    else this.isScheduled = false;
+    this.isScheduled = false;
+    if (this.active.size === 0) return;
+    const now = this.now();
+    const busiest = this.shareSlice(now);
+    chargeTo(null);
+    flushInThisTurn();
+    if (busiest.length === 0) return;
+    this.behindAt = now;
+    this.admittedMs = sliceMs;
+    this.schedule();
+    if (this.mayRefuse) this.refuseOverdue(busiest, now);
   };
 
-  private work(): void {
-    const from = this.now();
-    const refuses = this.isRefusing;
-    const unrouted = this.queues.get(unroutedQueue);
-    if (refuses && unrouted !== undefined) this.markOverdue(unrouted, from);
-    const usualMs = refuses ? this.pace.overloadedSliceMs : this.pace.sliceMs;
-    const maxMs = refuses || this.size > longBacklog ? this.fitSlice(from - this.workedAt, usualMs) : usualMs;
-    if (refuses) this.beginHandshakesInRush(from);
-    const now = this.beginSlice(this.now(), maxMs);
-    this.backlogAt = this.workedAt = now;
-    if (now - this.agedAt > demandHalfLifeMs) this.ageDemands(now);
-    // A pause of the thread during this slice must not count against work that was about to begin.
-    if (refuses) this.findOverdue(from, now);
-    let oldest = now;
-    for (const queue of this.round) oldest = Math.min(oldest, this.oldestIn(queue)?.since ?? now);
-    this.limitQueues(now);
-    this.longestWaitMs = Math.max(this.longestWaitMs, now - oldest);
-    this.lateness.observe(now, { size: this.size, waitMs: now - oldest, lostClients: this.lostClients });
-    this.lostClients = 0;
-  }
-
-  /** Takes the work that has waited too long out of the queues, and limits the queues of the busiest hosts. */
-  private findOverdue(before: number, now: number): void {
-    const { patience } = this.pace;
-    let mostMs = 0;
-    for (const queue of [...this.round, ...this.limited]) mostMs = Math.max(mostMs, queue.demandMs);
-    for (const queue of this.round) {
-      const isHandshakes = queue.host === handshakeQueue;
-      if (!isHandshakes && queue.demandMs < mostMs * quietShare) {
-        this.markOverdue(queue, before - maxQuietWaitMs);
-      } else if ((this.oldestIn(queue)?.since ?? now) <= before - patience * maxWaitMs) {
-        this.lateness.refused((queue.refusedAt = now));
-        this.limited.add(queue);
-        this.markOverdue(queue, before - patience * (isHandshakes ? maxHandshakeWaitMs : maxWaitMs));
-      }
+  /** Gives the hosts equal shares, and passes on what the smaller ones leave. Returns the hosts that need more. */
+  private shareSlice(now: number): HostQueue[] {
+    const active = [...this.active].sort((a, b) => a.length * a.costMs - b.length * b.costMs);
+    const usedMs = active.reduce((sum, queue) => sum + queue.usedInTurnMs, 0);
+    let leftMs = sliceMs;
+    for (const [index, queue] of active.entries()) {
+      const hosts = active.length - index;
+      const equalMs = Math.min(leftMs / hosts, sliceMs / 2);
+      // Running work, such as a long download, cannot wait. If it makes turns long, the other hosts get more of each turn.
+      const shareMs = Math.max(equalMs, (usedMs - queue.usedInTurnMs) / 2 / hosts);
+      queue.usedInTurnMs = 0;
+      if (queue.length === 0) this.active.delete(queue);
+      leftMs -= Math.min(equalMs, this.beginShare(queue, shareMs, now));
     }
+    return active.filter(({ length }) => length > 0);
   }
 
-  private ageDemands(now: number): void {
-    const factor = 0.5 ** ((now - this.agedAt) / demandHalfLifeMs);
-    this.agedAt = now;
-    for (const queue of this.queues.values()) {
-      queue.recentWork *= factor;
-      // Otherwise the next request of a quiet host would wait for many rounds because of an expensive one long ago.
-      if (queue.oldest === undefined && !this.limited.has(queue)) queue.creditMs = 0;
-    }
-  }
-
-  private fitSlice(turnMs: number, usualMs: number): number {
-    const growth = turnMs < longTurnMs / 2 ? 1.25 : 1.1;
-    const factor = turnMs > longTurnMs ? longTurnMs / turnMs / 1.25 : growth;
-    this.fittedSliceMs = Math.min(usualMs, Math.max(leastSliceMs, this.fittedSliceMs * factor));
-    return this.fittedSliceMs;
-  }
-
-  private countRefusal(queue: HostQueue): void {
-    queue.refused++;
-    this.lateness.refused((queue.refusedAt = this.workedAt));
-  }
-
-  /**
-   * Each refusal keeps the limit of its queue in force, and the queue of a host with expensive requests is full after a
-   * small burst. So all limits end once no work has waited for a while.
-   */
-  private reviewLimits(now: number): void {
-    this.workedAt = now;
-    this.limitQueues(now - this.backlogAt > maxWaitMs ? Number.POSITIVE_INFINITY : now);
-  }
-
-  /** The busiest hosts share room for the work of two turns. */
-  private limitQueues(now: number): void {
-    for (const queue of this.limited) {
-      const isBusy = now - queue.refusedAt < busyMs;
-      const isShort = isBusy && queue.host !== handshakeQueue;
-      queue.maxLength = isShort
-        ? (2 * this.fittedSliceMs) / queue.costMs / this.limited.size
-        : Number.POSITIVE_INFINITY;
-      if (!isBusy) this.limited.delete(queue);
-    }
-  }
-
-  private beginHandshakesInRush(now: number): void {
-    if ([...this.limited].every(({ host }) => host === handshakeQueue)) return;
-    let room = handshakesInRush;
-    for (const key of [firstHandshakes, handshakeQueue]) {
-      const queue = this.queues.get(key);
-      if (queue === undefined) continue;
-      for (; room > 0 && this.oldestIn(queue) !== undefined; room--) this.beginOne(queue, this.isStorm(queue, now));
-    }
-  }
-
-  /** In a storm, the newest handshakes begin first. That refuses no client, so the thread need not be overloaded. */
-  private isStorm(queue: HostQueue, now: number): boolean {
-    const isLate = now - (queue.oldest?.since ?? now) > maxWaitMs || this.handshakes.losesClients(now);
-    return this.limited.has(queue) || (this.mayRefuse && isLate);
-  }
-
-  private beginOne(queue: HostQueue, isStorm: boolean): void {
-    const work = this.take(queue, isStorm ? 'newest' : 'oldest');
-    if (work?.isGone === false) run(work, 'begin', queue);
-  }
-
-  /** Begins the work of one turn, and returns the time afterwards. */
-  private beginSlice(from: number, maxMs: number): number {
-    let now = from;
-    let spentMs = 0;
-    while (spentMs < maxMs && now - from < maxMs) {
-      const queue = this.round.values().next().value;
-      if (queue === undefined) break;
-      if (this.oldestIn(queue) === undefined) continue;
-      if (this.round.size > 1) {
-        this.round.delete(queue);
-        this.round.add(queue);
-      }
-      queue.creditMs += requestMs;
-      if (queue.creditMs <= 0) continue;
+  /** Returns the part of the share that the host has used. */
+  private beginShare(queue: HostQueue, shareMs: number, now: number): number {
+    this.longestWaitMs = Math.max(this.longestWaitMs, queue.longestWaitMs(now));
+    queue.review(now);
+    queue.creditMs = this.isRehearsing ? requestMs : queue.creditMs + shareMs;
+    // The measured time also ends the share, because the average cost lags behind a host that becomes expensive.
+    while (queue.length > 0 && queue.creditMs > 0 && queue.usedInTurnMs < shareMs) {
       queue.creditMs -= queue.costMs;
-      // A listening socket accepts one connection per turn. In a storm of handshakes, turns must be so short that the
-      // thread accepts faster than clients connect. Otherwise it only gets the clients that have given up in the kernel.
-      const isStorm = queue.host === handshakeQueue && this.isStorm(queue, from);
-      spentMs += isStorm ? maxMs : queue.costMs;
-      this.beginOne(queue, isStorm);
-      const before = now;
-      now = this.now();
-      queue.noteBegin(now - before);
+      queue.beginNext(now);
     }
-    return now;
+    const unusedMs = Math.max(0, queue.creditMs);
+    queue.creditMs -= unusedMs;
+    if (queue.length > 0) return shareMs;
+    // The host has caught up, so its next clients must not be refused because of earlier ones.
+    queue.departures = 0;
+    queue.gaveUpAt = Number.NEGATIVE_INFINITY;
+    return shareMs - unusedMs;
   }
 
-  /** Takes the work that arrived before `time` out of its queue. */
-  private markOverdue(queue: HostQueue, time: number): void {
-    for (let work = this.oldestIn(queue); work !== undefined && work.since <= time; work = this.oldestIn(queue)) {
-      this.take(queue);
-      this.overdue.push({ work, queue });
+  private refuseOverdue(busiest: readonly HostQueue[], now: number): void {
+    // Waiting requests hold memory and connections. If those ran out, the quiet hosts would be refused too.
+    const lacksRoom = isBudgetShort() || pressure.memory?.isCritical === true || pressure.other?.isCritical === true;
+    // Thousands of requests can become overdue at once. Refusing all in one turn would delay the quiet hosts.
+    const deadline = this.now() + sliceMs;
+    for (const queue of busiest) {
+      const isHurried = lacksRoom || now - queue.gaveUpAt < givingUpMs;
+      const limitMs = this.isRehearsing ? 0 : isHurried ? shortWaitMs : maxWaitMs;
+      const waitMs = queue.longestWaitMs(now);
+      if (waitMs > limitMs || (waitMs > shortWaitMs && queue.departures >= fewDepartures)) this.overloadedAt = now;
+      // Refusals are gathered for a moment, so that those of one connection share a write.
+      if (waitMs < limitMs + Math.min(limitMs, shortWaitMs / 2)) continue;
+      while (queue.longestWaitMs(now) > limitMs && this.now() < deadline) {
+        queue.refused++;
+        queue.refuseOldest();
+      }
     }
-  }
-
-  private refuseOverdue(): void {
-    // With a share of the list, the list stays short however fast it is filled.
-    for (const { work, queue } of this.overdue.splice(0, Math.max(refusalsPerTurn, this.overdue.length / 16))) {
-      if (work.isGone) continue;
-      queue.refused++;
-      run(work, 'refuse', queue);
-    }
-  }
-
-  /** Discards work whose client has left. */
-  private oldestIn(queue: HostQueue): Work | undefined {
-    while (queue.oldest?.isGone === true) {
-      this.lostClients++;
-      if (queue.host === handshakeQueue) this.handshakes.noteLostClient(this.now());
-      this.take(queue);
-    }
-    return queue.oldest;
-  }
-
-  private take(queue: HostQueue, which: 'oldest' | 'newest' = 'oldest'): Work | undefined {
-    const work = which === 'oldest' ? queue.shift() : queue.pop();
-    this.size--;
-    if (work?.handshakeFor !== undefined) this.handshakes.remove(work.handshakeFor);
-    if (queue.oldest === undefined) this.round.delete(queue);
-    return work;
   }
 }
 
@@ -381,19 +192,4 @@ function flushInThisTurn(): void {
     process.nextTick(flushBatches);
     process.nextTick(flushFrames);
   });
-}
-
-/** Servers for any host are different sites if their ports differ. */
-function queueKey(host: string, listener: string): string {
-  return host === '*' ? listener : host;
-}
-
-function run(work: Work, step: 'begin' | 'refuse', queue: HostQueue): void {
-  try {
-    work[step](queue);
-  } catch (error) {
-    const owner = { work: queue.host === handshakeQueue ? 'connection' : 'request' } as const;
-    containBug(owner, error);
-    contain(owner, () => work.abort());
-  }
 }

@@ -14,7 +14,7 @@ import type { Socket } from 'node:net';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
 import type { TlsContent } from '#proxy/common/contract/units/units.ts';
 import type { PeerTls } from '#proxy/protocols/exchange/exchange.ts';
-import type { HandshakeSteps } from '../overload/queued-handshake.ts';
+import type { HandshakeSteps } from '../overload/handshake-scheduler.ts';
 import type { PendingConnection } from '../pending-connection.ts';
 import type { StreamRoute } from '../stream-connection.ts';
 import { protocolsIn, serverNameIn } from './client-hello.ts';
@@ -71,7 +71,9 @@ export class TlsDispatcher {
         endWait = this.port.awaitHello(pending.socket);
         this.readHello(pending, rest, (host, hello) => {
           data = hello;
-          then(this.hosts?.patternOf(host) ?? '');
+          // A pending ACME challenge must not wait behind the other clients of its host.
+          const isChallenge = (this.hosts?.challengeOf(host) ?? null) !== null && hello.includes(acmeProtocol);
+          then(isChallenge ? acmeProtocol : (this.hosts?.patternOf(host) ?? ''));
         });
       },
       begin: () => {

@@ -28,9 +28,13 @@ export function overBudget(): boolean {
   return keptBytes() > memoryBudget.limit;
 }
 
+export function isBudgetShort(): boolean {
+  return keptBytes() > memoryBudget.limit * 0.75;
+}
+
 /** Three quarters of the budget are in use, or the container is near its memory limit. */
 export function isMemoryShort(): boolean {
-  return keptBytes() > memoryBudget.limit * 0.75 || pressure.memory !== null;
+  return isBudgetShort() || pressure.memory !== null;
 }
 
 export interface BodyAccount {

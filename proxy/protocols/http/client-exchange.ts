@@ -2,6 +2,7 @@
 // response, which saves allocations. The connection parses and frames the data; this class decides what the response means
 // for a request that is still being sent, and calls the receivers.
 
+import { chargeTo, type CpuAccount, currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { Body, BodySink, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { answerOver } from '#proxy/protocols/exchange/body-size.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -93,6 +94,7 @@ export class ClientExchange implements Body, BodySink {
   private requestStopped = false;
   private sink: BodySink | null = null;
   private paused = false;
+  private cpu: CpuAccount | null = null;
   private over = false;
   private clientEnded = false;
   /** Read buffers that the receiver has not returned yet. */
@@ -183,6 +185,7 @@ export class ClientExchange implements Body, BodySink {
   // ── body of the response ──
 
   start(sink: BodySink): void {
+    this.cpu = currentAccount();
     this.sink = sink;
     if (this.over) return;
     if (!this.paused) this.connection.resume();
@@ -292,11 +295,13 @@ export class ClientExchange implements Body, BodySink {
       this.fail(new ProxyError('UpstreamTooLarge', answerOver(maxBody)));
       return;
     }
+    chargeTo(this.cpu);
     this.sink?.chunk(data);
   }
 
   endBody(trailers: HeaderList | null): void {
     this.over = true;
+    chargeTo(this.cpu);
     this.sink?.end(trailers);
     this.observer.done(null, trailers);
   }

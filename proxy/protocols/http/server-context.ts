@@ -43,11 +43,6 @@ export interface ServedConnection {
 /** Read for each request, so that changes apply immediately. */
 export interface ServerContext {
   handler: ExchangeHandler;
-  /**
-   * Returns true if a request for this authority must be refused for lack of CPU, and counts the refusal. HTTP/2 calls it
-   * before it creates an exchange, which makes a refusal cheaper.
-   */
-  readonly refusesEarly?: ((authority: string) => boolean) | undefined;
   readonly scheme: Scheme;
   limits: ConnectionLimits;
   keepAlive: boolean;

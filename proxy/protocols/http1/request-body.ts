@@ -1,6 +1,7 @@
 // The body of a request, or the client's data after an upgrade. The connection pushes data into it while `wanted` is true,
 // and is called when that changes.
 
+import { chargeTo, type CpuAccount, currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -23,6 +24,7 @@ export class RequestBody implements Body {
   private readonly source: BodySource;
   private sink: BodySink | null = null;
   private paused = false;
+  private cpu: CpuAccount | null = null;
   /** The body was paused by stopping reads from the socket, so that the connection need not hold any data. */
   private stopped = false;
   private failure: ProxyError | null = null;
@@ -50,6 +52,7 @@ export class RequestBody implements Body {
   }
 
   start(sink: BodySink): void {
+    this.cpu = currentAccount();
     if (this.sink !== null) throw new Error('a body can only be started once');
     this.sink = sink;
     if (this.failure !== null) sink.error(this.failure);
@@ -80,12 +83,14 @@ export class RequestBody implements Body {
 
   /** Must only be called while `wanted`. */
   deliver(chunk: Buffer): void {
+    chargeTo(this.cpu);
     this.sink?.chunk(chunk);
   }
 
   finish(trailers: HeaderList | null): void {
     if (this.closed) return;
     this.close();
+    chargeTo(this.cpu);
     this.sink?.end(trailers);
   }
 

@@ -2,6 +2,7 @@
 // yet is held, up to the window of the stream. The window reopens when data is delivered. The stream checks
 // Content-Length (RFC 9113 8.1.1).
 
+import { chargeTo, type CpuAccount, currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -27,6 +28,7 @@ export class IncomingBody implements Body {
   private readonly owner: IncomingOwner;
   private sink: BodySink | null = null;
   private paused = false;
+  private cpu: CpuAccount | null = null;
   private held: Buffer[] | null = null;
   private pieces: Pieces | null = null;
   private whole = false;
@@ -58,6 +60,7 @@ export class IncomingBody implements Body {
   }
 
   start(sink: BodySink): void {
+    this.cpu = currentAccount();
     if (this.sink !== null) throw new Error('a body can only be started once');
     this.sink = sink;
     if (this.failure !== null) sink.error(this.failure);
@@ -85,6 +88,7 @@ export class IncomingBody implements Body {
     if (this.closed) {
       this.owner.consumed(data.length);
     } else if (this.held === null && !this.paused && this.sink !== null) {
+      chargeTo(this.cpu);
       this.sink.chunk(data);
       this.owner.consumed(data.length);
     } else {
@@ -132,6 +136,7 @@ export class IncomingBody implements Body {
 
   private end(): void {
     this.closed = true;
+    chargeTo(this.cpu);
     this.sink?.end(this.trailers);
   }
 

@@ -6,7 +6,6 @@ import { ConnectionMemory, type MemoryHolder } from '#proxy/protocols/exchange/c
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { bytesOfRequest } from '#proxy/protocols/exchange/memory-budget.ts';
-import { overloadedHead } from '#proxy/protocols/exchange/overloaded.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { clock, deadlineIn } from '#proxy/protocols/http/clock.ts';
 import { addressOf, peerOf, type ServerContext } from '#proxy/protocols/http/server-context.ts';
@@ -17,7 +16,7 @@ import { http2Limits, type Http2Limits } from './limits.ts';
 import { settingsFrame } from './peer-settings.ts';
 import { receiverOf } from './receiver.ts';
 import { validateRequest } from './fields/request-rules.ts';
-import { sendOwn, sendRefusal } from './fields/response-block.ts';
+import { sendRefusal } from './fields/response-block.ts';
 import { openedStream, ServerStream, type Settler } from './server-stream.ts';
 import type { Stream } from './stream.ts';
 import { urgencyOf } from './urgency.ts';
@@ -147,7 +146,6 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
     if (refusal !== null) return this.refuse(id, ended, new ProxyError(refusal.code, refusal.text), block);
     if (!this.hasRoomFor(block)) return this.refuseForNow(id);
     if (context.closing) this.close();
-    if (context.refusesEarly?.(block.authority || block.host) === true) return this.refuseEarly(id, ended, block);
     const stream = new ServerStream(connection, this, openedStream(id, block, context.scheme, ended));
     if (block.priority !== '') stream.urgency = urgencyOf(block.priority);
     connection.streams.add(stream);
@@ -242,12 +240,6 @@ export class Http2ServerConnection implements ConnectionRole, Settler, MemoryHol
     connection.resetUnknown(id, errorCode.refusedStream);
     if (!connection.abuseBudget.reset()) connection.calm('the heads of concurrent requests are too large');
     this.context.onRefused(new ProxyError('Overloaded', 'the heads of concurrent requests are too large'), this.peer);
-  }
-
-  private refuseEarly(id: number, ended: boolean, block: FieldBlock): void {
-    sendOwn(this.connection.sender, id, overloadedHead(block, this.version));
-    if (!ended) this.connection.resetUnknown(id, errorCode.noError);
-    this.restIfIdle();
   }
 
   private resetMalformed(id: number, text: string): void {

@@ -18,7 +18,6 @@ import type { Exchange, ExchangeHandler, RequestHead } from '#proxy/protocols/ex
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { type Edge, prevailingEdge } from '#proxy/pipeline/edge.ts';
-import { requestMs } from '#proxy/listeners/overload/host-queue.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { aboveRootMessage } from '#proxy/common/primitives/paths/path-readings.ts';
@@ -35,7 +34,7 @@ import { AttachedPipelines } from './attached-pipelines.ts';
 import { enterEdge } from './envoy-edge.ts';
 import type { ListenerRuntime, ShedRequest } from './listener-runtime.ts';
 import { emptyResponse, internalError } from './own-response.ts';
-import { QueuedRequest, type RequestOutcomes } from './queued-request.ts';
+import { QueuedRequest, queueFor, type RequestOutcomes } from './queued-request.ts';
 import { RequestRun } from './request-run.ts';
 import { forwardedRequest, prepareRequest, schemeOf } from './request-head.ts';
 import { allowedMethods, isAcmeChallenge, isPlainChallenge, maxForwards } from './request-rules.ts';
@@ -55,18 +54,24 @@ export function createRequestHandler(listener: ListenerRuntime): ExchangeHandler
     refuse: (exchange) => guarded(refuseForCpu, startRun(listener, exchange), match),
     abandon(exchange) {
       // The run only exists to record the request. An overloaded thread cannot afford that for every client that leaves.
-      if (backlog?.isRefusing !== true) startRun(listener, exchange);
+      if (backlog?.isOverloaded !== true) startRun(listener, exchange);
     },
   };
   if (backlog === undefined) return outcomes.serve;
+  const owner = { ...outcomes, backlog };
   return (exchange) => {
     const { head, peer } = exchange;
     // A request that shedLoad() refuses for lack of memory must not hold memory in the backlog first.
-    if (backlog.admits(exchange.startedAt, requestMs) || overBudget() || peer.memory?.over === true) {
+    if (
+      backlog.admits(exchange.startedAt) ||
+      overBudget() ||
+      peer.memory?.over === true ||
+      challengeResponse(listener, head) !== null
+    ) {
       outcomes.serve(exchange);
     } else {
-      const host = listener.hosts.patternOf(head.destination ?? head.authority);
-      backlog.add(host, new QueuedRequest(exchange, outcomes), listener.name);
+      const queue = queueFor(backlog, listener, head);
+      backlog.add(queue, new QueuedRequest(exchange, queue, owner));
     }
   };
 }
@@ -105,10 +110,11 @@ function guarded(steps: (run: RequestRun, match: Match) => void, run: RequestRun
 
 /** Each step may answer the request, which ends it. */
 function serve(run: RequestRun, reusedMatch: Match): void {
-  shedLoad(run);
-  if (run.answered) return;
   const isChallenge = isPlainChallenge(run.target);
-  answerWithoutRoute(run, isChallenge);
+  const answer = isChallenge ? challengeResponse(run.listener, run.head) : null;
+  if (answer === null) shedLoad(run);
+  if (run.answered) return;
+  answerWithoutRoute(run, answer);
   if (!run.answered) serveRoute(run, reusedMatch, isChallenge);
 }
 
@@ -162,6 +168,11 @@ function routeAgain(run: RequestRun, isChallenge: boolean, head: RequestHead): v
   guarded((_, match) => serveRoute(run, match, isChallenge, head), run, new RouteMatch<PipelineInstance>());
 }
 
+/** Null unless the request asks for a pending token of the operator's ACME client. Such a request is never shed. */
+function challengeResponse(listener: ListenerRuntime, { authority, target }: RequestHead): string | null {
+  return isPlainChallenge(target) ? (listener.challengeOf?.(hostOf(authority) ?? '', target) ?? null) : null;
+}
+
 function shedLoad(run: RequestRun): void {
   const { listener, exchange } = run;
   const { port } = listener;
@@ -180,13 +191,12 @@ function shed(run: RequestRun, what: ShedRequest, detail: string): void {
 }
 
 /** Refuses what no route may serve, and answers `OPTIONS *` and the challenges of the operator's ACME client. */
-function answerWithoutRoute(run: RequestRun, isChallenge: boolean): void {
-  const { listener, exchange, method, target, authority } = run;
+function answerWithoutRoute(run: RequestRun, answer: string | null): void {
+  const { listener, exchange, method, target } = run;
   if (method === 'TRACE') return run.refuse('MethodNotAllowed', allowedMethods());
   if (method === 'CONNECT' && !isForwarded(listener, exchange, run.realIp)) return run.refuse('MethodNotImplemented');
   if (target === '*') return run.respondEmpty(204, allowedMethods());
   if (misdirected(listener, exchange)) return run.refuse('Misdirected');
-  const answer = isChallenge ? (listener.challengeOf?.(hostOf(authority) ?? '', target) ?? null) : null;
   if (answer !== null) {
     const response = emptyResponse(200, HeaderList.of(['Content-Type', 'text/plain']));
     return run.respondEarly({ ...response, body: new BufferBody(Buffer.from(answer)) }, []);

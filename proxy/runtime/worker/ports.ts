@@ -18,6 +18,7 @@ import type { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { statsOf, RequestCount } from '#proxy/listeners/stats.ts';
 import { openListener, type Listener } from '#proxy/listeners/listener.ts';
 import type { Backlog } from '#proxy/listeners/overload/backlog.ts';
+import type { HandshakeScheduler } from '#proxy/listeners/overload/handshake-scheduler.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
 import type { HostTlsSource } from '#proxy/listeners/tls/tls-dispatcher.ts';
 import type { Transport, TransportOwner } from '#proxy/listeners/transport.ts';
@@ -68,6 +69,7 @@ export interface PortDeps {
   readonly addressSlots?: AddressSlots;
   readonly clients?: ClientSlots;
   readonly backlog?: Backlog;
+  readonly handshakes?: HandshakeScheduler;
   /** Called when load is shed. */
   readonly onShed?: (what: Shed) => void;
   readonly graceMs: number;
@@ -144,7 +146,7 @@ export class Ports {
         trustedPeers: this.deps.trustedPeers,
         content: { ...content, address: address.host, port: address.port },
         handler: port.handle,
-        refusesEarly: this.earlyRefusalOf(name),
+        handshakes: this.deps.handshakes,
         intercept: this.deps.interceptOf?.(name),
         limits: { ...connectionLimits, ...this.deps.limits },
         reusePort: this.deps.reusePort,
@@ -208,14 +210,6 @@ export class Ports {
     if (closing === undefined) return;
     const tracked = closing.finally(() => this.closing.delete(tracked));
     this.closing.add(tracked);
-  }
-
-  /** A sidecar's handler routes by other things than the authority, so its requests are refused a little later. */
-  private earlyRefusalOf(name: string): ListenerOptions['refusesEarly'] {
-    const { backlog, around } = this.deps;
-    if (backlog === undefined || around !== undefined) return undefined;
-    const hosts = this.scope.hosts(name);
-    return (authority) => backlog.limitsQueues && backlog.refusesUnlogged(hosts.patternOf(authority), name);
   }
 
   private hostTlsOf(port: Port): HostTlsSource {

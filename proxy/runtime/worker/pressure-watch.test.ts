@@ -110,7 +110,7 @@ it('lets a full collection finish undisturbed, and rests before the next unless 
 });
 
 it('pauses the optimiser for the first minute of each overload, and never leaves it paused', () => {
-  const backlog = { isRefusing: false, takeReport: () => ({ waitMs: 0, refused: [] }) };
+  const backlog = { isOverloaded: false, takeReport: () => ({ waitMs: 0, hosts: [] }) };
   const calls: boolean[] = [];
   const watch = new PressureWatch({
     index: 0,
@@ -124,8 +124,8 @@ it('pauses the optimiser for the first minute of each overload, and never leaves
     report() {},
     pauseOptimizer: (isPaused) => void calls.push(isPaused),
   });
-  const callsAt = (second: number, isRefusing: boolean): boolean[] => {
-    backlog.isRefusing = isRefusing;
+  const callsAt = (second: number, isOverloaded: boolean): boolean[] => {
+    backlog.isOverloaded = isOverloaded;
     watch.sweep(second * 1000);
     return calls.splice(0);
   };

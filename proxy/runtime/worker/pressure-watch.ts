@@ -6,6 +6,8 @@ import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/con
 import { pauseOptimizer } from '#proxy/common/process/engine-flags.ts';
 import { memoryFor } from '#proxy/common/process/memory-room.ts';
 import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
+import type { HandshakeScheduler } from '#proxy/listeners/overload/handshake-scheduler.ts';
+import { recentMs, shortWaitMs } from '#proxy/listeners/overload/wait-queue.ts';
 import type { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { keptBytes, memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import {
@@ -27,6 +29,7 @@ import { GarbageLimit, type Heap } from './garbage-limit.ts';
 export const overloadNotice = 'overload';
 
 export interface OverloadReport extends BacklogReport {
+  readonly refusedHandshakes: number;
   readonly pools: readonly PoolRefusals[];
 }
 
@@ -39,7 +42,8 @@ export interface PressureDeps {
   readonly descriptors: number;
   readonly clients: ClientSlots;
   readonly loads: ThreadLoads;
-  readonly backlog: Pick<Backlog, 'isRefusing' | 'takeReport'>;
+  readonly backlog: Pick<Backlog, 'isOverloaded' | 'takeReport'>;
+  readonly handshakes?: HandshakeScheduler;
   readonly idle: IdleConnections;
   readonly report: (report: OverloadReport) => void;
   /** Default: reads the container's cgroup. */
@@ -57,9 +61,6 @@ const criticalMemoryShare = 0.9;
 const bytesOfCall = 52 * 1024;
 /** In a longer overload, faster code is worth the CPU that compiling takes. */
 const maxOptimizerPauseMs = 60_000;
-const reportMs = 1000;
-/** Shorter waits are ordinary under a CPU quota. */
-const notableWaitMs = 100;
 
 export class PressureWatch implements Swept, Disposable {
   private readonly deps: PressureDeps;
@@ -93,7 +94,7 @@ export class PressureWatch implements Swept, Disposable {
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
     this.pauseOptimizerInRush(now);
-    if (now - this.reportedAt >= reportMs) this.report(now);
+    if (now - this.reportedAt >= recentMs) this.report(now);
   }
 
   [Symbol.dispose](): void {
@@ -103,9 +104,9 @@ export class PressureWatch implements Swept, Disposable {
   }
 
   private pauseOptimizerInRush(now: number): void {
-    const { isRefusing } = this.deps.backlog;
-    if (!isRefusing) this.calmAt = now;
-    const isPaused = isRefusing && now - this.calmAt < maxOptimizerPauseMs;
+    const { isOverloaded } = this.deps.backlog;
+    if (!isOverloaded) this.calmAt = now;
+    const isPaused = isOverloaded && now - this.calmAt < maxOptimizerPauseMs;
     // The pause is renewed in each sweep, because all threads share the flag and another thread may have cleared it.
     if (isPaused || this.mayHavePaused) this.pauseOptimizer(isPaused);
     this.mayHavePaused = isPaused;
@@ -127,8 +128,13 @@ export class PressureWatch implements Swept, Disposable {
 
   private report(now: number): void {
     this.reportedAt = now;
-    const report = { ...this.deps.backlog.takeReport(), pools: takePoolRefusals() };
-    if (report.waitMs > notableWaitMs || report.refused.length + report.pools.length > 0) this.deps.report(report);
+    const { hosts, waitMs: requestWaitMs } = this.deps.backlog.takeReport();
+    const handshakes = this.deps.handshakes?.takeReport() ?? { waitMs: 0, refused: 0 };
+    const waitMs = Math.max(requestWaitMs, handshakes.waitMs);
+    const pools = takePoolRefusals();
+    // Shorter waits are ordinary under a CPU quota, and nothing is refused after them.
+    if (waitMs > shortWaitMs || pools.length > 0)
+      this.deps.report({ waitMs, hosts, pools, refusedHandshakes: handshakes.refused });
   }
 }
 

@@ -11,6 +11,7 @@ import { loadedFilters, loadFilters } from '#proxy/filters/index.ts';
 import { AddressSlots } from '#proxy/listeners/address-slots.ts';
 import { ClientSlots } from '#proxy/listeners/client-slots.ts';
 import { Backlog } from '#proxy/listeners/overload/backlog.ts';
+import { HandshakeScheduler } from '#proxy/listeners/overload/handshake-scheduler.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import { connectPolicyOf } from '#proxy/common/primitives/net/connect-policy.ts';
@@ -130,7 +131,8 @@ function assemblePlane(
     sendToMain: (subject, value) => answer({ type: 'notice', subject, value }),
   });
   const idle = countedIdle(series.thread);
-  const watch = watchPressure(start, { idle, backlog }, answer);
+  const handshakes = new HandshakeScheduler(start.earlyRefusal ?? true, backlog);
+  const watch = watchPressure(start, { idle, backlog, handshakes }, answer);
   const plane = createDataPlane({
     log,
     series,
@@ -205,6 +207,7 @@ function assemblePlane(
       addressSlots: new AddressSlots(start.maxConnectionsPerAddress ?? 0, start.addresses, start.index),
       clients: new ClientSlots(start.maxClients, start.clients, start.index),
       backlog,
+      handshakes,
       onShed: (what) => addToCell(series.thread, shedCells[what]),
       graceMs: start.graceMs,
       ...(start.deadline === undefined ? {} : { drainMs: start.deadline }),
@@ -245,7 +248,7 @@ function assemblePlane(
 
 function watchPressure(
   { room, index, count = 1, maxClients, clients }: ThreadStart,
-  parts: { readonly idle: IdleConnections; readonly backlog: Backlog },
+  parts: { readonly idle: IdleConnections; readonly backlog: Backlog; readonly handshakes: HandshakeScheduler },
   answer: (message: FromThread) => void,
 ): PressureWatch | null {
   if (room === undefined) return null;

@@ -1,6 +1,7 @@
 // A body that is compressed while it streams. The chunks of one turn of the event loop are compressed together and flushed,
 // so events and tokens are never held back, and many small chunks cost no more than a large one.
 
+import { chargeTo, type CpuAccount, currentAccount } from '#proxy/protocols/exchange/cpu-meter.ts';
 import type { Coding } from '#proxy/common/primitives/net/negotiate.ts';
 import { BodyRelay } from '#proxy/protocols/exchange/body-relay.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -34,6 +35,7 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
   private scheduled = false;
   private encoding = false;
   private paused = false;
+  private cpu: CpuAccount | null = null;
   private sourcePaused = false;
   private sourceEnded = false;
   private trailers: HeaderList | null = null;
@@ -51,6 +53,7 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
   // ── for the reader ──
 
   override start(sink: BodySink): void {
+    this.cpu = currentAccount();
     this.holdsStream = this.coding !== 'gzip' && !this.over;
     if (this.holdsStream) encoderStreams++;
     super.start(sink);
@@ -132,6 +135,7 @@ export class CompressedBody extends BodyRelay implements EncoderOutput {
 
   private encodePart(): void {
     if (!this.canEncode) return;
+    chargeTo(this.cpu);
     const part = this.takePart();
     this.count(-part.length);
     this.encoding = true;

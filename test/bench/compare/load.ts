@@ -67,7 +67,7 @@ async function wrk({ row, port, dir, hosts }: Target, seconds: number): Promise<
   if (hosts !== undefined) args.push('-s', hostScript(dir, hosts, row.path));
   if (row.path === annotatedPath) args.push('-H', 'Origin: https://shop.example');
   if (row.gzip !== undefined) args.push('-H', 'Accept-Encoding: gzip');
-  return parseWrk(await run(['wrk', ...args, ...browserFlags(row), url(row, port)], dir));
+  return parseWrk(await runGenerator(['wrk', ...args, ...browserFlags(row), url(row, port)], dir));
 }
 
 export function parseWrk(text: string): LoadResult {
@@ -91,7 +91,7 @@ function toMs(text: string | undefined): number {
 
 async function h2load({ row, port, dir }: Target, args: readonly string[]): Promise<LoadResult> {
   const version = row.traffic === 'streams' || row.traffic === 'calls' ? [] : ['--h1'];
-  const text = await run(
+  const text = await runGenerator(
     ['h2load', '-t', '1', ...version, ...call(row, dir), ...browserFlags(row), ...args, url(row, port)],
     dir,
   );
@@ -209,7 +209,7 @@ end
   return file;
 }
 
-function run(command: readonly string[], dir: string): Promise<string> {
+export function runGenerator(command: readonly string[], dir: string): Promise<string> {
   const options = { timeout: 120_000, maxBuffer: 1 << 24, env: { ...process.env, OPENSSL_CONF: tlsOffer(dir) } };
   return new Promise((resolve, reject) => {
     execFile('taskset', ['-c', '0', ...command], options, (error, stdout, stderr) => {

@@ -6,12 +6,15 @@ import type { Peer } from '../peers/peer.ts';
 
 const root = '/sys/fs/cgroup';
 const isVersion2 = existsSync(`${root}/cgroup.controllers`);
+let groups = 0;
 
 export class Cgroup implements AsyncDisposable {
+  /** The CPU quota, or null. */
+  millicores: number | null = null;
   private readonly folder: string;
 
   constructor(controller: 'cpu' | 'memory') {
-    this.folder = `${isVersion2 ? root : `${root}/${controller}`}/easegress-bench-${process.pid}`;
+    this.folder = `${isVersion2 ? root : `${root}/${controller}`}/easegress-bench-${process.pid}-${groups++}`;
     mkdirSync(this.folder);
   }
 
@@ -23,6 +26,7 @@ export class Cgroup implements AsyncDisposable {
 
   /** Null lifts the quota. */
   limitCpu(millicores: number | null): void {
+    this.millicores = millicores;
     const micros = millicores === null ? null : millicores * 100;
     if (isVersion2) writeFileSync(`${this.folder}/cpu.max`, `${micros ?? 'max'} 100000`);
     else writeFileSync(`${this.folder}/cpu.cfs_quota_us`, String(micros ?? -1));

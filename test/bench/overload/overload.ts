@@ -14,16 +14,18 @@ import { isReady } from '../compare/first-seconds.ts';
 import { startOrigin } from '../compare/origin.ts';
 import { atMost, exactly, type Figure, median, noted, rangeOf, type Settings, shown } from '../figures.ts';
 import { easegressOne, easegressTwo } from '../peers/easegress.ts';
-import { envoy } from '../peers/envoy.ts';
 import { nginx } from '../peers/nginx.ts';
 import { type Peer, plainTask, secondHost } from '../peers/peer.ts';
 import { accepts, startPinned } from '../processes.ts';
 import { Cgroup } from './cgroup.ts';
+import { injectCpuShare, managedEnvoy } from './envoy-manager.ts';
 import { atRate, Crowd, newTally, type Tally, visit } from './open-loop.ts';
 
 const mainHost = 'bench.test';
 const millicores = 200;
 const limitMebibytes = 320;
+/** The rest of the limit is for Envoy's code and the kernel's sockets. */
+const envoy = managedEnvoy(0.75 * limitMebibytes * 2 ** 20);
 const percentGood = ({ good, sent }: Tally): number => (100 * good) / sent;
 
 interface Setup {
@@ -89,6 +91,9 @@ async function rush(peer: Peer, setup: Setup) {
   await Promise.all([crowd.saturate(warmUpSeconds), neighbour.offer(20, warmUpSeconds)]);
   group.limitCpu(millicores);
   const capacity = await capacityOf(crowd, 2);
+  // Envoy's manager would lower the capacities, so it only learns of the CPU while they are not measured.
+  const manage = () => (peer === envoy ? injectCpuShare(gateway, group) : null);
+  using inRush = manage();
   await crowd.offer(0.4 * capacity, 2);
   const quiet = neighbour.offer(20, 11);
   const onset = await crowd.offer(3 * capacity, 3);
@@ -96,11 +101,13 @@ async function rush(peer: Peer, setup: Setup) {
   await crowd.offer(0.4 * capacity, 5);
   const after = await crowd.offer(0.4 * capacity, 2);
   await sleep(1000);
+  inRush?.[Symbol.dispose]();
   // The storm must not inherit a backlog from the rush.
   group.limitCpu(null);
   await handshakesPerSecond(gateway.port, 1);
   group.limitCpu(millicores);
   const handshakes = await handshakesPerSecond(gateway.port, 2);
+  using _inStorm = manage();
   const visitors = (tally: Tally): void => void visit(gateway.port, mainHost, tally, 1000);
   await atRate(3 * handshakes, 4, visitors);
   const storm = await atRate(3 * handshakes, 4, visitors);

@@ -16,7 +16,7 @@ import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { asYaml, ownManifest } from '#test/support/fixtures/mesh-manifests.ts';
 import { gatewayWith, streamRoute, streamService } from '#test/support/fixtures/stream-manifests.ts';
-import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
 import { startMesh } from '#test/support/gateway/mesh.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
@@ -96,6 +96,22 @@ it('refuses a rush over HTTP/3 and a storm of its handshakes, serves a quiet hos
   clearInterval(rush);
   await soon(async () => responseOf(await quic.ask(busy, get('/', 'busy.test')))['body']).toBe('busy');
   await soon(() => metric('easegress_overload_refused_by_host_total{host="busy.test"}')).toBeGreaterThan(0);
+});
+
+it('serves every client of repeated bursts of new TLS connections, from its first moment on', async () => {
+  const port = await reservePort();
+  await using origin = await startEchoUpstream('page');
+  const tls = inline(testAuthority('bursts').server('a.test'));
+  const objects = manifest(server('web', port, [route('/', 'pages')], tls), proxying('pages', origin.port));
+  await using _ = await startWorld({
+    manifests: { 'web.yaml': objects },
+    threads: 1,
+    flags: { 'early-refusal': 'true' },
+  });
+  for (let burst = 0; burst < 4; burst++) {
+    const answers = await Promise.all(Array.from({ length: 64 }, () => askTls({ port, servername: 'a.test' })));
+    expect(answers.filter(({ text }) => !text.startsWith('HTTP/1.1 200'))).toEqual([]);
+  }
 });
 
 it.each(['outgoing', 'incoming'] as const)('refuses a rush at the %s port of a sidecar, and recovers', async (side) => {

@@ -2,7 +2,6 @@
 
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { Backlog } from '#proxy/listeners/overload/backlog.ts';
-import { HostQueue } from '#proxy/listeners/overload/host-queue.ts';
 import { pressure } from '#proxy/protocols/exchange/pressure.ts';
 import type { Answer } from '#test/support/clients/answers.ts';
 import { logInAtGateway, specFor } from '#test/support/clients/login-browser.ts';
@@ -75,13 +74,17 @@ async function hang(server: typeof auth, host: string, prefix = '/hold'): Promis
 function lackCpu(busyHost: string): () => string[] {
   const admits = Reflect.get(Backlog.prototype, 'admits');
   vi.spyOn(Backlog.prototype, 'admits').mockImplementation(function (this: Backlog, now) {
-    return admits.call(this, now, Number.POSITIVE_INFINITY);
+    admits.call(this, now);
+    return false;
   });
-  vi.spyOn(HostQueue.prototype, 'isFull', 'get').mockImplementation(function (this: HostQueue) {
-    return this.host === busyHost;
+  const hosts: string[] = [];
+  const add = Reflect.get(Backlog.prototype, 'add');
+  vi.spyOn(Backlog.prototype, 'add').mockImplementation(function (this: Backlog, queue, work) {
+    hosts.push(queue.host);
+    if (queue.host === busyHost) work.refuse();
+    else add.call(this, queue, work);
   });
-  const add = vi.spyOn(Backlog.prototype, 'add');
-  return () => add.mock.calls.map(([host]) => host);
+  return () => hosts;
 }
 
 describe('a proxy that is short of CPU', () => {

@@ -81,7 +81,7 @@ describe('a thread that stays behind', () => {
       Math.min(seen('grpc-status', '14'), seen('retry-after', '1') - seen('grpc-status', '14')),
     ).toBeGreaterThan(100);
     await soon(async () => (await world.get(port, '/', 'busy.test')).status).toBe(503);
-    await soon(async () => (await world.get(port, '/', 'unknown.test')).status).toBe(503);
+    for (const host of ['unknown.test', '10.0.0.7']) expect((await world.get(port, '/', host)).status).toBe(404);
     await world.write('web.yaml', objects('changed'));
     await soon(async () => (await world.get(port, '/', 'quiet.test')).body).toBe('changed');
     const reason = /busy\.test.*; add proxies, or give them more CPU$/;

@@ -52,6 +52,7 @@ export interface WorldText {
   readonly maxInFlight?: number;
   /** Default: false. */
   readonly requestIds?: boolean;
+  readonly listener?: Pick<ListenerRuntime, 'backlog' | 'challengeOf'>;
   readonly onShed?: ListenerRuntime['onShed'];
   /** For exchanges on real connections. Default: the fake clock, which does not advance. */
   readonly now?: () => number;
@@ -105,6 +106,7 @@ export class RequestWorld {
       onShed: (what) => text.onShed?.(what),
       now: text.now ?? this.deps.now,
       wallClock: () => 1_700_000_000_000,
+      ...text.listener,
     };
     this.handler = createRequestHandler(listener);
   }

@@ -44,7 +44,7 @@ export interface TlsListenerOptions {
   readonly limits?: Partial<ConnectionLimits>;
   readonly transportOf?: ListenerOptions['transportOf'];
   readonly hostTls?: ListenerOptions['hostTls'];
-  readonly backlog?: ListenerOptions['backlog'];
+  readonly handshakes?: ListenerOptions['handshakes'];
   readonly content?: Partial<ListenerContent>;
   readonly handler?: (exchange: Exchange) => void;
 }
@@ -76,7 +76,7 @@ export async function startTls(
     connections,
     ...(options.transportOf && { transportOf: options.transportOf }),
     ...(options.hostTls && { hostTls: options.hostTls }),
-    backlog: options.backlog,
+    handshakes: options.handshakes,
     handler(exchange) {
       exchanges.push(exchange);
       if (options.handler !== undefined) options.handler(exchange);

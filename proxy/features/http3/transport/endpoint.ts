@@ -158,7 +158,8 @@ export class Endpoint implements QuicHost {
     const { owner, sockets, add } = this.deps;
     const allowed = pressure.memory?.maxHandshakes ?? maxHandshakes;
     const max = Math.min(maxHandshakes, allowed, memoryBudget.limit / 4 / bytesOfHandshake);
-    const lacksCpu = this.handshakesInTurn >= handshakesPerOverloadedTurn && owner.options.backlog?.isRefusing === true;
+    const lacksCpu =
+      this.handshakesInTurn >= handshakesPerOverloadedTurn && owner.options.backlog?.isOverloaded === true;
     if (this.tls === null || this.pending >= max || lacksCpu) {
       add('refused_total', 1);
       return admission.refuse;

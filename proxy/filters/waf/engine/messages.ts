@@ -40,6 +40,8 @@ export interface Job {
 
 export interface JobResult {
   readonly verdict?: Verdict | undefined;
+  /** How long a thread of the firewall has worked on the job. */
+  readonly engineMs?: number;
   /** Why there is no verdict. */
   readonly error?: string | undefined;
   /** The rules that the engine has refused, each with its line. */

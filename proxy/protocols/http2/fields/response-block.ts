@@ -82,7 +82,7 @@ export function sendError(sender: BlockSender, stream: number, status: number): 
   return sendOwn(sender, stream, { status, reason: '', headers: noHeaders });
 }
 
-export function sendOwn(sender: BlockSender, stream: number, head: ResponseHead): number {
+function sendOwn(sender: BlockSender, stream: number, head: ResponseHead): number {
   return sendHead(sender, stream, head, emptyBody);
 }
 

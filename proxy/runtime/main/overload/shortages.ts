@@ -5,7 +5,7 @@
 import { overloadKind, type UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { counted, truncated } from '#proxy/common/primitives/text/wording.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { handshakeQueue, unroutedQueue } from '#proxy/listeners/overload/host-queue.ts';
+import { unroutedHost } from '#proxy/listeners/overload/host-queue.ts';
 import { type Resource, resourceNames } from '#proxy/protocols/exchange/pressure.ts';
 import { type OverloadReport, shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
 
@@ -94,14 +94,16 @@ export class Shortages {
   /** A busy thread is only short of CPU if clients wait for it. */
   private cpuFacts({ busy, unaccepted }: LoadSample, reports: readonly OverloadReport[]): string[] {
     this.busyFor = busy >= fullyBusy ? this.busyFor + 1 : 0;
-    const all = reports.flatMap((report) => report.refused);
-    if (all.length === 0 && this.busyFor < busySamples) return [];
-    const requests = all.filter(([host]) => host !== handshakeQueue);
-    const handshakes = all.reduce((sum, [host, count]) => sum + (host === handshakeQueue ? count : 0), 0);
+    const hosts = reports.flatMap((report) => report.hosts);
+    const nameOf = (host: string): string => (host === unroutedHost ? 'hosts without a route' : host);
+    const refusals = refusalsText(hosts.map(({ host, refused }) => [nameOf(host), refused]));
+    const handshakes = reports.reduce((sum, report) => sum + report.refusedHandshakes, 0);
+    if (refusals === '' && handshakes === 0 && this.busyFor < busySamples) return [];
+    const [busiest] = namesByTotal(hosts.map(({ host, usedMs }) => [nameOf(host), usedMs]));
     const waitMs = Math.round(Math.max(0, ...reports.map((report) => report.waitMs)));
     const inKernel = unaccepted();
     return [
-      refusalsText(requests.map(([host, count]) => [host === unroutedQueue ? 'hosts without a route' : host, count])),
+      refusals || (busiest === undefined ? '' : `requests for ${busiest} take the most time`),
       handshakes > 0 ? `it refuses ${counted(handshakes, 'TLS handshake')} a second` : '',
       waitMs > 0 ? `new work waits for up to ${waitMs} ms` : '',
       inKernel > 0 ? `the kernel's queue holds ${counted(inKernel, 'connection')}` : '',
@@ -126,14 +128,19 @@ export class Shortages {
   }
 }
 
-/** Empty if nothing was refused. A name may occur once for each thread. */
-function refusalsText(counts: readonly (readonly [name: string, count: number])[]): string {
-  const sums = new Map<string, number>();
-  for (const [name, count] of counts) sums.set(name, (sums.get(name) ?? 0) + count);
-  const [most] = [...sums].sort((a, b) => b[1] - a[1]);
+type Amounts = readonly (readonly [name: string, amount: number])[];
+
+/** Empty if nothing was refused. */
+function refusalsText(counts: Amounts): string {
+  const [most, second] = namesByTotal(counts);
   if (most === undefined) return '';
   const total = counts.reduce((sum, [, count]) => sum + count, 0);
-  // The remedy must fit into a live state too.
-  const name = truncated(most[0], 60);
-  return `it refuses ${counted(total, 'request')} a second${sums.size > 1 ? ', most of them' : ''} for ${name}`;
+  return `it refuses ${counted(total, 'request')} a second${second === undefined ? '' : ', most of them'} for ${most}`;
+}
+
+/** Largest first. A name may occur once for each thread. Names are shortened, so that the remedy fits into a live state. */
+function namesByTotal(amounts: Amounts): string[] {
+  const sums = new Map<string, number>();
+  for (const [name, amount] of amounts) if (amount > 0) sums.set(name, (sums.get(name) ?? 0) + amount);
+  return [...sums].sort((a, b) => b[1] - a[1]).map(([name]) => truncated(name, 60));
 }

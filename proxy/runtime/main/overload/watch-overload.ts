@@ -7,7 +7,6 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { threadCell } from '#proxy/common/process/metrics/series.ts';
 import { FreedMemory } from '#proxy/common/process/trim.ts';
-import { handshakeQueue } from '#proxy/listeners/overload/host-queue.ts';
 import { statIndex, turnedAway } from '#proxy/listeners/stats.ts';
 import { overloadNotice, type OverloadReport } from '#proxy/runtime/worker/pressure-watch.ts';
 import { ofListeners } from '../metrics/runtime-metrics.ts';
@@ -88,10 +87,10 @@ function registerRefusalMetrics(metrics: Metrics): (report: OverloadReport) => v
     },
     () => Array.from(byHost, ([host, count]): Sample => [{ host }, count]),
   );
-  return ({ refused, pools }) => {
+  return ({ hosts, pools }) => {
     for (const { resource, count } of pools) byResource[resource] += count;
-    for (const [name, count] of refused) {
-      if (name === handshakeQueue) continue;
+    for (const { host: name, refused: count } of hosts) {
+      if (count === 0) continue;
       const host = byHost.has(name) || byHost.size < maxHosts ? name : 'other';
       byHost.set(host, (byHost.get(host) ?? 0) + count);
       byResource.cpu += count;
