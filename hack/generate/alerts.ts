@@ -88,6 +88,14 @@ const alerts: readonly Alert[] = [
     description: '{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers.',
   },
   {
+    alert: 'EasegressLimitsUnshared',
+    expr: 'easegress_proxy_unshared_limits{} > 0',
+    for: '5m',
+    severity: 'warning',
+    summary: 'Some limits count per thread, and admit more than they should.',
+    description: `The table of shared counters of ${aboutPod} was full. \`easegress status\` names the objects. Remove limits that you do not need, then restart the proxy.`,
+  },
+  {
     alert: 'EasegressFunctionFailing',
     expr: shareOfCalls('easegress_function_failures_total{reason!="stopped"}', 0.05),
     for: '5m',

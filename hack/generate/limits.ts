@@ -10,7 +10,6 @@ import { maxEncoderStreams } from '#proxy/toolkit/compression/compressed-body.ts
 import { mirrorLimits } from '#proxy/toolkit/pools/mirror-call.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { answerLimits, connectionLimits as http } from '#proxy/protocols/http/limits.ts';
-import { maxFleetCounters } from '#proxy/limits/rate/fleet-counter-table.ts';
 import { maxClientHelloBytes } from '#proxy/listeners/tls/client-hello.ts';
 import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
@@ -60,6 +59,7 @@ import { tenancyRows } from './limits/tenancy-limits.ts';
 import { registryRows } from './limits/registry-limits.ts';
 import { workflowRows } from './limits/workflow-limits.ts';
 import { tracingRows } from './limits/tracing-limits.ts';
+import { tableRows } from './limits/table-limits.ts';
 
 type Row = readonly [what: string, maxSize: string, setting: string, above: string];
 
@@ -371,12 +371,7 @@ function processes(): Row[] {
       none,
       '413: the object is stored without validation, and its conditions report errors',
     ],
-    [
-      'counters of all rate limits with `scope: fleet`, one for each route or client in a period',
-      `${count(maxFleetCounters)}; above half of that, a few clients may not get a counter`,
-      none,
-      'further clients are limited per proxy; `easegress_filter_events_total{event="crowded"}`',
-    ],
+    ...tableRows,
     [
       'such counters that proxies share in one round',
       count(maxReportedCounters),

@@ -2,6 +2,7 @@
 // what outlives an update, and what is exchanged with the fleet.
 
 import type { FleetValues, TopicName } from '#proxy/common/contract/reports/fleet-topics.ts';
+import type { OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import type { Warn } from './rare-warning.ts';
 
 export interface ThreadDeps {
@@ -11,7 +12,7 @@ export interface ThreadDeps {
   /** See FilterScope. */
   readonly now: () => number;
   readonly timer: (ms: number, fn: () => void) => () => void;
-  readonly shared: (key: string, slots: number) => Int32Array;
+  readonly shared: OpenCounters;
   readonly warn: Warn;
   /** Replaces this thread's part of a fleet topic. An empty part withdraws it. */
   readonly report: (topic: TopicName, values: FleetValues) => void;

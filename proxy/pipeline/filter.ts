@@ -322,8 +322,13 @@ export interface FilterScope {
   thread(): DataThread;
   /** Counters shared by all data threads of this proxy, under a key that is stable across unit versions. */
   shared(key: string, slots: number): Int32Array;
-  /** Like shared(), but common to all filters, which distinguish their entries by `id`. */
+  /**
+   * Like shared(), but common to all filters, which distinguish their entries by `id`. These counters may be freed with this
+   * build of the filter. A table that must outlive it is also opened in proxy/runtime/threads/shared-memory.ts.
+   */
   sharedByAll(key: string, slots: number): Int32Array;
+  /** Shared counters are freed with the filter. Work that outlives it must stop using them once the lease has ended. */
+  readonly lease: { readonly hasEnded: boolean };
   /**
    * The memory of this filter's DataTable, which all threads and proxies share. `version` and `values` come from the
    * `sharedData` field of its spec. Rejects if too many filters have a table.

@@ -3,6 +3,7 @@
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
+import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import type { Backgrounds } from './background.ts';
 import type { FailingCalls } from './failing-calls.ts';
 import type { FilterInstance } from './filter.ts';
@@ -19,6 +20,9 @@ export interface HeldFilterParts {
   readonly upstreams: UpstreamsByPath;
   readonly backgrounds: Backgrounds | null;
   readonly failingCalls?: FailingCalls | null;
+  /** See BuiltScope. */
+  readonly lease: CounterLease;
+  readonly buildLease: CounterLease | null;
 }
 
 export class HeldFilter {
@@ -27,6 +31,8 @@ export class HeldFilter {
   readonly instance: FilterInstance;
   readonly backgrounds: Backgrounds | null;
   private readonly failingCalls: FailingCalls | null;
+  readonly lease: CounterLease;
+  private readonly buildLease: CounterLease | null;
   private readonly spec: string;
   readonly upstreams: UpstreamsByPath;
   private holders = 1;
@@ -41,6 +47,8 @@ export class HeldFilter {
     this.upstreams = parts.upstreams;
     this.backgrounds = parts.backgrounds;
     this.failingCalls = parts.failingCalls ?? null;
+    this.lease = parts.lease;
+    this.buildLease = parts.buildLease;
   }
 
   /** True if these parts would build an identical instance. Upstreams are compared by identity, not by name. */
@@ -75,5 +83,7 @@ export class HeldFilter {
     if (--this.holders > 0) return;
     this.instance.dispose?.();
     for (const background of this.backgrounds?.values() ?? []) background[Symbol.dispose]();
+    this.buildLease?.release();
+    this.lease.release();
   }
 }

@@ -47,6 +47,7 @@ import type { ProxySelf } from '#proxy/runtime/sources/stream-conversation.ts';
 import { StreamSource } from '#proxy/runtime/sources/stream.ts';
 import { proxyTracingOf } from '#proxy/telemetry/tracing/settings.ts';
 import { registerSpanMetrics } from '#proxy/telemetry/tracing/span-metrics.ts';
+import { registerTableMetrics } from '#proxy/runtime/main/metrics/table-metrics.ts';
 import type { MainPart, ProxyFeature } from './feature.ts';
 import { warmUpBeforeReady } from './warm-up/gate.ts';
 import { compareClosedUnits } from './sources/unread/closed-in-fleet.ts';
@@ -165,6 +166,7 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
   if (settings.easegressMetrics) registerEasegressMetrics(metrics, serving, settings.name);
   registerTlsMetrics(metrics, serving.series);
   registerSpanMetrics(metrics, serving.series);
+  registerTableMetrics(metrics, runtime.memory);
   registerLimitMetrics(metrics, runtime.memory.fleetCounters);
   const handOverUsage = shareBudgets(runtime, { metrics, log });
   registerDemandMetrics(metrics, serving.parts);

@@ -66,7 +66,7 @@ export interface UpstreamQueues extends WithdrawalPolicy {
   /** gRPC responses that await their trailers. */
   readonly streams: DeadlineQueue;
   /** Queues for the timeouts that pools set, by milliseconds. Most pools use the same timeouts. */
-  readonly byLength: Map<number, DeadlineQueue>;
+  readonly byLength: WeakValueMap<DeadlineQueue>;
   readonly silent: SilentEndpoints;
   /** The ejections that the rules of a route share, by backend and settings. */
   readonly outliers: WeakValueMap<Outliers>;
@@ -83,7 +83,7 @@ export function createQueues(deps: UpstreamDeps): UpstreamQueues {
     isAlive,
     idle: new DeadlineQueue(idleTimeoutMs, deps),
     streams: new DeadlineQueue(establishedStreamMs, deps),
-    byLength: new Map(),
+    byLength: new WeakValueMap(),
     silent: new SilentEndpoints(connect),
     outliers: new WeakValueMap(),
     failures: deps.onFailures === undefined ? null : new FailureTally(deps, deps.onFailures),
@@ -100,11 +100,9 @@ export function disposeQueues(queues: UpstreamQueues): void {
   withdrawals?.dispose();
   idle.dispose();
   streams.dispose();
-  for (const queue of byLength.values()) queue.dispose();
+  for (const queue of byLength.alive()) queue.dispose();
 }
 
 export function queueOf({ byLength }: UpstreamQueues, ms: number, clock: Clock): DeadlineQueue {
-  const queue = byLength.get(ms) ?? new DeadlineQueue(ms, clock);
-  byLength.set(ms, queue);
-  return queue;
+  return byLength.getOrInsert(String(ms), () => new DeadlineQueue(ms, clock));
 }

@@ -69,6 +69,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   readonly headLimits: ParserLimits;
   readonly namespace: string;
   private readonly deadlines: DeadlineQueue | null;
+  readonly stalls: DeadlineQueue | null;
   private readonly queues: UpstreamQueues;
   readonly content: UpstreamContent;
   readonly deps: UpstreamDeps;
@@ -111,13 +112,17 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     this.headLimits = fields === undefined ? answerLimits : answerHeadLimits(fields);
     this.queues = deps.shared ?? createQueues(deps);
     this.deadlines = content.timeout > 0 ? queueOf(this.queues, content.timeout, deps) : null;
-    this.policies = this.policiesOf(content);
+    const { idleTimeout } = content;
+    if (idleTimeout === undefined) this.stalls = this.queues.stalls;
+    else this.stalls = idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / checksUntilStalled, deps);
     this.awaited = content.endpoints === null && content.outliers === undefined ? null : new AwaitedCalls();
     this.selector = needsSelector(content) ? new Selector(name, content, deps) : null;
-    this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, content, deps.common);
     this.pools = new PoolSet(content, deps, this.queues, deps.clientTargetsOf?.(name) ?? null);
     this.balancer = createBalancer(content.balancer, [], { random: () => deps.random(), position: 0 });
     this.rebuild();
+    // These lease shared counters, so they follow everything that can throw.
+    this.policies = this.policiesOf(content);
+    this.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, content, deps.common);
   }
 
   get silent(): SilentEndpoints {
@@ -126,12 +131,6 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   get failures(): FailureTally | null {
     return this.queues.failures;
-  }
-
-  get stalls(): DeadlineQueue | null {
-    const { idleTimeout } = this.content;
-    if (idleTimeout === undefined) return this.queues.stalls;
-    return idleTimeout === 0 ? null : queueOf(this.queues, idleTimeout / checksUntilStalled, this.deps);
   }
 
   get streams(): DeadlineQueue {
@@ -359,6 +358,8 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   dispose(): void {
     if (this.disposed) return;
     this.disposed = true;
+    this.policies?.dispose();
+    this.concurrency?.dispose();
     sharedPoolsOf(this.queues).leave(this.pools);
     for (const pool of this.logins?.pools ?? []) pool.drain();
     this.stopTimersWhenDone();

@@ -10,6 +10,7 @@ import type { Session } from '#operator/fleet/publish/sessions/session.ts';
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import { serviceNameLabel } from '#operator/resources/builtin/endpoint-slice.ts';
 import { noMetadata, type RawObject } from '#operator/resources/object.ts';
+import type { ObjectEvent } from '#operator/control/sources/object-event.ts';
 import type { Store } from '#operator/control/store.ts';
 import { allFunctions, runnerService } from '#proxy/common/contract/units/function-unit.ts';
 import type { FromRunner, ToRunner } from '#proxy/common/contract/runner-child.ts';
@@ -45,7 +46,10 @@ interface ChildDeps extends ChildRunnerOptions {
 
 export class ChildRunner implements AsyncDisposable {
   private readonly deps: ChildDeps;
-  private readonly namespaces = new Set<string>();
+  /** By the name of a function's unit. */
+  private readonly namespaces = new Map<string, string>();
+  /** The namespaces that have the runner's Service. */
+  private announced = new Set<string>();
   private child: ChildProcess | null = null;
   private session: Session | null = null;
   private address: Address | null = null;
@@ -57,11 +61,16 @@ export class ChildRunner implements AsyncDisposable {
     this.deps = deps;
   }
 
-  published({ upserts }: CompileDelta): void {
-    const before = this.namespaces.size;
-    for (const { unit } of upserts) if (unit.kind === 'function') this.namespaces.add(unit.content.namespace);
-    if (this.namespaces.size === before || this.ended) return;
-    if (before === 0) this.start();
+  published({ upserts, removes }: CompileDelta): void {
+    let hasChanged = false;
+    for (const name of removes) hasChanged = this.namespaces.delete(name) || hasChanged;
+    for (const { unit } of upserts) {
+      if (unit.kind !== 'function') continue;
+      hasChanged ||= !this.announced.has(unit.content.namespace);
+      this.namespaces.set(unit.name, unit.content.namespace);
+    }
+    if (!hasChanged || this.ended) return;
+    if (this.child === null && this.restart === null) this.start();
     // Deferred, because the loop is in the middle of an iteration.
     else queueMicrotask(() => this.announce());
   }
@@ -128,8 +137,14 @@ export class ChildRunner implements AsyncDisposable {
 
   private announce(): void {
     if (this.ended) return;
-    const objects = [...this.namespaces].flatMap((namespace) => this.objectsIn(namespace));
-    this.deps.store.apply(objects.map((object) => ({ type: 'upsert', object })));
+    const wanted = new Set(this.namespaces.values());
+    const events = [...new Set([...this.announced, ...wanted])]
+      .flatMap((namespace) => this.objectsIn(namespace))
+      .map((object): ObjectEvent =>
+        wanted.has(object.namespace) ? { type: 'upsert', object } : { type: 'delete', key: object },
+      );
+    this.announced = wanted;
+    this.deps.store.apply(events);
   }
 
   private objectsIn(namespace: string): RawObject[] {

@@ -46,6 +46,10 @@ export class WeakValueMap<V extends object> {
     this.forgotten.register(value, key);
     return value;
   }
+
+  alive(): V[] {
+    return [...this.values.values()].flatMap((reference) => reference.deref() ?? []);
+  }
 }
 
 /** A map from strings to sets of strings. A single member is stored directly, because a Set is eight times as large. */

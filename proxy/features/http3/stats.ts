@@ -40,7 +40,7 @@ export function openStats({ shared, index }: Pick<ThreadContext, 'shared' | 'ind
 }
 
 export function registerStats(metrics: Metrics, arena: SharedArrayBuffer): void {
-  const rows = new SharedArena(arena, () => {}).counters(key, words);
+  const rows = new SharedArena(arena).counters(key, words);
   for (const [at, name] of names.entries()) {
     metrics[name.endsWith('_total') ? 'counter' : 'gauge'](
       { name: `easegress_http3_${name}`, help: help[name] },

@@ -3,10 +3,12 @@
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
+import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 
 export class ConnectionCounts {
   private readonly context: Pick<ThreadContext, 'shared' | 'index' | 'group'>;
-  private readonly words = new Map<string, Int32Array>();
+  /** The routes that have connections in this thread. */
+  private readonly routes = new Map<string, { readonly words: Int32Array; readonly lease: CounterLease }>();
 
   constructor(context: Pick<ThreadContext, 'shared' | 'index' | 'group'>) {
     this.context = context;
@@ -15,10 +17,15 @@ export class ConnectionCounts {
   /** Returns the function that gives the slot back, or null if the route has `max` connections. */
   take(route: string, max: number): (() => void) | null {
     const { shared, index, group } = this.context;
-    const words = getOrInsert(this.words, route, () =>
-      shared(`l4/${route}`, group?.count ?? 1).fill(0, index, index + 1),
-    );
-    const leave = (): void => void Atomics.sub(words, index, 1);
+    const { words, lease } = getOrInsert(this.routes, route, () => {
+      const first = new CounterLease(route);
+      return { lease: first, words: shared(`l4/${route}`, group?.count ?? 1, first).fill(0, index, index + 1) };
+    });
+    const leave = (): void => {
+      if (lease.hasEnded || Atomics.sub(words, index, 1) > 1) return;
+      this.routes.delete(route);
+      lease.release();
+    };
     Atomics.add(words, index, 1);
     if (words.reduce((sum, _, thread) => sum + Atomics.load(words, thread), 0) <= max) return leave;
     leave();

@@ -5,7 +5,6 @@
 //                                                                └─▶ udp-port.ts, udp-flow.ts
 
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
-import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { SilentEndpoints } from '#proxy/upstream/health/silent.ts';
 import { ConnectionCounts } from './connection-counts.ts';
 import { Session } from './session.ts';
@@ -16,7 +15,7 @@ const dropsKey = 'udp/dropped';
 
 export const l4: ProxyFeature = {
   start({ metrics, serving }) {
-    const drops = new SharedArena(serving.runtime.memory.arena, () => {}).counters(dropsKey, 1);
+    const drops = serving.runtime.memory.main.counters(dropsKey, 1);
     const help = 'Datagrams of UDP routes that were dropped, because a queue for sending was full.';
     metrics.counter({ name: 'easegress_udp_dropped_total', help }, () => Atomics.load(drops, 0) >>> 0);
     return Promise.resolve({});

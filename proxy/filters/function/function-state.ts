@@ -3,6 +3,7 @@
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
+import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import type { ThreadState } from './thread-state.ts';
 import { FailureReporter } from './troubles.ts';
 import { WaitingRoom } from './waiting-room.ts';
@@ -13,7 +14,9 @@ export class FunctionState {
   /** `namespace/name`. */
   readonly title: string;
   readonly troubles: FailureReporter;
-  /** Created on demand, because shared memory is never freed. */
+  /** Several pipelines may call the function, so the lease names no unit. */
+  readonly lease = new CounterLease('');
+  /** Created on demand, because most functions never make a request wait. */
   private waitingRoom: WaitingRoom | null = null;
 
   constructor(thread: ThreadState, namespace: string, title: string) {
@@ -24,7 +27,7 @@ export class FunctionState {
   }
 
   get room(): WaitingRoom {
-    return (this.waitingRoom ??= new WaitingRoom(this.title, this.thread));
+    return (this.waitingRoom ??= new WaitingRoom(this.title, this.thread, this.lease));
   }
 
   *states(): Generator<LiveState> {

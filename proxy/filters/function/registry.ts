@@ -64,6 +64,8 @@ export class HeldFunction implements AsyncOwner {
   }
 
   release(): void {
-    if (--this.holders === 0) this.registry.byTitle.delete(this.state.title);
+    if (--this.holders > 0) return;
+    this.registry.byTitle.delete(this.state.title);
+    this.state.lease.release();
   }
 }

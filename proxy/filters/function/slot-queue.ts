@@ -3,6 +3,7 @@
 // yields briefly if another thread has an older request.
 
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
+import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
 
 /** How long a thread yields. Limited, because the older request may be waiting for something else. */
 const stepBackMs = 3;
@@ -56,7 +57,7 @@ export interface WaitingRequests {
 
 export class SlotQueue {
   /** Per thread: when its oldest request started to wait, in milliseconds modulo 2^32; 0 = none. */
-  private readonly words: Int32Array;
+  private words: Int32Array;
   private readonly deps: ThreadDeps;
   private readonly notifier: SlotNotifier;
   private readonly line: WaitingRequests;
@@ -67,12 +68,18 @@ export class SlotQueue {
     key: string,
     { deps, notifier }: { readonly deps: ThreadDeps; readonly notifier: SlotNotifier },
     line: WaitingRequests,
+    lease: CounterLease,
   ) {
-    this.words = deps.shared(key, deps.count);
+    this.words = deps.shared(key, deps.count, lease);
     this.deps = deps;
     this.notifier = notifier;
     this.line = line;
     Atomics.store(this.words, deps.index, 0);
+    // A timer or a notification may still advance the line after the function is gone.
+    lease.onEnd(this, () => {
+      Atomics.store(this.words, deps.index, 0);
+      this.words = new Int32Array(deps.count);
+    });
   }
 
   /** Whether a request is waiting in another thread. */
@@ -97,13 +104,13 @@ export class SlotQueue {
   }
 
   private advance(mayGo: (since: number) => boolean): void {
-    const { words, deps, notifier, line } = this;
+    const { deps, notifier, line } = this;
     // Published before the attempt, so that a thread that frees a slot afterwards knows that it must wake this thread.
-    const before = Atomics.exchange(words, deps.index, stampOf(line.oldest()));
+    const before = Atomics.exchange(this.words, deps.index, stampOf(line.oldest()));
     const { sequence } = notifier;
     line.advance(mayGo);
     const stamp = stampOf(line.oldest());
-    const during = Atomics.exchange(words, deps.index, stamp);
+    const during = Atomics.exchange(this.words, deps.index, stamp);
     // It may be another thread's turn.
     if ((during !== stamp || (before !== 0 && before !== stamp)) && this.isContended) notifier.notify();
     if (stamp !== 0) notifier.await(sequence, this.advanceSoon);

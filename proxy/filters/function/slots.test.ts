@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
+import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import { InstanceSlots, Slots } from './slots.ts';
 
 function threads() {
@@ -9,9 +10,12 @@ function threads() {
 
 it('reclaims the slots of a crashed thread, and no others', () => {
   const thread = threads();
-  const [crashing, other] = [new Slots('a', thread(0)), new Slots('a', thread(1))];
+  const [crashing, other] = [
+    new Slots('a', thread(0), new CounterLease('')),
+    new Slots('a', thread(1), new CounterLease('')),
+  ];
   expect([crashing.take(3), crashing.take(3), other.take(3), other.take(3)]).toEqual([true, true, true, false]);
-  expect(new Slots('a', thread(0)).taken).toBe(1);
+  expect(new Slots('a', thread(0), new CounterLease('')).taken).toBe(1);
 });
 
 it("reclaims a crashed thread's slots of an instance too", () => {

@@ -5,17 +5,22 @@ import { randomInt } from 'node:crypto';
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
+import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
 
 /** A counter with a limit. A thread must have only one object per key. */
 export class Slots {
   /** The total, then the share of each thread. */
-  private readonly words: Int32Array;
+  private words: Int32Array;
   private readonly own: number;
 
-  constructor(key: string, { shared, index, count }: ThreadDeps) {
-    this.words = shared(key, 1 + count);
+  constructor(key: string, { shared, index, count }: ThreadDeps, lease: CounterLease) {
+    this.words = shared(key, 1 + count, lease);
     this.own = 1 + index;
-    Atomics.sub(this.words, 0, Atomics.exchange(this.words, this.own, 0));
+    this.releaseAll();
+    lease.onEnd(this, () => {
+      this.releaseAll();
+      this.words = new Int32Array(1 + count);
+    });
   }
 
   get taken(): number {
@@ -35,6 +40,10 @@ export class Slots {
     Atomics.sub(this.words, this.own, 1);
     Atomics.sub(this.words, 0, 1);
   }
+
+  private releaseAll(): void {
+    Atomics.sub(this.words, 0, Atomics.exchange(this.words, this.own, 0));
+  }
 }
 
 /** Two words of a hash. */
@@ -42,6 +51,7 @@ export type InstanceKey = readonly [number, number];
 
 const buckets = 512;
 const ways = 16;
+export const maxBusyInstances = buckets * ways;
 const word = { salt: 0, lock: 1, entries: 2 } as const;
 const field = { first: 0, second: 1, total: 2, threads: 3 } as const;
 

@@ -1,6 +1,7 @@
 // The requests of one function that wait for an instance in this data thread. Their number is bounded for the whole proxy.
 // Each revision serves its requests in order of arrival.
 
+import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import { Slots } from './slots.ts';
 import type { Revision, Waiter } from './revision.ts';
 import type { ThreadState } from './thread-state.ts';
@@ -11,9 +12,9 @@ export class WaitingRoom implements WaitingRequests {
   readonly slots: Slots;
   private readonly revisions = new Set<Revision>();
 
-  constructor(title: string, thread: ThreadState) {
-    this.slots = new Slots(`function ${title} waiting`, thread.deps);
-    this.scheduler = new SlotQueue(`function ${title} turns`, thread, this);
+  constructor(title: string, thread: ThreadState, lease: CounterLease) {
+    this.slots = new Slots(`function ${title} waiting`, thread.deps, lease);
+    this.scheduler = new SlotQueue(`function ${title} turns`, thread, this, lease);
   }
 
   get isEmpty(): boolean {

@@ -16,7 +16,7 @@ import { rawPathOf, rawQueryOf } from '#proxy/common/primitives/paths/request-pa
 import { ClaimHeaders } from '#proxy/toolkit/credentials/claim-headers.ts';
 import { isOutage, LoginRefused } from './provider-requests.ts';
 import { openProvider } from './provider.ts';
-import { RefreshTable, refreshTableWords } from './refresh-table.ts';
+import { RefreshTable, refreshTableKey, refreshTableWords } from './refresh-table.ts';
 import { type SessionWithCookies, Refreshes } from './refreshes.ts';
 import { oidcAdaptorSchema } from './schema.ts';
 import { CookieSeal } from './sealed-cookies.ts';
@@ -64,7 +64,7 @@ export const oidcAdaptor = defineFilter({
     const claimHeaders = new ClaimHeaders(spec.claimHeaders);
     const logins = scope.shared('logins', 1);
     const refreshes = new Refreshes({
-      table: new RefreshTable(scope.sharedByAll('login-refreshes', refreshTableWords)),
+      table: new RefreshTable(scope.sharedByAll(refreshTableKey, refreshTableWords)),
       seal: new CookieSeal(secret, owner),
       now: () => scope.now(),
       keep,

@@ -7,6 +7,7 @@
 import { type Expiry, hasExpired } from '#proxy/common/process/expiry.ts';
 import { withLock } from '#proxy/common/process/thread-lock.ts';
 
+export const refreshTableKey = 'login-refreshes';
 export const refreshTableWords = 512 * 1024;
 
 const nextFreeAt = 4;

@@ -15,6 +15,8 @@ const sets = 2 ** 17;
 const slots = 8;
 const slotWords = 4;
 const headWords = 16;
+export const maxClientLimiters = sets * slots;
+export const clientTableKey = 'clients';
 export const clientTableWords = headWords + sets * slots * slotWords;
 
 /** Bounds how many clients of one entry can have their own limiter at the same time. */
@@ -47,6 +49,17 @@ export interface Slot {
 }
 
 type Lifetime = Pick<RateAlgorithm, 'holdMs' | 'reset'>;
+
+/** The share of the slots that is in use, estimated from a sample of the sets. */
+export function clientTableFill(table: Int32Array, now: number): number {
+  const [time, sampleEvery] = [Math.floor(now / unit), 128];
+  let used = 0;
+  for (let first = headWords; first < table.length; first += sampleEvery * slots * slotWords) {
+    for (let at = first; at < first + slots * slotWords; at += slotWords)
+      if (table[at] !== 0 && ((time - Atomics.load(table, at + 3)) | 0) < 0) used++;
+  }
+  return (used * sampleEvery) / maxClientLimiters;
+}
 
 export class ClientTable implements Slot {
   /** The result of find(). */

@@ -82,6 +82,15 @@ export class FleetCounterTable {
     return Atomics.load(this.words, word.limits) > 0;
   }
 
+  /** The share of the slots whose period has not ended. */
+  fill(now: number): number {
+    if (!this.hasLimits) return 0;
+    const time = this.timeAt(now);
+    let used = 0;
+    for (let at = firstOf(0); at < firstOf(sets); at += slotWords) if ((this.doubles[at / 2 + 1] ?? 0) > time) used++;
+    return used / maxFleetCounters;
+  }
+
   /** The last known size of the fleet. */
   get proxies(): number {
     return Math.max(1, Atomics.load(this.words, word.proxies));

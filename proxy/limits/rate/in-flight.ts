@@ -18,6 +18,7 @@ const counter = {
 export class InFlight {
   private readonly max: number;
   private readonly clients: ClientTable;
+  private readonly crowd: Int32Array;
   private readonly clock: Timers;
   private readonly held = new Set<Slot>();
   private cancel: (() => void) | null = null;
@@ -25,6 +26,7 @@ export class InFlight {
   constructor(max: number, owner: string, deps: ClientMemory & { readonly clock: Timers }) {
     this.max = max;
     this.clients = new ClientTable(counter, owner, deps);
+    this.crowd = deps.crowd;
     this.clock = deps.clock;
   }
 
@@ -41,6 +43,11 @@ export class InFlight {
     this.held.add(slot);
     this.cancel ??= this.clock.timer(renewMs, () => this.renew());
     return () => this.leave(slot);
+  }
+
+  /** A request may end after its filter, whose counter for the clients without a slot is then freed. */
+  dispose(): void {
+    for (const slot of this.held) if (slot.state === this.crowd) this.leave(slot);
   }
 
   private leave(slot: Slot): void {

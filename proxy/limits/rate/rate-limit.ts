@@ -4,7 +4,7 @@
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { FleetCounterTable, fleetCounterTableKey, fleetCounterTableWords } from './fleet-counter-table.ts';
 import { ClientLimiters } from './client-limiters.ts';
-import { type ClientMemory, clientTableWords } from './client-table.ts';
+import { type ClientMemory, clientTableKey, clientTableWords } from './client-table.ts';
 import { FleetLimiter } from './fleet-limiter.ts';
 import { InFlight, type Timers } from './in-flight.ts';
 import { LeakyBucket } from './leaky-bucket.ts';
@@ -111,6 +111,7 @@ export class RateLimit {
   }
 
   dispose(): void {
+    this.inFlight?.dispose();
     this.fleetCounters?.countLimit(-1);
     this.fleetCounters = null;
   }
@@ -147,5 +148,5 @@ function periodText(ms: number): string {
 }
 
 export function clientMemory(crowd: Int32Array, deps: LimitDeps): ClientMemory {
-  return { table: deps.sharedByAll('clients', clientTableWords), crowd, onCrowd: () => deps.count('crowded') };
+  return { table: deps.sharedByAll(clientTableKey, clientTableWords), crowd, onCrowd: () => deps.count('crowded') };
 }

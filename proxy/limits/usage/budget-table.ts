@@ -106,6 +106,15 @@ export class BudgetTable {
     return Math.round(now + this.at(head.clockOffset));
   }
 
+  /** The share of the rows that cannot be reused. */
+  get fill(): number {
+    if (!this.isWanted) return 0;
+    let used = 0;
+    for (let index = 0; index < this.marks.length; index++)
+      if (this.marks[index] !== mark.none || this.isListed(rowAt(index))) used++;
+    return used / this.marks.length;
+  }
+
   /** For a proxy that no leader will answer, as in `easegress test`. */
   countAlone(): void {
     this.cells[head.proxies] = 1;

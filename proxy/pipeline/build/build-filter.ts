@@ -55,6 +55,7 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
     deps,
     upstreams,
     former: ofKind?.backgrounds ?? null,
+    formerLease: ofKind?.lease ?? null,
     events: counts?.(spec) === false ? noEvents : events,
   });
   const hold = (instance: FilterInstance): HeldFilter => {
@@ -69,6 +70,8 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
       upstreams,
       backgrounds: scope.backgrounds,
       failingCalls: scope.failingCalls,
+      lease: scope.lease,
+      buildLease: scope.buildLease,
     });
   };
   const fail = (error: unknown): never => {
@@ -128,7 +131,7 @@ function textOf({ spec, values, sharedValues, inside, retry }: FilterContent): s
 
 type Spec = Record<string, unknown>;
 
-const recentSpecs = new WeakMap<FilterDefinition, Map<string, Spec>>();
+const recentSpecs = new Map<FilterDefinition, Map<string, Spec>>();
 const maxRecentSpecs = 256;
 const maxRecentSpecLength = 8192;
 

@@ -7,6 +7,7 @@ import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { pathId, sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
+import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { type Background, BackgroundFetch, type BackgroundDeps, type Backgrounds } from '../background.ts';
 import type { DataThread } from '../data-thread.ts';
 import type { FilterScope, FilterMetricsRecorder } from '../filter.ts';
@@ -23,7 +24,7 @@ export type FilterValues = ReadonlyMap<string, Buffer>;
 
 /** What scopes need from the runtime. */
 export interface ScopeDeps extends BackgroundDeps {
-  readonly shared: (key: string, slots: number) => Int32Array;
+  readonly shared: OpenCounters;
   /** The returned function adds to the event with that index; by default 1. */
   readonly counter?: (series: string) => (event: number, amount?: number) => void;
   /** Registers the name of an event that the filter's schema does not list. */
@@ -52,6 +53,8 @@ interface ScopeContext {
   readonly upstreams: UpstreamsByPath;
   /** The background fetches of the filter's previous build. */
   readonly former: Backgrounds | null;
+  /** The lease of the filter's previous build. */
+  readonly formerLease: CounterLease | null;
   /** The events that the filter kind counts. */
   readonly events: readonly string[];
 }
@@ -71,6 +74,10 @@ export class BuiltScope implements FilterScope {
   /** Null = the filter has none. */
   backgrounds: Backgrounds | null = null;
   failingCalls: FailingCalls | null = null;
+  /** For shared(). All builds of a filter have one lease, because a module may open its counters long after an edit. */
+  readonly lease: CounterLease;
+  /** For sharedByAll() during `create`. Those keys contain settings, so this lease ends with the build. */
+  buildLease: CounterLease | null = null;
   private readonly startTimer: ScopeDeps['timer'];
   private readonly counters: ScopeDeps['shared'];
   private readonly warn: ScopeDeps['warn'];
@@ -90,7 +97,7 @@ export class BuiltScope implements FilterScope {
   constructor(
     { name, kind, inside, retry, consumers }: FilterContent,
     values: FilterValues,
-    { unit, deps, upstreams, former, events }: ScopeContext,
+    { unit, deps, upstreams, former, formerLease, events }: ScopeContext,
   ) {
     this.name = name;
     this.pipeline = unit.content.title;
@@ -107,6 +114,7 @@ export class BuiltScope implements FilterScope {
       deps.forwarder?.(`forward/${this.id}`, { ...settings, retry }, inside !== undefined);
     this.startTimer = deps.timer;
     this.counters = deps.shared;
+    this.lease = formerLease?.retain() ?? new CounterLease(unit.name);
     this.warn = deps.warn;
     this.openTable = deps.openTable;
     this.writeLog = deps.log;
@@ -185,11 +193,12 @@ export class BuiltScope implements FilterScope {
   }
 
   shared(key: string, slots: number): Int32Array {
-    return this.counters(`${this.id}/${key}`, slots);
+    return this.counters(`${this.id}/${key}`, slots, this.lease);
   }
 
   sharedByAll(key: string, slots: number): Int32Array {
-    return this.counters(key, slots);
+    const lease = this.deps === null ? this.lease : (this.buildLease ??= new CounterLease(this.lease.unit));
+    return this.counters(key, slots, lease);
   }
 
   sharedData(version: string, values: Readonly<Record<string, string>>): Promise<SharedArrayBuffer> {
@@ -229,6 +238,7 @@ export class BuiltScope implements FilterScope {
   }
 
   counter(event: string): ((amount?: number) => void) | null {
+    if (this.lease.hasEnded) return () => {};
     const cell = cellOf(event, (key, slots) => this.shared(key, slots), this.events.length);
     if (cell === null) return null;
     // Must match eventSeries().
@@ -251,5 +261,7 @@ export class BuiltScope implements FilterScope {
   dispose(): void {
     this.close();
     for (const background of this.backgrounds?.values() ?? []) background[Symbol.dispose]();
+    this.buildLease?.release();
+    this.lease.release();
   }
 }

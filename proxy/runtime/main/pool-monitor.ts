@@ -133,6 +133,7 @@ export class PoolMonitor implements Disposable {
     };
     this.pools.set(name, pool);
     pool.content = content;
+    pool.concurrency?.dispose();
     pool.concurrency = content.maxConcurrent === undefined ? null : new Concurrency(name, content, this.deps.arena);
     if (content.outliers === undefined) pool.ejected.clear();
     if (content.health === undefined) this.stopChecks(pool);
@@ -141,6 +142,7 @@ export class PoolMonitor implements Disposable {
   private remove(name: string): void {
     const pool = this.pools.get(name);
     if (pool !== undefined) this.stopChecks(pool);
+    pool?.concurrency?.dispose();
     this.pools.delete(name);
   }
 

@@ -14,6 +14,8 @@ import {
 import { BudgetTable } from '#proxy/limits/usage/budget-table.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
+import { clientTableKey, clientTableWords } from '#proxy/limits/rate/client-table.ts';
+import { refreshTableKey, refreshTableWords } from '#proxy/filters/oidc-adaptor/refresh-table.ts';
 import { createArena, SharedArena } from './shared-arena.ts';
 import type { SharedBlock } from './thread-messages.ts';
 
@@ -22,15 +24,13 @@ export const connectionsKey = 'connections/';
 
 export class SharedMemory {
   readonly arena = createArena();
-  /** The counters of fleet-wide rate limits. As the arena's first entry, they always fit. */
-  readonly fleetCounters = new FleetCounterTable(
-    new SharedArena(this.arena, () => {}).counters(fleetCounterTableKey, fleetCounterTableWords),
-  );
+  /** The main thread's access to the arena. The data threads report a full arena. */
+  readonly main = new SharedArena(this.arena);
+  /** The tables that all limits share are opened here without a lease, so they always fit and outlive every filter. */
+  readonly clientLimiters = this.main.counters(clientTableKey, clientTableWords);
+  readonly fleetCounters = new FleetCounterTable(this.main.counters(fleetCounterTableKey, fleetCounterTableWords));
   readonly budgets = new Map(
-    (['tokens', 'usage'] as const).map((topic) => [
-      topic,
-      new BudgetTable(topic, (key, words) => new SharedArena(this.arena, () => {}).counters(key, words), processNow),
-    ]),
+    (['tokens', 'usage'] as const).map((topic) => [topic, new BudgetTable(topic, this.main.counters, processNow)]),
   );
   /** Connections of each client. */
   readonly addresses: SharedArrayBuffer;
@@ -43,6 +43,8 @@ export class SharedMemory {
 
   constructor(series: SeriesTable, threads: number) {
     this.fleetCounters.initialize(Date.now() - processNow(), randomInt(2 ** 32));
+    // A refresh of a session may end after its filter.
+    this.main.counters(refreshTableKey, refreshTableWords);
     this.series = series;
     this.threads = threads;
     this.addresses = createAddressTable(threads);

@@ -120,7 +120,7 @@ function isolatedSettings(start: ThreadStart): ThreadStart {
     reusePort: false,
     graceMs: 0,
     firstPage: new SharedArrayBuffer(firstPageBytes),
-    arena: createArena(0),
+    arena: createArena(0, 0),
     // Without a limit per address, the table needs no counters.
     addresses: createAddressTable(0),
     clients: createClientCounters(1),

@@ -3,7 +3,7 @@
 // probably deleted, so the last certificate is still served.
 
 import type { CertificateContent, OwnerContent, Unit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
+import { ManyMap, WeakValueMap } from '#proxy/common/primitives/collections.ts';
 import { type HostOwner, SniTable } from '#proxy/listeners/tls/sni-table.ts';
 import type { CertificateSource } from '#proxy/listeners/tls/tls-acceptor.ts';
 import type { ServedCertificate } from '#proxy/listeners/tls/tls-contexts.ts';
@@ -21,8 +21,9 @@ interface Held {
 export class Certificates {
   private readonly ownerOf: (listener: string, host: string) => HostOwner | null;
   private readonly served = new Map<string, ServedCertificate>();
-  private readonly tables = new Map<string, SniTable>();
-  private readonly held = new Map<string, Held>();
+  /** By listener. A table lives for as long as an entry of `held` refers to it. */
+  private readonly tables = new WeakValueMap<SniTable>();
+  private readonly held = new Map<string, Held & { readonly table: SniTable }>();
   /** Owners by certificate. */
   private readonly holders = new ManyMap();
   /** Still served although their units were removed. */
@@ -41,8 +42,7 @@ export class Certificates {
     this.missing.delete(name);
     const { names = [], fallbackNames } = this.served.get(name)?.content ?? {};
     const owners = this.holders.of(name);
-    for (const owner of owners)
-      this.table(this.held.get(owner)?.listener ?? '').remove(names, name, owner, fallbackNames);
+    for (const owner of owners) this.held.get(owner)?.table.remove(names, name, owner, fallbackNames);
     if (content === null) {
       this.served.delete(name);
       return;
@@ -66,7 +66,7 @@ export class Certificates {
     const former = this.withdraw(name);
     const { certificates } = held;
     if (certificates.length === 0) return this.forget(former);
-    this.held.set(name, held);
+    this.held.set(name, { ...held, table: this.table(held.listener) });
     for (const certificate of certificates) {
       this.holders.add(certificate, name);
       this.index(name, certificate);
@@ -85,7 +85,7 @@ export class Certificates {
     this.held.delete(name);
     for (const certificate of held.certificates) {
       const { names = [], fallbackNames } = this.served.get(certificate)?.content ?? {};
-      this.table(held.listener).remove(names, certificate, name, fallbackNames);
+      held.table.remove(names, certificate, name, fallbackNames);
       this.holders.remove(certificate, name);
     }
     return held.certificates;
@@ -99,7 +99,7 @@ export class Certificates {
   }
 
   table(listener: string): SniTable {
-    return getOrInsert(this.tables, listener, () => new SniTable((host) => this.ownerOf(listener, host)));
+    return this.tables.getOrInsert(listener, () => new SniTable((host) => this.ownerOf(listener, host)));
   }
 
   source(listener: string): CertificateSource {
@@ -138,7 +138,7 @@ export class Certificates {
       isGateway: held.isGateway,
       keyType: keyTypeOf(key),
     };
-    this.table(held.listener).add(names, use, fallbackNames);
+    held.table.add(names, use, fallbackNames);
   }
 }
 

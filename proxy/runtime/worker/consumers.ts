@@ -2,14 +2,18 @@
 
 import { type ConsumersContent, directoryPrefix } from '#proxy/common/contract/units/consumers-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
 import { ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
 import { withdrawnCallsMs } from './retired-upstreams.ts';
 import type { Staged } from './staged.ts';
 
 export class Consumers {
-  private readonly units = new Map<string, ConsumersContent>();
-  private readonly directories = new Map<string, ConsumerDirectory>();
+  private readonly units = new Map<
+    string,
+    { readonly content: ConsumersContent; readonly directory: ConsumerDirectory }
+  >();
+  /** A directory lives for as long as a unit or a filter refers to it. */
+  private readonly directories = new WeakValueMap<ConsumerDirectory>();
   /** For each directory that only running requests still need: a function that removes its units at once. */
   private readonly retired = new Map<string, () => void>();
   private readonly timer: (ms: number, run: () => void) => () => void;
@@ -20,7 +24,7 @@ export class Consumers {
 
   /** It is empty, and so admits nobody, while its units are missing. */
   directory(name: string): ConsumerDirectory {
-    return getOrInsert(this.directories, name, () => new ConsumerDirectory(name.slice(directoryPrefix.length)));
+    return this.directories.getOrInsert(name, () => new ConsumerDirectory(name.slice(directoryPrefix.length)));
   }
 
   prepare({ name, content }: Unit<'consumers'>): Staged {
@@ -28,8 +32,9 @@ export class Consumers {
       commit: () => {
         this.retired.get(content.directory)?.();
         this.remove(name);
-        this.units.set(name, content);
-        this.directory(content.directory).add(content);
+        const directory = this.directory(content.directory);
+        this.units.set(name, { content, directory });
+        directory.add(content);
       },
       discard() {},
     };
@@ -40,7 +45,7 @@ export class Consumers {
    * it stays for a bounded time if running requests `mayAuthenticate` by it.
    */
   removeAll(names: readonly string[], mayAuthenticate: () => boolean): void {
-    for (const [directory, units] of Map.groupBy(names, (name) => this.units.get(name)?.directory)) {
+    for (const [directory, units] of Map.groupBy(names, (name) => this.units.get(name)?.content.directory)) {
       if (directory === undefined) continue;
       const removeUnits = (): void => {
         cancel?.();
@@ -54,8 +59,8 @@ export class Consumers {
   }
 
   private remove(name: string): void {
-    const content = this.units.get(name);
-    if (content !== undefined) this.directory(content.directory).remove(content);
+    const unit = this.units.get(name);
+    unit?.directory.remove(unit.content);
     this.units.delete(name);
   }
 }

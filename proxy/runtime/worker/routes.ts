@@ -7,7 +7,7 @@
 
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { hostMatch, type OwnerContent, type RuleContent, type Unit } from '#proxy/common/contract/units/units.ts';
-import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
+import { ManyMap, WeakValueMap } from '#proxy/common/primitives/collections.ts';
 import type { HostOwner } from '#proxy/listeners/tls/sni-table.ts';
 import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { HostTable } from '#proxy/router/hosts/host-table.ts';
@@ -25,8 +25,9 @@ export class Routes {
   private readonly owners = new Map<string, Router>();
   /** Owners by rule. */
   private readonly holders = new ManyMap();
-  /** By name of the listener unit. */
-  private readonly tables = new Map<string, Hosts>();
+  /** By name of the listener unit. A table lives for as long as a port or `ownerCounts` refers to it. */
+  private readonly tables = new WeakValueMap<Hosts>();
+  private readonly ownerCounts = new Map<Hosts, number>();
   private readonly stagedRules = new Map<string, Rule>();
   private readonly stagedOwners = new Map<string, Router>();
   /** Closed replacements for rejected rules without a previous build. */
@@ -40,7 +41,7 @@ export class Routes {
 
   /** Host table of a listener. Owners may arrive before their listener. */
   table(listener: string): Hosts {
-    return getOrInsert(this.tables, listener, () => new HostTable<PipelineInstance>());
+    return this.tables.getOrInsert(listener, () => new HostTable<PipelineInstance>());
   }
 
   get counts(): { readonly rules: number; readonly owners: number } {
@@ -150,7 +151,9 @@ export class Routes {
 
   private addOwner(router: Router): void {
     this.owners.set(router.name, router);
-    this.table(router.content.listener).set(router);
+    const table = this.table(router.content.listener);
+    table.set(router);
+    this.ownerCounts.set(table, (this.ownerCounts.get(table) ?? 0) + 1);
     for (const rule of router.ruleNames) this.holders.add(rule, router.name);
   }
 
@@ -158,7 +161,11 @@ export class Routes {
     const router = this.owners.get(name);
     if (router === undefined) return;
     this.owners.delete(name);
-    this.table(router.content.listener).remove(name);
+    const table = this.table(router.content.listener);
+    table.remove(name);
+    const left = (this.ownerCounts.get(table) ?? 1) - 1;
+    if (left > 0) this.ownerCounts.set(table, left);
+    else this.ownerCounts.delete(table);
     for (const rule of router.ruleNames) this.holders.remove(rule, name);
   }
 }

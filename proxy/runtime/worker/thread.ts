@@ -50,6 +50,7 @@ import { IdleConnections } from '#proxy/upstream/connections/idle.ts';
 import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
 import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
+import { mostUrgent } from '#proxy/common/contract/reports/live-state.ts';
 import { collectAfterBursts } from './burst-watch.ts';
 import { createDataPlane } from './data-plane.ts';
 import { openAccessLog } from './open-access-log.ts';
@@ -85,7 +86,11 @@ function assemblePlane(
 ): DataPlane & Pick<DataThread, 'answers'> {
   const log = logThrough(answer);
   const series = new SeriesPages(start.firstPage);
-  const arena = new SharedArena(start.arena, (key) => log.warn({ key }, 'out of memory for shared counters'));
+  const arena = new SharedArena(
+    start.arena,
+    (key) => log.warn({ key }, 'out of memory for shared counters'),
+    start.index,
+  );
   const cache = new CacheStore(start.cache, start.index);
   const tables = new TableRequests(answer);
   const accessLog = openAccessLog(start, { cells: series.thread, arena, log, threads: start.count ?? 1 });
@@ -125,7 +130,7 @@ function assemblePlane(
     count: start.count ?? 1,
     now: processNow,
     timer: runInBackground,
-    shared: (key, slots) => arena.counters(key, slots),
+    shared: arena.counters,
     warn: (fields, message) => log.warn(fields, message),
     report: (topic, values) => answer({ type: 'part', topic, values }),
     sendToMain: (subject, value) => answer({ type: 'notice', subject, value }),
@@ -149,7 +154,7 @@ function assemblePlane(
       clientTargetsOf: start.hooks?.clientTargetsOf,
       common: {
         now: processNow,
-        counters: (key, slots) => arena.counters(key, slots),
+        counters: arena.counters,
         count: (upstream, event) =>
           addToCell(series.handle(upstreamEventSeries(upstream)), upstreamEvents.indexOf(event)),
         breakerChanged(name, reason) {
@@ -175,7 +180,7 @@ function assemblePlane(
       now: processNow,
       random: Math.random,
       timer: runContained,
-      shared: (key, slots) => arena.counters(key, slots),
+      shared: arena.counters,
       counter: (name) => {
         const handle = series.handle(name);
         return (event, amount) => addToCell(handle, event, amount);
@@ -220,6 +225,11 @@ function assemblePlane(
   });
   return {
     ...bound(plane),
+    commit(rejected) {
+      plane.commit(rejected);
+      arena.dropInherited();
+    },
+    states: () => mostUrgent([...arena.states(), ...plane.states()]),
     tickets: (secret) => tls.takeSecret(secret),
     meshCredentials: (credentials) => mesh.take(credentials),
     topic: (topic, values) => thread.receive(topic, values),
@@ -333,16 +343,14 @@ function runInBackground(ms: number, fn: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-function bound(plane: ServingPlane): ServingPlane {
+function bound(plane: ServingPlane): Omit<ServingPlane, 'commit' | 'states'> {
   return {
     prepare: (step) => plane.prepare(step),
-    commit: (rejected) => plane.commit(rejected),
     abort: () => plane.abort(),
     live: (change) => plane.live(change),
     resolved: (names) => plane.resolved(names),
     servers: (news) => plane.servers(news),
     releaseSeries: (names) => plane.releaseSeries(names),
-    states: () => plane.states(),
     drain: (graceMs, deadlineMs) => plane.drain(graceMs, deadlineMs),
   };
 }

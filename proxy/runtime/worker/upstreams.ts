@@ -169,15 +169,19 @@ export class Upstreams {
   }
 
   private setRate(slot: UpstreamSlot, rate: UpstreamContent['rate']): void {
-    slot.rate?.dispose();
-    slot.rate = null;
-    if (rate === undefined) return;
+    const former = slot.rate;
+    slot.rate = rate === undefined ? null : this.createRate(slot.name, rate);
+    // Disposed of last, so that an unchanged limit keeps its count.
+    former?.dispose();
+  }
+
+  private createRate(name: string, rate: NonNullable<UpstreamContent['rate']>): PoolRate {
     const { deps } = this;
-    slot.rate = new PoolRate(slot.name, rate, {
+    return new PoolRate(name, rate, {
       now: () => (deps.common ?? deps).now(),
       timer: (ms, run) => deps.timer(ms, run),
-      sharedByAll: (key, slots) => deps.common?.counters(key, slots) ?? new Int32Array(slots),
-      count: (event) => deps.common?.count?.(slot.name, `rate_limit_${event}`),
+      sharedByAll: deps.common?.counters ?? ((_, slots) => new Int32Array(slots)),
+      count: (event) => deps.common?.count?.(name, `rate_limit_${event}`),
     });
   }
 

@@ -11,6 +11,7 @@
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { withLock } from '#proxy/common/process/thread-lock.ts';
+import type { CounterLease, OpenCounters } from '#proxy/common/process/counter-lease.ts';
 
 export type BreakerPolicy = NonNullable<UpstreamContent['breaker']>;
 
@@ -54,9 +55,10 @@ export function breakerWords({ window, size }: BreakerPolicy): number {
 export function sharedBreaker(
   owner: string,
   policy: BreakerPolicy,
-  memory: { counters(key: string, slots: number): Int32Array },
+  counters: OpenCounters,
+  lease: CounterLease,
 ): CircuitBreaker {
-  return new CircuitBreaker(policy, memory.counters(`breaker ${owner} ${canonicalJson(policy)}`, breakerWords(policy)));
+  return new CircuitBreaker(policy, counters(`breaker ${owner} ${canonicalJson(policy)}`, breakerWords(policy), lease));
 }
 
 export class CircuitBreaker {

@@ -3,6 +3,7 @@
 // counts for the metrics.
 
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
+import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 
 const word = { active: 0, refused: 1, threads: 2 } as const;
 const maxThreads = 256;
@@ -11,19 +12,24 @@ const slots = word.threads + maxThreads;
 type Limit = Pick<UpstreamContent, 'maxConcurrent' | 'routeBackend'>;
 
 export class Concurrency {
-  private readonly own: Int32Array;
+  private own: Int32Array;
   /** The counts that the limit applies to. They are `own` unless the pool belongs to a route. */
   private limited: Int32Array;
   private max: number;
   /** The requests that this object has admitted and not yet released. */
   private held = 0;
+  /** The versions of the pool that use this object. */
+  private versions = 1;
+  private lease: CounterLease;
 
   /** Without `shared`, only this object sees the counts. */
-  constructor(upstream: string, limit: Limit, shared?: { counters(key: string, slots: number): Int32Array }) {
+  constructor(upstream: string, limit: Limit, shared?: { readonly counters: OpenCounters }) {
     const { maxConcurrent: max = 0, routeBackend } = limit;
     this.max = max;
-    this.own = shared?.counters(`concurrency ${upstream}`, slots) ?? new Int32Array(slots);
-    const ofRoute = routeBackend === undefined ? undefined : shared?.counters(`limit ${routeBackend} ${max}`, slots);
+    const lease = (this.lease = new CounterLease(upstream));
+    this.own = shared?.counters(`concurrency ${upstream}`, slots, lease) ?? new Int32Array(slots);
+    const ofRoute =
+      routeBackend === undefined ? undefined : shared?.counters(`limit ${routeBackend} ${max}`, slots, lease);
     this.limited = ofRoute ?? this.own;
   }
 
@@ -58,14 +64,31 @@ export class Concurrency {
     this.held--;
     add(this.own, thread, -1);
     if (this.limited !== this.own) add(this.limited, thread, -1);
+    this.freeIfUnused();
   }
 
-  /** Takes the limit of the pool's next version. The requests in progress count towards it. */
+  /** The counts stay until the requests in progress have ended. */
+  dispose(): void {
+    this.versions--;
+    this.freeIfUnused();
+  }
+
+  private freeIfUnused(): void {
+    if (this.versions > 0 || this.held > 0 || this.lease.hasEnded) return;
+    // A late retry must not count in memory that another pool has reused.
+    this.own = this.limited = new Int32Array(slots);
+    this.lease.release();
+  }
+
+  /** Takes the limit and the lease of the pool's next version. The requests in progress count towards it. */
   changeTo(next: Concurrency, thread = 0): this {
     if (this.limited !== this.own) add(this.limited, thread, -this.held);
     this.limited = next.limited === next.own ? this.own : next.limited;
     if (this.limited !== this.own) add(this.limited, thread, this.held);
     this.max = next.max;
+    this.lease.release();
+    this.lease = next.lease;
+    this.versions++;
     return this;
   }
 

@@ -7,6 +7,7 @@ import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-even
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
+import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { breakerState } from './breaker-state.ts';
 import { endByError, establishedStreamMs, isExempt } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
@@ -20,8 +21,7 @@ import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest
 export interface SharedCounters {
   /** Milliseconds, the same in all threads. */
   now(): number;
-  /** Returns the same counters for the same key. */
-  counters(key: string, slots: number): Int32Array;
+  readonly counters: OpenCounters;
   count?(upstream: string, event: UpstreamEvent): void;
   /** Called with the reason when a closed circuit opens, and with null when it closes again. */
   breakerChanged?(upstream: string, reason: string | null): void;
@@ -29,7 +29,8 @@ export interface SharedCounters {
 
 export class Policies {
   private readonly limits: DeadlineQueue | null;
-  readonly breaker: CircuitBreaker | null;
+  private circuit: CircuitBreaker | null = null;
+  private lease: CounterLease | null = null;
   readonly shared: SharedCounters;
   readonly codes: readonly number[];
   private readonly retry: UpstreamContent['retry'];
@@ -43,7 +44,7 @@ export class Policies {
     content: UpstreamContent,
     deps: { readonly owner: RetryOwner; readonly shared: SharedCounters; readonly limits: DeadlineQueue | null },
   ) {
-    const { breaker, retry, routeBackend = name } = content;
+    const { breaker, retry } = content;
     this.owner = deps.owner;
     this.shared = deps.shared;
     this.limits = deps.limits;
@@ -52,9 +53,28 @@ export class Policies {
     this.content = content;
     this.codes = breaker?.codes ?? [];
     this.name = name;
-    this.breaker = breaker === undefined ? null : sharedBreaker(routeBackend, breaker, deps.shared);
-    const circuit = this.breaker;
-    if (circuit === null) return;
+    this.leaseBreaker();
+  }
+
+  /** Valid until the current event ends. A call that outlives its pool borrows the state that the next version uses. */
+  get breaker(): CircuitBreaker | null {
+    if (this.lease?.hasEnded === true) {
+      this.leaseBreaker();
+      queueMicrotask(() => this.dispose());
+    }
+    return this.circuit;
+  }
+
+  dispose(): void {
+    this.lease?.release();
+  }
+
+  private leaseBreaker(): void {
+    const { name } = this;
+    const { breaker, routeBackend = name } = this.content;
+    if (breaker === undefined) return;
+    this.lease = new CounterLease(name);
+    const circuit = (this.circuit = sharedBreaker(routeBackend, breaker, this.shared.counters, this.lease));
     circuit.onChange = (to) => {
       if (to === 'halfOpen') return;
       this.count(to === 'open' ? 'breaker_opened' : 'breaker_closed');

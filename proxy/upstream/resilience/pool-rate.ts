@@ -7,9 +7,11 @@ import { RateLimitError } from '#proxy/limits/rate/limit-headers.ts';
 import { refused } from '#proxy/limits/rate/rate-algorithm.ts';
 import { type LimitDeps, RateLimit } from '#proxy/limits/rate/rate-limit.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
+import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
 
 export interface PoolRateDeps extends LimitDeps {
+  readonly sharedByAll: OpenCounters;
   count(event: 'refused' | 'delayed' | 'crowded'): void;
 }
 
@@ -22,18 +24,21 @@ export interface Forwarding {
 
 export class PoolRate {
   private readonly limit: RateLimit;
+  private readonly lease: CounterLease;
   private readonly deps: PoolRateDeps;
   /** Reused, because a stack trace for each refusal would be expensive under overload. */
   private error: RateLimitError | null = null;
 
   constructor(unit: string, rate: UpstreamRate, deps: PoolRateDeps) {
     this.deps = deps;
-    this.limit = new RateLimit(rate, `pool limit ${unit} ${canonicalJson(rate)}`, deps);
+    this.lease = new CounterLease(unit);
+    const sharedByAll = (key: string, slots: number): Int32Array => deps.sharedByAll(key, slots, this.lease);
+    this.limit = new RateLimit(rate, `pool limit ${unit} ${canonicalJson(rate)}`, { ...deps, sharedByAll });
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, next: Forwarding, waited = 0): UpstreamCall {
     const now = this.deps.now();
-    const wait = this.limit.take('', now);
+    const wait = this.lease.hasEnded ? 0 : this.limit.take('', now);
     if (wait === 0) return next.forward(request, callbacks, waited);
     if (wait !== refused) {
       // If the time limit expires first, the upstream fails the request at that point without sending it.
@@ -54,6 +59,7 @@ export class PoolRate {
 
   dispose(): void {
     this.limit.dispose();
+    this.lease.release();
   }
 
   private delay(ms: number, send: () => UpstreamCall): UpstreamCall {

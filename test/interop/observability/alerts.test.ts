@@ -34,6 +34,7 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
     'easegress_upstream_failures_total{upstream="a",reason="UpstreamTimeout"}': ['0+6', '0+4'],
   },
   EasegressBreakerOpen: { 'easegress_upstream_breaker_state{upstream="a"}': flag },
+  EasegressLimitsUnshared: { easegress_proxy_unshared_limits: flag },
   EasegressFunctionFailing: {
     'easegress_function_requests_total{function="a"}': '0+100',
     'easegress_function_failures_total{function="a",reason="exception"}': ['0+6', '0+4'],

@@ -37,7 +37,7 @@ export async function startHttp3(options: Http3Options = {}, tls: Partial<TlsCon
   const arena = new SharedArena(memory, () => {});
   const metrics = createMetrics(log);
   registerStats(metrics, memory);
-  const shared = (key: string, slots: number) => arena.counters(key, slots);
+  const shared = arena.counters;
   const { fleet = new Set(), stateDir = '' } = options;
   let reported: FleetValues = {};
   const report = (values = reported): FleetValues => {

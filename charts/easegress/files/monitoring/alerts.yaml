@@ -42,6 +42,14 @@ groups:
           summary: "A circuit breaker does not close again."
           description: "{{ $value }} proxies refuse requests for upstream {{ $labels.upstream }}. Check its servers."
           runbook_url: docs/guides/resilience.md#circuitbreaker
+      - alert: EasegressLimitsUnshared
+        expr: easegress_proxy_unshared_limits{namespace="NAMESPACE"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Some limits count per thread, and admit more than they should."
+          description: "The table of shared counters of {{ or $labels.pod $labels.instance }} was full. `easegress status` names the objects. Remove limits that you do not need, then restart the proxy."
+          runbook_url: docs/reference/limits.md#memory-and-processes
       - alert: EasegressFunctionFailing
         expr: sum by (namespace, job, function) (rate(easegress_function_failures_total{namespace="NAMESPACE",reason!="stopped"}[5m])) / (sum by (namespace, job, function) (rate(easegress_function_requests_total{namespace="NAMESPACE"}[5m])) > 0.1) > 0.05
         for: 5m

@@ -131,6 +131,8 @@ export class SeriesTable {
     const slot = this.slots.get(name);
     if (slot === undefined || !('events' in slot.family) || slot.family.events[event] === text) return;
     const events = slot.family.events.slice();
+    // A filter that was deleted and added again may give the event another cell. Two series must not have one name.
+    if (events.includes(text)) events[events.indexOf(text)] = undefined;
     events[event] = text;
     slot.family = { events };
   }

@@ -9,6 +9,7 @@
 
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
+import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import { type AddStat, maxThreads } from '../stats.ts';
 import type { DatagramSender } from './datagram-sender.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -49,8 +50,9 @@ export class Dispatcher {
   private readonly deps: DispatcherDeps;
   private readonly add: AddStat;
   private readonly keys: Buffer;
-  /** The `threadState` of this port in each thread, in shared memory. */
-  private readonly states: Int32Array;
+  /** The `threadState` of this port in each thread, in shared memory while this thread has a lease. */
+  private states: Int32Array = new Int32Array(maxThreads);
+  private lease: CounterLease | null = null;
   private readonly peerRelay: PeerRelay;
   private threadRelay: ThreadRelay | null = null;
 
@@ -59,7 +61,6 @@ export class Dispatcher {
     this.deps = deps;
     this.add = deps.add;
     this.keys = sharedKeysOf(port.secret);
-    this.states = deps.shared(`http3/states ${port.name}`, maxThreads);
     this.peerRelay = new PeerRelay(port.address.host, this.keys, deps.add);
   }
 
@@ -69,12 +70,22 @@ export class Dispatcher {
 
   /** False once the port's secret may have been released. A new connection could then be reset by any proxy. */
   get mayOpen(): boolean {
-    return Atomics.load(this.states, this.deps.index) !== threadState.closedForGood;
+    const lease = new CounterLease(this.port.name);
+    const state = Atomics.load(this.sharedStates(lease), this.deps.index);
+    lease.release();
+    return state !== threadState.closedForGood;
+  }
+
+  private sharedStates(lease: CounterLease): Int32Array {
+    return this.deps.shared(`http3/states ${this.port.name}`, maxThreads, lease);
   }
 
   /** Must be called before the port has an endpoint. */
   open(): void {
     const { deps, port } = this;
+    this.lease = new CounterLease(port.name);
+    this.states = this.sharedStates(this.lease);
+    this.lease.onEnd(this, () => (this.states = this.states.slice()));
     Atomics.store(this.states, deps.index, threadState.open);
     this.threadRelay = new ThreadRelay(port.name, deps, (datagram) => this.onForwarded(datagram));
     deps.open.add(this);
@@ -86,12 +97,18 @@ export class Dispatcher {
    * threads have closed the port. The port's secret then protects no connection, and can be released.
    */
   close(isProxyStopping: boolean): boolean {
-    const { deps, states } = this;
-    if (!deps.open.delete(this)) return false;
+    if (!this.deps.open.delete(this)) return false;
     this.threadRelay?.close();
     this.threadRelay = null;
     this.peerRelay.close();
-    if (this.twins().length > 0) return false;
+    const isLast = this.twins().length === 0 && this.markClosed(isProxyStopping);
+    // The threads that close later must still see `closedForGood`.
+    if (!isProxyStopping) this.lease?.release();
+    return isLast;
+  }
+
+  private markClosed(isProxyStopping: boolean): boolean {
+    const { deps, states } = this;
     deps.peers.removeOwn(this.keys);
     Atomics.store(states, deps.index, isProxyStopping ? threadState.closedForGood : threadState.closed);
     const threads = Array.from({ length: deps.group.count }, (_, thread) => Atomics.load(states, thread));

@@ -5,6 +5,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import type { ThreadContext, ThreadGroupFacts } from '#proxy/runtime/worker/thread-feature.ts';
+import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import { type AddStat, maxThreads } from '../stats.ts';
 
 export interface RelayDeps extends Pick<ThreadContext, 'index' | 'shared'> {
@@ -27,17 +28,20 @@ export class ThreadRelay {
   private readonly add: AddStat;
   /** The number of datagrams that wait for each thread, in shared memory. */
   private readonly queued: Int32Array;
+  private readonly lease: CounterLease;
   private readonly inbox: BroadcastChannel;
   private readonly batches = new Map<number, Datagram[]>();
 
   constructor(port: string, { index, group, shared, add }: RelayDeps, receive: (datagram: Datagram) => void) {
     this.prefix = `${group.id} http3 ${port}`;
     this.add = add;
-    this.queued = shared(`http3/queued ${port}`, maxThreads);
+    this.lease = new CounterLease(port);
+    this.queued = shared(`http3/queued ${port}`, maxThreads, this.lease);
     this.inbox = new BroadcastChannel(`${this.prefix} ${index}`);
     // If this thread replaces one that crashed, the datagrams that waited for it are gone.
     Atomics.store(this.queued, index, 0);
     this.inbox.addEventListener('message', (message) => {
+      if (this.lease.hasEnded) return;
       // Only forward() writes to this channel.
       const batch = (message as MessageEvent).data as Datagram[];
       Atomics.sub(this.queued, index, batch.length);
@@ -55,6 +59,7 @@ export class ThreadRelay {
 
   close(): void {
     this.inbox.close();
+    this.lease.release();
   }
 
   /** Each channel is closed at once, or it would also receive what other threads send on it. */

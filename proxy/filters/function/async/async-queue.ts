@@ -67,12 +67,12 @@ export class AsyncQueue implements WaitingRequests {
   private flushed: PromiseWithResolvers<void> | null = null;
 
   constructor(owner: AsyncOwner) {
-    const { title, thread } = owner.state;
+    const { title, thread, lease } = owner.state;
     this.owner = owner;
     this.state = owner.state;
-    this.slots = new Slots(`function ${title} calls`, thread.deps);
-    this.running = new Slots(`function ${title} runs`, thread.deps);
-    this.scheduler = new SlotQueue(`function ${title} async turns`, thread, this);
+    this.slots = new Slots(`function ${title} calls`, thread.deps, lease);
+    this.running = new Slots(`function ${title} runs`, thread.deps, lease);
+    this.scheduler = new SlotQueue(`function ${title} async turns`, thread, this, lease);
   }
 
   /** Returns the reason if there is no room, otherwise null. */

@@ -45,12 +45,12 @@ export class PluginMetrics {
   }
 
   get(id: number): bigint | undefined {
-    const metric = this.metrics[id - 1];
+    const metric = this.find(id);
     return metric === undefined ? undefined : Atomics.load(metric.value, 0);
   }
 
   increment(id: number, amount: bigint): number {
-    const metric = this.metrics[id - 1];
+    const metric = this.find(id);
     if (metric === undefined) return status.notFound;
     if (amount < 0n && metric.type !== gauge) return status.badArgument;
     Atomics.add(metric.value, 0, amount);
@@ -61,11 +61,17 @@ export class PluginMetrics {
 
   /** Sets a gauge, and adds to the others. */
   record(id: number, value: bigint): number {
-    const metric = this.metrics[id - 1];
+    const metric = this.find(id);
     if (metric?.type !== gauge) return this.increment(id, value);
     const former = Atomics.exchange(metric.value, 0, value);
     metric.add?.(Number(value - former));
     return status.ok;
+  }
+
+  /** A stream may end after its filter, whose values have then been freed. SDKs panic if a metric is missing. */
+  private find(id: number): Metric | undefined {
+    const metric = this.metrics[id - 1];
+    return metric !== undefined && this.scope.lease.hasEnded ? { ...metric, value: new BigInt64Array(1) } : metric;
   }
 
   private valueOf(event: string): BigInt64Array {

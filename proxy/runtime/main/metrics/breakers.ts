@@ -4,29 +4,38 @@ import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { breakerStates, type CircuitBreaker, sharedBreaker } from '#proxy/upstream/resilience/circuit-breaker.ts';
+import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 
 export class Breakers {
   private readonly arena: SharedArena;
-  private readonly byUnit = new Map<string, CircuitBreaker>();
+  private readonly byUnit = new Map<string, { readonly breaker: CircuitBreaker; readonly lease: CounterLease }>();
 
   constructor(arena: SharedArrayBuffer) {
     // A full arena is reported by the data threads.
-    this.arena = new SharedArena(arena, () => {});
+    this.arena = new SharedArena(arena);
   }
 
   settle(accepted: readonly WireUnit[], removes: readonly string[]): void {
-    for (const name of removes) this.byUnit.delete(name);
+    for (const name of removes) this.remove(name);
     for (const { kind, name, content } of accepted) {
       // The data threads have validated accepted units.
       const upstream = kind === 'upstream' ? (content as UpstreamContent | null) : null;
-      if (upstream?.breaker === undefined) this.byUnit.delete(name);
-      else this.byUnit.set(name, sharedBreaker(upstream.routeBackend ?? name, upstream.breaker, this.arena));
+      this.remove(name);
+      if (upstream?.breaker === undefined) continue;
+      const lease = new CounterLease(name);
+      const breaker = sharedBreaker(upstream.routeBackend ?? name, upstream.breaker, this.arena.counters, lease);
+      this.byUnit.set(name, { breaker, lease });
     }
   }
 
+  private remove(name: string): void {
+    this.byUnit.get(name)?.lease.release();
+    this.byUnit.delete(name);
+  }
+
   *samples(): Generator<Sample> {
-    for (const [name, { state }] of this.byUnit) {
-      yield [{ upstream: labelOf({ kind: 'upstream', name }) }, breakerStates.indexOf(state)];
+    for (const [name, { breaker }] of this.byUnit) {
+      yield [{ upstream: labelOf({ kind: 'upstream', name }) }, breakerStates.indexOf(breaker.state)];
     }
   }
 }
