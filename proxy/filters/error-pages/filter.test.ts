@@ -8,7 +8,10 @@ import { maxPageBytes, rangeOf } from './schema.ts';
 
 function rendered(page: string, contentType: string, path: string): string {
   const request = { method: 'GET', authority: 'a.test', path, requestId: 'id', headers: new HeaderList() };
-  return compilePageText(Buffer.from(page), contentType)({ ...request, upstreamOf: (upstream) => upstream }, 404).toString();
+  return compilePageText(Buffer.from(page), contentType)(
+    { ...request, upstreamOf: (upstream) => upstream },
+    404,
+  ).toString();
 }
 
 it('fills in its placeholders once, and leaves all others', () => {
