@@ -153,6 +153,19 @@ export default defineConfig({
       },
       {
         test: {
+          name: 'controllers',
+          ...shared,
+          ...longTimeouts,
+          globalSetup: [bundled],
+          include: ['test/kubernetes/controllers/*.test.ts'],
+          testTimeout: 400_000,
+          // The operators of all files listen on the same addresses.
+          maxWorkers: 1,
+          sequence: { groupOrder: 3 },
+        },
+      },
+      {
+        test: {
           name: 'day',
           globalSetup: [bundled, 'test/kubernetes/cluster/global-setup.ts'],
           include: ['test/stress/day/*.test.ts'],

@@ -29,6 +29,8 @@ jobs:
           - nodes
           - cluster
           - lifecycle
+          - controllers
+          - oldest kubernetes
           - mutants
           - chaos
           - chaos with kills

@@ -6,6 +6,7 @@
 #   knative-serving    Knative Serving
 #   cert-manager       the controller and the HTTP-01 solver of cert-manager
 #   flagger            the controller of Flagger, which runs canary releases
+#   controllers        Flux's helm-controller and external-dns. One module has both, so that their libraries are compiled once
 set -euo pipefail
 . "$(dirname "$0")/build-suite.sh"
 cd "$(dirname "$0")/tools/$1"
@@ -34,6 +35,17 @@ flagger() {
   go -C ../gateway-api mod download sigs.k8s.io/gateway-api
   cp -r --no-preserve=mode "$(cd ../gateway-api && folder sigs.k8s.io/gateway-api)/config/crd/standard" "$1/crds"
   cp --no-preserve=mode "$(folder github.com/fluxcd/flagger)/artifacts/flagger/crd.yaml" "$1/crds/flagger.yaml"
+}
+
+controllers() {
+  # These modules need a newer Go, which Go downloads as a module.
+  export GOTOOLCHAIN=auto
+  nice go build "${flags[@]}" -o "$1/" github.com/fluxcd/helm-controller ./external-dns
+  local sources
+  sources=github.com/fluxcd/source-controller@$(go list -m -f '{{.Version}}' github.com/fluxcd/source-controller/api)
+  go mod download "$sources"
+  cp -r --no-preserve=mode "$(folder sigs.k8s.io/gateway-api)/config/crd/standard" "$1/crds"
+  cp --no-preserve=mode {"$(folder github.com/fluxcd/helm-controller)","$(folder "$sources")"}/config/crd/bases/*.yaml "$1/crds"
 }
 
 build_suite "$1" "$1"

@@ -153,7 +153,9 @@ it('leaves Pods without the label, in kube-system or with hostNetwork alone', as
   expect(pods.map(({ spec }) => spec.initContainers)).toEqual([undefined, undefined, undefined]);
 });
 
-it('adds a sidecar that fits into the resources of the Pod', async () => {
+it('adds a sidecar that fits into the resources of the Pod', async ({ skip }) => {
+  const minor = Number(at(await fleet.namespace.client.request({ path: '/version' }), 'minor'));
+  skip(minor < 34, 'before Kubernetes 1.34, the API server drops `spec.resources` of a Pod');
   const budget = { cpu: '500m', memory: '256Mi' };
   const containers = [{ name: 'app', image: 'a', ports: [{ containerPort: 8080 }], resources: { requests: budget } }];
   for (const resources of [{ limits: budget }, { requests: budget }, { limits: { memory: '1Gi' } }]) {
