@@ -108,6 +108,9 @@ describe('the boundaries', () => {
     ['operator/control/status/conditions.ts', 'export const x = process.env;\n', 'the process'],
     ['operator/control/store.ts', "import { y } from './store.test.ts';\n", 'imports a test'],
     ['operator/fleet/x.ts', "import { V1Pod } from '@kubernetes/client-node';\n", 'only types'],
+    ['operator/control/x.ts', "const x = one.message.includes('did you mean');\n", 'searches in a message'],
+    ['operator/control/x.ts', 'const x = /does not exist/.test(one.message);\n', 'searches in a message'],
+    ['proxy/upstream/x.ts', "const x = error.message === 'no HTTP/2';\n", 'searches in a message'],
     ['elsewhere/x.ts', 'export {};\n', 'has no level'],
   ])('refuse %s', (file, code, message) => {
     expect(checkFile(file, code).join('\n')).toContain(message);

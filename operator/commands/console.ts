@@ -93,11 +93,10 @@ export async function forwardConsole(
   { env }: Terminal,
 ): Promise<PortForward> {
   using client = createApiClient(cluster);
-  const { deployment, note, isOutage } = await readOperatorFlags(client, settings.release);
+  const { deployment, absence, isOutage } = await readOperatorFlags(client, settings.release);
   if (deployment === undefined) {
-    const reason = note.replace(/, so its default flags are used/, '');
-    if (isOutage === true) throw new Error(reason);
-    throw new SetupError(`${reason}; if the console is exposed, name it with --url`);
+    if (isOutage === true) throw new Error(absence);
+    throw new SetupError(`${absence}; if the console is exposed, name it with --url`);
   }
   const port = deployment.args.findLast((arg) => arg.startsWith('--console='))?.match(/\d+$/)?.[0];
   if (port === undefined) {

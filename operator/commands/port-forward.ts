@@ -35,9 +35,9 @@ export async function forwardPort(target: ForwardTarget, env: Terminal['env']): 
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const { promise, resolve, reject } = Promise.withResolvers<string>();
-  const fail = (reason: string): void => {
+  const fail = (reason: string, isSetup = false): void => {
     const message = `cannot forward port ${port} of the operator ${namespace}/${name}: ${reason}`;
-    reject(/forbidden|not in the PATH/i.test(reason) ? new SetupError(message) : new Error(message));
+    reject(isSetup ? new SetupError(message) : new Error(message));
   };
   let complaint = '';
   child.stderr.on('data', (chunk: Buffer) => (complaint = (complaint + chunk.toString()).slice(-maxComplaint)));
@@ -46,9 +46,9 @@ export async function forwardPort(target: ForwardTarget, env: Terminal['env']): 
     if (address !== undefined) resolve(address);
   });
   child.on('error', (error: NodeJS.ErrnoException) =>
-    fail(error.code === 'ENOENT' ? 'kubectl is not in the PATH; install it' : error.message),
+    error.code === 'ENOENT' ? fail('kubectl is not in the PATH; install it', true) : fail(error.message),
   );
-  child.on('close', () => fail(complaint.trim() || 'kubectl ended without a message'));
+  child.on('close', () => fail(complaint.trim() || 'kubectl ended without a message', /forbidden/i.test(complaint)));
   const late = setTimeout(fail, startMs, `kubectl did not connect within ${startMs / 1000} s`);
   const stop = (): void => void child.kill();
   try {

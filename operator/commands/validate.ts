@@ -10,6 +10,7 @@ import { hasErrors, checkRepository, variantErrors } from './input/check-input.t
 import { asNotes, findingLines, lines, placeOf, printed } from './print.ts';
 import { whyNotOurs } from '#operator/admin/explain/not-ours.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import { withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { easegressNotes, fromEasegress } from './from-easegress.ts';
 import { readInput } from './input/read-input.ts';
 import { uncheckedNotes } from './input/unchecked.ts';
@@ -39,7 +40,7 @@ export async function validate(argv: readonly string[], terminal: Terminal): Pro
     objects: input.checked.size,
     errors,
     warnings,
-    findings,
+    findings: findings.map(withoutFacts),
     notOurs,
     ...easegress,
     ...(skipped.length > 0 && { skipped: skippedFiles(skipped) }),

@@ -1,7 +1,7 @@
 // Handles the `targetRefs` by which GlobalFilters and BackendPolicies attach themselves to other objects. The dialects
 // look the targets up. This file decides which namespace may target what, and builds the entries of `status.ancestors`.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { type PolicyTarget, targetGroups, type TargetKind } from '#operator/resources/policy-target.ts';
 import type { Hook, InputKind, Reader } from './engine/graph.ts';
@@ -12,7 +12,7 @@ import { operatorNamespace, tenancyInput } from './tenancy/options.ts';
 /** The result of looking up a target. If the target was not found, `missing` has the message for the user. */
 export interface TargetState {
   readonly controllerName: string;
-  readonly missing?: string;
+  readonly missing?: Statement;
 }
 
 export interface TargetListener {
@@ -94,7 +94,7 @@ export function judgeTargets(
     const path = `spec.targetRefs[${target.index}]`;
     if (missing !== undefined) {
       diagnostics.push(diagnostic('TargetNotFound', origin, `${path}.name`, missing));
-      return { reason: 'TargetNotFound', message: missing };
+      return { reason: 'TargetNotFound', message: missing.message };
     }
     if (mayTarget(read, targetKey(target, namespace), namespace)) return judge(target);
     const message = `only the operator's namespace may target IngressClass ${target.name}, so no Ingress is covered; move this object to ${classOwner(read, namespace)}`;

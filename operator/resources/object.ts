@@ -56,6 +56,12 @@ export function keyOf(object: ObjectKey): string {
   return `${object.kind}/${object.namespace}/${object.name}`;
 }
 
+/** The reverse of `keyOf`. */
+export function parseKey(key: string): ObjectKey {
+  const [kind = '', namespace = '', ...name] = key.split('/');
+  return { kind, namespace, name: name.join('/') };
+}
+
 /** For messages, such as `Pipeline shop/api`. */
 export function titleOf({ kind, namespace, name }: ObjectKey): string {
   return `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`;

@@ -7,6 +7,7 @@ import { keyOf } from '#operator/resources/object.ts';
 import { redactedObject, redactedUnit } from '#operator/resources/redacted.ts';
 import type { Control } from '#operator/control/control.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
+import { withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 
 const statsTimeoutMs = 2_000;
 
@@ -36,8 +37,10 @@ export function registerPages(admin: Admin, control: Control, fleet: FleetSharin
     return key === undefined ? null : objectStatus(control, key);
   });
   admin.debug('usage', () => control.usage().catch((error: unknown) => ({ error: messageOf(error) })));
-  admin.debug('status', () => [...statuses.all.values()]);
-  admin.debug('files', () => [...store.placeDiagnostics().values()].flat());
+  admin.debug('status', () =>
+    Array.from(statuses.all.values(), (status) => ({ ...status, diagnostics: status.diagnostics.map(withoutFacts) })),
+  );
+  admin.debug('files', () => [...store.placeDiagnostics().values()].flat().map(withoutFacts));
 }
 
 /** Separate from the other pages because a proxy in the same process has a page of this name. */

@@ -1,5 +1,6 @@
 // The filter kinds that the operator sees: fields and declared results, without runtime code. index.ts lists their code.
 
+import type { z } from 'zod';
 import { aiGatewayProxySchema } from './ai-gateway-proxy/schema.ts';
 import { bandwidthLimiterSchema } from './bandwidth-limiter/schema.ts';
 import { bodyReplacerSchema } from './body-replacer/schema.ts';
@@ -48,6 +49,7 @@ import { wafSchema } from './waf/schema.ts';
 import { wasmHostSchema } from './wasm-host/schema.ts';
 import { webSocketProxySchema } from './web-socket-proxy/schema.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
+import type { poolSchema } from '#proxy/toolkit/pools/pool-schema.ts';
 
 export { cacheWarnings } from '#proxy/toolkit/cache/schema.ts';
 export { asHttp, poolSchema, type Pool } from '#proxy/toolkit/pools/pool-schema.ts';
@@ -136,6 +138,38 @@ const list = [
   wasmHostSchema,
   webSocketProxySchema,
 ] as unknown as readonly FilterSchema[];
+
+/** The kinds of filters that dialects generate. */
+interface GeneratedSchemas {
+  BandwidthLimiter: typeof bandwidthLimiterSchema;
+  BodyReplacer: typeof bodyReplacerSchema;
+  CORSAdaptor: typeof corsAdaptorSchema;
+  ForwardAuth: typeof forwardAuthSchema;
+  Function: typeof functionSchema;
+  MeshAdaptor: typeof meshAdaptorSchema;
+  Mirror: typeof mirrorSchema;
+  Mock: typeof mockSchema;
+  Proxy: typeof proxySchema;
+  RateLimiter: typeof rateLimiterSchema;
+  RedirectorV2: typeof redirectorV2Schema;
+  RequestAdaptor: typeof requestAdaptorSchema;
+  ResponseAdaptor: typeof responseAdaptorSchema;
+  Rewriter: typeof rewriterSchema;
+  Validator: typeof validatorSchema;
+  WAF: typeof wafSchema;
+}
+
+export type GeneratedKind = keyof GeneratedSchemas;
+/** Some fields of a filter, as users would write them. */
+export type FieldsOf<K extends GeneratedKind> = Partial<z.input<GeneratedSchemas[K]['spec']>>;
+export type PoolFields = Partial<z.input<typeof poolSchema>>;
+/** An entry of `filters` in a Pipeline. */
+export type FilterFields<Kind extends GeneratedKind = GeneratedKind> = {
+  [K in Kind]: { name: string; kind: K } & FieldsOf<K>;
+}[Kind];
+export type GeneratedFilter = {
+  [K in GeneratedKind]: { readonly kind: K; readonly fields: FieldsOf<K> };
+}[GeneratedKind];
 
 /** By kind. */
 export const filterSchemas: ReadonlyMap<string, FilterSchema> = new Map(list.map((schema) => [schema.kind, schema]));

@@ -17,6 +17,7 @@ import {
   sharedWithOperator,
 } from './table.ts';
 import { readsWallClock, wallClockReaders } from './wall-clock.ts';
+import { messageReaders, searchesInMessage } from './wording.ts';
 
 const importPattern = /^(?:import|export)\b[^'";]*?from '([^']+)'|^import '([^']+)'|\bimport\('([^']+)'\)/gms;
 
@@ -35,6 +36,8 @@ export function checkFile(file: string, text: string): string[] {
   }
   if (readsWallClock(text) && !isIn(file, wallClockReaders))
     findings.push(`${file}: reads the wall clock; see hack/check/boundaries/wall-clock.ts for what to use instead`);
+  if (searchesInMessage(text) && !isIn(file, messageReaders))
+    findings.push(`${file}: searches in a message; see hack/check/boundaries/wording.ts for what to use instead`);
   if (pure.test(file)) {
     const code = text.replaceAll(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '').replaceAll(/'(?:[^'\\\n]|\\.)*'/g, "''");
     for (const [pattern, why] of impure) {

@@ -140,11 +140,6 @@ export function headerOf(text: string): [name: string, value: string] | null {
   return name === undefined || value === undefined ? null : [name, value];
 }
 
-/** `Pipeline default/shop` has the key `Pipeline/default/shop`. */
-export function keyOfTitle(title: string): string {
-  return title.replace(' ', '/');
-}
-
 /** The port that clients use. A proxy may bind a different port. */
 function portOf({ name }: Unit<'listener'>): number {
   return Number(name.slice(name.lastIndexOf(':') + 1));

@@ -1,13 +1,13 @@
 // Selects the findings that concern one request, for `easegress explain` and the console. Once a route is selected,
 // findings about other rules, paths and hosts are dropped. A finding that cannot be attributed is kept.
 
-import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { type Diagnostic, withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { causesFirst } from '#operator/resources/validation/finding.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, type RawObject, parseKey } from '#operator/resources/object.ts';
 import { claimingKinds } from './host-claims.ts';
-import { keyOfTitle, placeOf, type ListenerAnswer } from './request.ts';
+import { placeOf, type ListenerAnswer } from './request.ts';
 
 interface Sources<Finding> {
   readonly kinds: Kinds;
@@ -17,7 +17,10 @@ interface Sources<Finding> {
 }
 
 /** Causes come first. */
-export function routeFindings<Finding extends Diagnostic>(answer: ListenerAnswer, from: Sources<Finding>): Finding[] {
+export function routeFindings<Finding extends Diagnostic>(
+  answer: ListenerAnswer,
+  from: Sources<Finding>,
+): Omit<Finding, 'facts'>[] {
   const { kinds, units, objectOf, findingsOf } = from;
   const { owner, rule, before, pipeline, after, certificate } = answer;
   const originsOf = (names: readonly (string | null | undefined)[]): string[] =>
@@ -37,16 +40,21 @@ export function routeFindings<Finding extends Diagnostic>(answer: ListenerAnswer
   };
   const found = [...keys].flatMap((key) => findingsOf(key).filter((finding) => concerns(key, finding)));
   // The fault may be in an object that a finding names. The loop also visits what it adds.
-  for (const { message } of found) {
-    for (const [title, kind = ''] of message.matchAll(/\b([A-Z][A-Za-z]+) [\w.-]+\/[\w.-]+/g)) {
-      const key = keyOfTitle(title);
+  for (const finding of found) {
+    for (const key of relatedKeys(finding)) {
+      const { kind } = parseKey(key);
       const isRival = claimingKinds(kinds).includes(kind) && kinds.get(kind)?.explain?.isBackend !== true;
       if (keys.has(key) || (route !== null && isRival)) continue;
       keys.add(key);
       found.push(...findingsOf(key));
     }
   }
-  return found.toSorted((a, b) => causesFirst(a.object, b.object));
+  return found.toSorted((a, b) => causesFirst(a.object, b.object)).map(withoutFacts);
+}
+
+function relatedKeys({ facts: { cause, related } = {} }: Diagnostic): string[] {
+  if (cause !== undefined) return [keyOf(cause.object), ...relatedKeys(cause)];
+  return related === undefined ? [] : [related];
 }
 
 interface Route {

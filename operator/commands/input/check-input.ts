@@ -49,11 +49,10 @@ export function checkInput(input: Input, now: () => number): CheckResult {
 /** For manifests that other tools complete before they are applied. What depends on those tools is no error. */
 export function checkRepository(input: Input, now: () => number): CheckResult {
   const checked = checkInput(input, now);
-  const assumed = new Set(input.assumed?.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`));
+  const assumed = new Set(input.assumed?.map(keyOf));
   // The content of an assumed object is made up, so findings about it mean nothing.
-  const isReal = ({ code, message }: Diagnostic): boolean =>
-    code === 'CrossNamespaceReference' ||
-    !(message.match(/\b(?:Secret|ConfigMap|Service) [^\s/]+\/[^\s,;:]+/g) ?? []).some((title) => assumed.has(title));
+  const isReal = ({ code, facts }: Diagnostic): boolean =>
+    code === 'CrossNamespaceReference' || !assumed.has(facts?.related ?? '');
   return { ...checked, findings: withUndecided(checked.findings.filter(isReal), input.objects) };
 }
 

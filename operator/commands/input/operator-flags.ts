@@ -13,6 +13,8 @@ export interface OperatorPlace {
 }
 
 export interface OperatorFlags {
+  /** Why `deployment` is absent. */
+  readonly absence?: string;
   /** Absent if there is no operator. */
   readonly place?: OperatorPlace;
   /** Absent if there is no operator. `release` is the name that Helm knows, and `args` are all of its flags. */
@@ -121,8 +123,10 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
     answer = await client.request({ path: `/apis/apps/v1${place}/deployments`, query: { labelSelector } });
   } catch (error) {
     const { kind, message: unreadable } = troubleOf(error);
-    const note = `the operator's Deployment cannot be read, so ${defaults}: ${unreadable}`;
-    return { flags: [], unreadable, isOutage: kind === 'unreachable' || kind === 'failed', note };
+    const fault = "the operator's Deployment cannot be read";
+    const absence = `${fault}: ${unreadable}`;
+    const note = `${fault}, so ${defaults}: ${unreadable}`;
+    return { flags: [], unreadable, isOutage: kind === 'unreachable' || kind === 'failed', note, absence };
   }
   const read = deployments.safeParse(answer);
   const found = (read.success ? read.data.items : []).filter(
@@ -135,7 +139,8 @@ export async function readOperatorFlags(client: ApiClient, release: string): Pro
   }
   if (one === undefined) {
     if (name !== '') throw new SetupError(`the cluster has no operator of the release ${release}; correct --release`);
-    return { flags: [], note: `the cluster has no operator, so ${defaults}` };
+    const absence = 'the cluster has no operator';
+    return { flags: [], absence, note: `${absence}, so ${defaults}` };
   }
   const { args } = one.spec.template.spec.containers.find((container) => container.name === 'operator') ?? { args: [] };
   const flags = args

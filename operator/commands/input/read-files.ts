@@ -123,7 +123,8 @@ function hasObjects(table: FileTable, place: string): boolean {
 /** The error for an input without objects. Without it, a wrong folder or a failed pipe would look like success. */
 function emptyInputError(place: string): ObjectEvent[] {
   const message = 'it contains no objects; correct the path after -f (in a folder, *.yaml, *.yml and *.json are read)';
-  return [{ type: 'diagnostics', place, diagnostics: [aboutFile(place, { code: 'FileUnreadable', message })] }];
+  const found = aboutFile(place, { code: 'FileUnreadable', message });
+  return [{ type: 'diagnostics', place, diagnostics: [{ ...found, facts: { ...found.facts, isEmpty: true } }] }];
 }
 
 function decodeInput(bytes: Buffer): FileText | FileProblem {

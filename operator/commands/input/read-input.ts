@@ -149,15 +149,12 @@ export async function openClientOrExplain(
 }
 
 export function placeFindings(store: Store): PlacedFinding[] {
-  return [...store.placeDiagnostics()].flatMap(([place, found]) => found.map((one) => placed(place, one)));
+  return [...store.placeDiagnostics().values()].flat().map(placed);
 }
 
 /** Moves the location, which starts the message for the operator's log, into a field, as objects have it. */
-function placed(place: string, finding: Diagnostic): PlacedFinding {
-  const line = finding.message.startsWith(place) ? /^(?::\d+)?(?=: )/.exec(finding.message.slice(place.length)) : null;
-  if (line === null) return { ...finding, location: '' };
-  const location = place + line[0];
-  return { ...finding, message: finding.message.slice(location.length + 2), location };
+function placed(finding: Diagnostic): PlacedFinding {
+  return { ...finding, location: '', ...finding.facts?.inFile };
 }
 
 export function asChanges(objects: readonly RawObject[]): ObjectChange[] {

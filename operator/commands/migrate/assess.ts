@@ -3,7 +3,7 @@
 import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { hasNginxClass } from '#operator/dialects/ingress/nginx/annotations/class.ts';
-import { keyOf, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, type RawObject, parseKey, titleOf } from '#operator/resources/object.ts';
 import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
 import { mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { checkRepository } from '../input/check-input.ts';
@@ -68,15 +68,19 @@ export function assess(input: Input, cluster: boolean, now: () => number): Asses
       ...(later !== null && hasSnippets(object) ? { withSnippets: outcomeOf(counted(later)) } : {}),
       findings: counted(today).map(({ severity, code, path, message }) => ({ severity, code, path, message })),
       absent: [
-        ...new Set(absent.map(({ message }) => /(Service|Secret|ConfigMap) [\w./-]+/.exec(message)?.[0] ?? message)),
+        ...new Set(
+          absent.map(({ facts, message }) =>
+            facts?.related === undefined ? message : titleOf(parseKey(facts.related)),
+          ),
+        ),
       ],
     };
   });
 }
 
 /** A missing Service for error pages closes no path, so the compiler reports it as an annotation without effect. */
-function lacksErrorService({ path, message }: Diagnostic): boolean {
-  return path.includes(`${nginxPrefix}default-backend`) && /^Service \S+ does not exist/.test(message);
+function lacksErrorService({ path, facts }: Diagnostic): boolean {
+  return path.includes(`${nginxPrefix}default-backend`) && facts?.isMissing === true;
 }
 
 /** For an ExternalName, ingress-nginx connects to `targetPort`. Clients in the cluster use `port`, and so do we. */
@@ -92,8 +96,11 @@ function otherPortFindings(ingresses: readonly RawObject[], all: readonly RawObj
       const { port, targetPort } =
         ports.find((one) => [one['port'], one['name'], one['targetPort']].some((key) => wanted.includes(key))) ?? {};
       if (typeof targetPort !== 'number' || targetPort === 0 || targetPort === port) return [];
-      const message = `for the ExternalName Service ${name}, ingress-nginx connects to \`targetPort\` ${targetPort}, and this gateway to \`port\` ${String(port)}${failsRequests}; use ${targetPort} as the port in the Service and the Ingress`;
-      return [diagnostic('SuspiciousValue', ingress, '', message)];
+      const difference = failsRequests(
+        `for the ExternalName Service ${name}, ingress-nginx connects to \`targetPort\` ${targetPort}, and this gateway to \`port\` ${String(port)}`,
+        `use ${targetPort} as the port in the Service and the Ingress`,
+      );
+      return [diagnostic('SuspiciousValue', ingress, '', difference)];
     });
   });
 }
@@ -106,7 +113,7 @@ function hasSnippets({ annotations }: RawObject): boolean {
 
 function outcomeOf(findings: readonly Diagnostic[]): Outcome {
   if (findings.some(({ severity }) => severity === 'error')) return 'closed';
-  if (findings.some(({ message }) => message.includes(failsRequests))) return 'failing';
+  if (findings.some(({ facts }) => facts?.failsRequests === true)) return 'failing';
   if (findings.some(({ code }) => code === 'AnnotationNotApplied' || code === 'CanaryNotServed')) return 'incomplete';
   if (findings.some(({ code }) => code === 'UnexpandedVariable')) return 'undecided';
   return findings.some(({ severity }) => severity === 'warning') ? 'differs' : 'works';

@@ -16,6 +16,7 @@ import { build } from '#proxy/common/process/build.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { fetchOnce } from '#proxy/common/process/outbound.ts';
+import { saysUnknownApiPath } from '#proxy/common/contract/older-messages.ts';
 import { consoleSettings, exposedUrl, forwardConsole, newLink } from '../console.ts';
 import { SetupError } from '../setup-error.ts';
 import type { Terminal } from '../terminal.ts';
@@ -118,7 +119,7 @@ async function checkRights(viewer: Cluster, namespace: string): Promise<void> {
 function explained(error: unknown): Error {
   const message = error instanceof Unreachable ? error.reason : messageOf(error);
   // Commands only ask for fixed paths, so a console that lacks one belongs to an older version, as after a rollback.
-  if (message.startsWith('The API has no '))
+  if (saysUnknownApiPath(message))
     return new SettingsError(`the gateway is older than this command (${build}); upgrade the gateway. ${message}`);
   const isRefused = error instanceof Refusal && [400, 403, 404, 405].includes(error.status);
   // The URL has an unknown name, or its server has no TLS or no trusted certificate.

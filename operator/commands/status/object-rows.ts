@@ -2,7 +2,7 @@
 // a compile of files without any proxy.
 
 import { z } from 'zod';
-import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { type Diagnostic, withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { kstatusTypes } from '#operator/control/status/writing/kstatus.ts';
 import { adoptedController } from '#operator/dialects/gateway-api/compile/options.ts';
 import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
@@ -36,7 +36,14 @@ export function rowsOfFiles(input: Input, { statuses }: CheckResult): ObjectRow[
       const notOurs = why.get(keyOf(object)) ?? null;
       // Whether the object runs is unknown here.
       const shown = isOurs(notOurs, diagnostics) ? conditions.filter(({ type }) => type !== 'Programmed') : [];
-      return { ...object, conditions: shown, addresses: [], findings: diagnostics, outdated: false, notOurs };
+      return {
+        ...object,
+        conditions: shown,
+        addresses: [],
+        findings: diagnostics.map(withoutFacts),
+        outdated: false,
+        notOurs,
+      };
     });
 }
 
@@ -78,7 +85,7 @@ export function rowsOfCluster(input: Input, { statuses }: CheckResult): ObjectRo
     const checked = statuses.get(key);
     if (observed === undefined || checked === undefined || !input.checked.has(key)) return [];
     const { kind, namespace, name, generation } = object;
-    const findings = checked.diagnostics;
+    const findings = checked.diagnostics.map(withoutFacts);
     const notOurs = why.get(key) ?? null;
     if (kind === 'Ingress') {
       const about = isOurs(notOurs, findings) ? checked.conditions.filter(({ type }) => type !== 'Programmed') : [];

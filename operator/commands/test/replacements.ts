@@ -1,7 +1,7 @@
 // Everything in which the configuration under test differs from the real one. Routes and flows are never changed.
 
 import type { Control } from '#operator/control/control.ts';
-import { noMetadata } from '#operator/resources/object.ts';
+import { noMetadata, parseKey, titleOf } from '#operator/resources/object.ts';
 import { autoCertLabel } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { AnyUnit, EndpointsContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
@@ -25,23 +25,16 @@ export async function addMissing({ compiler, store, loop }: Control, hosts: read
   // Compile only names the ports that a Service lacks once the Service exists.
   for (let before = -1; before !== store.sequence; await loop.settled()) {
     before = store.sequence;
-    for (const { code, message } of [...compiler.diagnostics().values()].flat()) {
-      // Only the chart's own classes are created. The finding for such a class is the only one that names a controller.
-      const [, className = '', controllerName] =
-        /^GatewayClass (\S+) does not exist.*`controllerName: (\S+?)`/.exec(message) ?? [];
-      if (controllerName !== undefined && !added.has(`GatewayClass ${className}`)) {
-        added.set(`GatewayClass ${className}`, []);
-        const object = {
-          ...noMetadata,
-          kind: 'GatewayClass',
-          namespace: '',
-          name: className,
-          spec: { controllerName },
-        };
-        store.apply([{ type: 'upsert', object }]);
+    for (const { code, facts = {} } of [...compiler.diagnostics().values()].flat()) {
+      const { related = '', isMissing = code === 'SecretPending', missingPort: port, controllerName } = facts;
+      if (!isMissing && port === undefined) continue;
+      const { kind, namespace, name } = parseKey(related);
+      const title = titleOf({ kind, namespace, name });
+      // Only the chart's own classes are created.
+      if (controllerName !== undefined && !added.has(title)) {
+        added.set(title, []);
+        store.apply([{ type: 'upsert', object: { ...noMetadata, kind, namespace, name, spec: { controllerName } } }]);
       }
-      const [, title = '', kind = '', namespace = '', name = '', port] =
-        /((Service|Secret) ([\w-]+)\/([\w.-]+)) (?:does not exist|yet|has no port ([\w-]+))/.exec(message) ?? [];
       const known = added.get(title);
       if (kind !== 'Service' && !(kind === 'Secret' && code.startsWith('Secret'))) continue;
       if (port === undefined ? known !== undefined : known?.includes(port) !== false) continue;

@@ -76,10 +76,7 @@ async function runAll(files: readonly TestFile[], run: Run): Promise<void> {
   );
   // A folder may contain only tests.
   const events = read.filter(
-    (event) =>
-      event.type !== 'diagnostics' ||
-      !event.diagnostics[0]?.message.includes('it contains no objects') ||
-      event.place === '-',
+    (event) => event.type !== 'diagnostics' || event.diagnostics[0]?.facts?.isEmpty !== true || event.place === '-',
   );
   const hide = createRedactor(events.flatMap((event) => (event.type === 'upsert' ? [event.object] : [])));
   const logged: string[] = [];

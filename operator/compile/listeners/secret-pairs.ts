@@ -1,7 +1,7 @@
 // Reads the certificate and key of a Secret. dialects/ingress/compile/tls.ts and certificates.ts check who may refer to the Secret, and
 // decide for which hosts the certificate is served.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { CertificateContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { validateKeyPair } from '#operator/resources/http-server/read-certificates.ts';
@@ -11,14 +11,14 @@ import { type Reader, levels, type CellKind } from '../engine/graph.ts';
 import { certificateHosts } from '../hooks.ts';
 import { find, objects, type Parsed, type Place } from '../engine/inputs.ts';
 import { certificatePlaceholder, unreadFault } from '../unread.ts';
+import { notFound, about } from '../tenancy/references.ts';
 
 export interface SecretPair extends Pick<CertificateContent, 'certificate' | 'key' | 'notBefore' | 'notAfter'> {
   readonly names: readonly string[];
 }
 
-interface SecretFault {
+interface SecretFault extends Statement {
   readonly code: 'SecretNotFound' | 'SecretInvalid';
-  readonly message: string;
 }
 
 type SecretReading = { readonly secret: Parsed<'Secret'>; readonly pair: SecretPair } | SecretFault;
@@ -28,14 +28,14 @@ export function secretPair(read: Reader, key: string): SecretReading {
   const slash = key.indexOf('/');
   const secret = find(read, 'Secret', key.slice(0, slash), key.slice(slash + 1));
   if (secret === null) {
-    const message = `Secret ${key} does not exist, so clients get the previous or the default certificate; create it or correct the name`;
-    return { code: 'SecretNotFound', message };
+    const effect = ', so clients get the previous or the default certificate';
+    return { code: 'SecretNotFound', ...notFound(`Secret/${key}`, { effect }) };
   }
   if (secret.raw?.unread === true) return { code: 'SecretInvalid', message: `Secret ${key} ${unreadFault}` };
   const pair = secret.object === null ? { fault: 'cannot be read' } : pairOf(secret.object.spec);
   if (!('fault' in pair)) return { secret, pair };
   const message = `Secret ${key} ${pair.fault}; until this is corrected, clients get the previous or the default certificate`;
-  return { code: 'SecretInvalid', message };
+  return { code: 'SecretInvalid', ...about(`Secret/${key}`, message) };
 }
 
 /** What routes need of a certificate. A renewal does not change it, and so compiles no route. Key: `namespace/name`. */
@@ -56,7 +56,7 @@ export function coversHost(names: readonly string[], host: string): boolean {
 
 /** The finding for a Secret without a valid certificate and key. */
 export function secretFault(reading: SecretReading, { object, path }: Place): Diagnostic[] {
-  return 'code' in reading ? [diagnostic(reading.code, object, path, reading.message)] : [];
+  return 'code' in reading ? [diagnostic(reading.code, object, path, reading)] : [];
 }
 
 /** Like other controllers, this accepts Secrets of type Opaque that have both entries. */

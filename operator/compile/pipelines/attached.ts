@@ -1,17 +1,17 @@
 // Resolves the Pipelines and Filters that routes attach by name. A route only refers to their units, so all routes share
 // their limits, sessions and caches, and a valid edit of one compiles and pushes no route again.
 
-import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import type { Diagnostic, Statement } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type Output, sameOutput } from '../engine/emit.ts';
 import { type CellKind, levels, type Reader } from '../engine/graph.ts';
 import { find, objects, type Place } from '../engine/inputs.ts';
 import { isInternalError } from '../bugs.ts';
-import { hasErrors } from '../tenancy/references.ts';
+import { hasErrors, notFound, quoting } from '../tenancy/references.ts';
 import { compilePipeline, pipelineCell, pipelineOf } from './pipelines.ts';
 
 /** `fault` says why the requests must not be served. */
-type Attached = { readonly unit: string; readonly findings: readonly Diagnostic[] } | { readonly fault: string };
+type Attached = { readonly unit: string; readonly findings: readonly Diagnostic[] } | { readonly fault: Statement };
 
 /** Looks in the namespace of `place.object`, to which the findings belong. */
 export function attachedNamed(
@@ -30,14 +30,14 @@ const attachedCell: CellKind<Attached> = {
   same: sameValue,
   compute(key, read) {
     const title = key.replace('/', ' ');
-    if (read.get(objects, key) === null) return { fault: `${title} does not exist; create it or correct the name` };
+    if (read.get(objects, key) === null) return { fault: notFound(key) };
     const filter = key.startsWith('Filter/') ? read.get(filterCell, `pipeline/${key}`) : null;
     const {
       units: [made],
       diagnostics,
     } = filter ?? read.get(pipelineCell, key);
-    if (made === undefined) return { fault: `${title} ${hasErrors(filter?.findings ?? diagnostics)}` };
-    const findings = filter?.findings.map((one) => ({ ...one, message: `${title}: ${one.path}: ${one.message}` }));
+    if (made === undefined) return { fault: hasErrors(title, filter?.findings ?? diagnostics) };
+    const findings = filter?.findings.map((one) => ({ ...one, ...quoting(title, one) }));
     return { unit: made.unit.name, findings: findings ?? [] };
   },
 };

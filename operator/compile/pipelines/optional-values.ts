@@ -1,7 +1,7 @@
 // Lets a filter run without a missing value that neither protects nor serves, such as the text of an error page or the
 // password of a health check. Any other missing value refuses the pipeline (values.ts).
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, prefixed } from '#proxy/common/contract/diagnostics.ts';
 import type { FilterSchema, ReducedSpec } from '#proxy/common/contract/filter-schema.ts';
 import { type Mapping, memberOf } from '#proxy/common/primitives/mapping.ts';
 import { sourcesIn, type SourceUse } from '#proxy/common/primitives/schema/sourced-text.ts';
@@ -31,8 +31,8 @@ function withoutMissing(read: Reader, { schema, spec: written, source, place }: 
     const reduced = schema.withoutValue?.(spec, use.path) ?? withoutHealthCheck(schema, spec, use);
     if (reduced === null) continue;
     spec = reduced.spec;
-    const message = `${reduced.effect}, because ${found.missing}`;
-    warnings.push(diagnostic('ValueOmitted', place.object, `${place.path}.${formatPath(use.path)}`, message));
+    const fault = prefixed(`${reduced.effect}, because `, found.missing);
+    warnings.push(diagnostic('ValueOmitted', place.object, `${place.path}.${formatPath(use.path)}`, fault));
   }
   return { spec, warnings };
 }

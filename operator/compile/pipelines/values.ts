@@ -4,7 +4,7 @@
 
 import { memoizedWalk } from '#proxy/common/primitives/schema/memoized-walk.ts';
 import { placeholderWarning } from '#operator/resources/validation/placeholder.ts';
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import {
@@ -15,9 +15,9 @@ import {
   sourcesIn,
   type ValueSource,
 } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { formatPath } from '#operator/resources/validation/finding.ts';
+import { formatPath, closesPipeline, withOtherEffect } from '#operator/resources/validation/finding.ts';
 import { type FolderValue, namedFileKey } from '#operator/resources/named-file.ts';
-import { keyOf } from '#operator/resources/object.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import type { Source } from '../engine/emit.ts';
 import { compiledPolicy, moduleRefusal } from './filter-code.ts';
@@ -29,6 +29,7 @@ import { type TextCompiler, textCompilers } from '../hooks.ts';
 import { maxFileBytes } from '#operator/resources/yaml/yaml.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { placeholderFor, unreadFault } from '../unread.ts';
+import { notFound, about } from '../tenancy/references.ts';
 
 interface FoundValue {
   readonly base64: string;
@@ -174,20 +175,21 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
         ? placeholderWarning(fileText(Buffer.from(found.base64, 'base64')))
         : null;
     if (warning !== null)
-      findings.push(diagnostic('SuspiciousValue', object, field, `${titleOf(source, user.origin)} ${warning}`));
+      findings.push(diagnostic('SuspiciousValue', object, field, aboutValue(source, user.origin, warning)));
     for (const [message, code] of filter.schema.checkValue?.(filter.spec, formatPath(path), found.base64) ?? []) {
-      findings.push(diagnostic(code ?? 'ValueInvalid', object, field, `${titleOf(source, user.origin)} ${message}`));
+      findings.push(diagnostic(code ?? 'ValueInvalid', object, field, aboutValue(source, user.origin, message)));
     }
   }
   return { values, missing, findings };
 }
 
-function titleOf({ secretKeyRef, configMapKeyRef, file }: ValueSource, origin: Origin): string {
+function aboutValue({ secretKeyRef, configMapKeyRef, file }: ValueSource, origin: Origin, fault: string): Statement {
   const reference = secretKeyRef ?? configMapKeyRef;
-  if (reference === undefined) return JSON.stringify(file);
+  if (reference === undefined) return { message: `${JSON.stringify(file)} ${fault}` };
   const { key, name, namespace = '' } = reference;
   const kind = secretKeyRef === undefined ? 'ConfigMap' : 'Secret';
-  return `key ${JSON.stringify(key)} of ${kind} ${namespace === '' ? origin.namespace : namespace}/${name}`;
+  const holder = { kind, namespace: namespace || origin.namespace, name };
+  return about(keyOf(holder), `key ${JSON.stringify(key)} of ${titleOf(holder)} ${fault}`);
 }
 
 const nothing: TakenValues = { missing: [] };
@@ -232,13 +234,13 @@ export function optionalText(
   field: SourcedText,
   origin: Origin,
   decode: (bytes: Buffer) => string = String,
-): string | { readonly missing: string; readonly placeholder?: string } {
+): string | { readonly missing: Statement; readonly placeholder?: string } {
   if (typeof field === 'string') return field;
   const found = valueOf(read, field.valueFrom, { origin, withoutFiles }, { object: origin, path: '' });
-  if (!('cell' in found)) return { missing: found.message.replace(closes, '') };
+  if (!('cell' in found)) return { missing: withOtherEffect(found, '') };
   const { base64, placeholder } = found;
   if (placeholder === undefined) return decode(Buffer.from(base64, 'base64'));
-  return { missing: `${titleOf(field.valueFrom, origin)} ${unreadFault}`, placeholder };
+  return { missing: aboutValue(field.valueFrom, origin, unreadFault), placeholder };
 }
 
 interface ValueUser {
@@ -268,17 +270,21 @@ function entryNamed(
   const title = `${kind} ${target.namespace}/${name}`;
   const at = `${place.path}.${kind === 'Secret' ? 'secretKeyRef' : 'configMapKeyRef'}`;
   const missing = (field: string, message: string): Diagnostic =>
-    diagnostic('ValueNotFound', place.object, `${at}.${field}`, `${title} ${message}`);
+    diagnostic('ValueNotFound', place.object, `${at}.${field}`, about(keyOf(target), `${title} ${message}`));
   const refused = refusal(read, origin, target, { object: place.object, path: `${at}.namespace` });
   if (refused !== null) return refused;
   const placeholder = placeholderFor(read, origin, target);
   if (placeholder !== null) return { base64: btoa(placeholder), cell: '', placeholder };
   const found = find(read, kind, target.namespace, name);
-  if (found === null) return missing('name', `does not exist${closes}; ${missingRemedies[kind]}`);
-  if (found.object === null) return missing('name', `cannot be read${closes}; correct it`);
+  if (found === null) {
+    const fault = notFound(keyOf(target), { effect: closesPipeline, remedy: missingRemedies[kind] });
+    return diagnostic('ValueNotFound', place.object, `${at}.name`, fault);
+  }
+  if (found.object === null) return missing('name', `cannot be read${closesPipeline}; correct it`);
   const base64 = valueIn(found.object, key);
   // Does not list the Secret's keys, because not everyone who can read pipelines is allowed to see them.
-  if (base64 === null) return missing('key', `has no key ${JSON.stringify(key)}${closes}; add it or correct the name`);
+  if (base64 === null)
+    return missing('key', `has no key ${JSON.stringify(key)}${closesPipeline}; add it or correct the name`);
   return { base64, cell: `${keyOf(target)}/${key}` };
 }
 
@@ -296,7 +302,7 @@ function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }
       'ValueNotFound',
       object,
       `${path}.file`,
-      `${JSON.stringify(file)} has over ${sizeText(maxFileBytes)}${closes}; split it`,
+      `${JSON.stringify(file)} has over ${sizeText(maxFileBytes)}${closesPipeline}; split it`,
     );
   if (typeof data === 'string')
     return {
@@ -306,10 +312,11 @@ function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }
       ...(typeof error === 'string' ? { error } : {}),
     };
   const message =
-    typeof fault === 'string' ? `${JSON.stringify(file)} ${fault}${closes}; ${String(remedy)}` : user.withoutFiles;
+    typeof fault === 'string'
+      ? `${JSON.stringify(file)} ${fault}${closesPipeline}; ${String(remedy)}`
+      : user.withoutFiles;
   return diagnostic('ValueNotFound', object, `${path}.file`, message);
 }
 
-const closes = ', so the pipeline answers 503';
-const withoutFiles = `files can only be named in a folder of manifests${closes}; use a Secret or a ConfigMap`;
-const withoutModules = `files can only be named in a folder of manifests${closes}; apply the output of \`easegress bundle\` instead`;
+const withoutFiles = `files can only be named in a folder of manifests${closesPipeline}; use a Secret or a ConfigMap`;
+const withoutModules = `files can only be named in a folder of manifests${closesPipeline}; apply the output of \`easegress bundle\` instead`;

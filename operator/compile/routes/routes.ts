@@ -29,7 +29,7 @@ import {
   type PipelineState,
   poolPipeline,
 } from '../pipelines/pipelines.ts';
-import { hasErrors } from '../tenancy/references.ts';
+import { hasErrors, notFound } from '../tenancy/references.ts';
 import type { CompiledUnit } from '../result.ts';
 import { routeWarnings } from './route-warnings.ts';
 import { reachesSameServers } from './same-servers.ts';
@@ -271,12 +271,12 @@ function backendOf(
       const remedy = path.backend.includes(':')
         ? 'for a server, write `backendPool: {servers: [{url: …}]}`'
         : 'create it or correct the name';
-      const message = `${pipeline} does not exist; ${remedy}`;
-      return { ...closed, diagnostics: [diagnostic('PipelineNotFound', source.origin, `${at}.backend`, message)] };
+      const fault = notFound(`Pipeline/${namespace}/${path.backend}`, { remedy });
+      return { ...closed, diagnostics: [diagnostic('PipelineNotFound', source.origin, `${at}.backend`, fault)] };
     }
     case 'refused': {
-      const message = `${pipeline} ${hasErrors(read.get(pipelineCell, `Pipeline/${namespace}/${path.backend}`).diagnostics)}`;
-      return { ...closed, diagnostics: [diagnostic('PipelineInvalid', source.origin, `${at}.backend`, message)] };
+      const fault = hasErrors(pipeline, read.get(pipelineCell, `Pipeline/${namespace}/${path.backend}`).diagnostics);
+      return { ...closed, diagnostics: [diagnostic('PipelineInvalid', source.origin, `${at}.backend`, fault)] };
     }
     default:
       return state satisfies never;
@@ -293,14 +293,11 @@ function globalFilterOf(
   const state = read.get(globalFilterStateCell, key);
   if (state.state === 'sound') return { open: true, state, diagnostics: [] };
   const title = `GlobalFilter ${origin.namespace}/${globalFilter}`;
-  const message =
-    state.state === 'missing'
-      ? `${title} does not exist; create it or correct the name`
-      : `${title} ${hasErrors(read.get(globalFilterCell, key).findings)}`;
+  const fault = state.state === 'missing' ? notFound(key) : hasErrors(title, read.get(globalFilterCell, key).findings);
   return {
     open: false,
     state: null,
-    diagnostics: [diagnostic('GlobalFilterNotFound', origin, 'spec.globalFilter', message)],
+    diagnostics: [diagnostic('GlobalFilterNotFound', origin, 'spec.globalFilter', fault)],
   };
 }
 

@@ -2,7 +2,7 @@
 // unusable exporter is dropped, and the server keeps serving.
 
 import { collectorUrl, isCollectorHeader } from '#proxy/common/contract/units/collector.ts';
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import {
   largestBatchLimits,
   type SpanCollector,
@@ -35,9 +35,8 @@ interface Exporter {
   readonly compression?: string | undefined;
 }
 
-interface Fault {
+interface Fault extends Statement {
   readonly field: string;
-  readonly message: string;
 }
 
 export function compileTracing(
@@ -55,7 +54,7 @@ export function compileTracing(
       diagnostics.push(...shortNameWarning(read, new URL(made.url).hostname, origin, { object: origin, path }));
       return [made];
     }
-    diagnostics.push(diagnostic('ExporterUnusable', origin, path, made.message));
+    diagnostics.push(diagnostic('ExporterUnusable', origin, path, made));
     return [];
   });
   const attributes = boundedAttributes({ ...spec.tags, ...spec.attributes });
@@ -136,11 +135,11 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
   }
   const host = unbracketed(new URL(url).hostname);
   const reach = reachOf(read, host, origin, { object: origin, path: '' });
-  if ('refused' in reach) return { field, message: reach.refused.message };
+  if ('refused' in reach) return { field, message: reach.refused.message, facts: reach.refused.facts };
   const headers: Record<string, string> = {};
   for (const [name, configured] of Object.entries(exporter.headers ?? {})) {
     const value = optionalText(read, configured, origin);
-    if (typeof value !== 'string') return { field: `headers.${name}`, message: value.missing };
+    if (typeof value !== 'string') return { field: `headers.${name}`, ...value.missing };
     // Values from files and Secrets often end with a line break.
     if (!isCollectorHeader(name, value.trim())) {
       const message = `header ${JSON.stringify(name)} cannot be sent, so no spans are exported; use the name of an end-to-end header, and one line of ASCII`;
@@ -150,12 +149,12 @@ function collectorOf(read: Reader, exporter: Exporter, origin: Origin): SpanColl
   }
   if (exporter.login !== undefined) {
     const password = optionalText(read, exporter.login.password, origin);
-    if (typeof password !== 'string') return { field: 'password', message: password.missing };
+    if (typeof password !== 'string') return { field: 'password', ...password.missing };
     const login = `${exporter.login.username}:${password.replace(/\r?\n$/, '')}`;
     headers['authorization'] = `Basic ${Buffer.from(login).toString('base64')}`;
   }
   const caText = optionalText(read, exporter.ca ?? '', origin);
-  if (typeof caText !== 'string') return { field: 'ca', message: caText.missing };
+  if (typeof caText !== 'string') return { field: 'ca', ...caText.missing };
   const ca = caText === '' || url.startsWith('http:') ? '' : readPem(caText, 'ca');
   if (typeof ca !== 'string') return { field: 'ca', message: `no spans are exported, because \`ca\` ${ca.fault}` };
   return {

@@ -4,6 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { ReferenceGrantSpec } from '#operator/resources/builtin/reference-grant.ts';
+import { keyOf } from '#operator/resources/object.ts';
 import { type CellKind, type InputKind, type Reader, levels } from '../engine/graph.ts';
 import type { Group } from '../engine/group.ts';
 import { watchedNamespaces, apiNamesOf } from '../engine/inputs.ts';
@@ -68,13 +69,14 @@ export function notGranted(
   place: { readonly object: Origin; readonly path: string },
 ): Diagnostic {
   const title = `${target.kind} ${target.namespace}/${target.name}`;
+  const facts = { related: keyOf(target) };
   const namespaces = read.get(watchedNamespaces, '');
   if (namespaces.length > 0 && !namespaces.includes(target.namespace)) {
     const message = `${title} is in a namespace that the operator does not watch; add it to \`watchNamespaces\` in the values of the chart (\`--namespace\`), or use a ${target.kind} in ${from.namespace}`;
-    return diagnostic('CrossNamespaceReference', place.object, place.path, message);
+    return diagnostic('CrossNamespaceReference', place.object, place.path, { message, facts });
   }
   const message =
     `${title} is in another namespace, which does not allow this; create a ReferenceGrant there ` +
     `from ${apiNamesOf(read, from.kind).kind} in ${from.namespace} to ${target.kind}, or use one in ${from.namespace}`;
-  return diagnostic('CrossNamespaceReference', place.object, place.path, message);
+  return diagnostic('CrossNamespaceReference', place.object, place.path, { message, facts });
 }

@@ -1,10 +1,11 @@
 // Resolves references between objects, or returns a finding. References to other namespaces need a ReferenceGrant
 // (grants.ts).
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
+import { keyOf, parseKey, titleOf } from '#operator/resources/object.ts';
 import { refusal } from './grants.ts';
 import { type CellKind, levels, type Reader } from '../engine/graph.ts';
 import { find, type Parsed, type Place } from '../engine/inputs.ts';
@@ -28,23 +29,38 @@ export interface NamedService {
 
 type Resolved<T> = { readonly found: T } | { readonly missing: Diagnostic };
 
-/** Completes a sentence about a referenced object with its first error, so that the reader need not look it up. */
-export function hasErrors(diagnostics: readonly Diagnostic[], effect = ''): string {
+/** A statement about the object with this key. */
+export function about(key: string, message: string): Statement {
+  return { message, facts: { related: key } };
+}
+
+/** States that the object with this key does not exist. `effect` continues the sentence, as in `, so …`. */
+export function notFound(key: string, { effect = '', remedy = 'create it or correct the name' } = {}): Statement {
+  const message = `${titleOf(parseKey(key))} does not exist${effect}; ${remedy}`;
+  return { message, facts: { related: key, isMissing: true } };
+}
+
+/** States that a referenced object has errors, and quotes the first, so that the reader need not look it up. */
+export function hasErrors(title: string, diagnostics: readonly Diagnostic[], effect = ''): Statement {
   const first = diagnostics.find(({ severity }) => severity === 'error');
-  if (first === undefined) return `has errors${effect}; correct them`;
-  return `has errors${effect}: ${first.path === '' ? '' : `${first.path}: `}${first.message}`;
+  const lead = `${title} has errors${effect}`;
+  return first === undefined ? { message: `${lead}; correct them` } : quoting(lead, first);
+}
+
+export function quoting(lead: string, cause: Diagnostic): Statement {
+  const message = `${lead}: ${cause.path === '' ? '' : `${cause.path}: `}${cause.message}`;
+  return { message, facts: { ...cause.facts, cause } };
 }
 
 export function filterNamed(read: Reader, name: string, place: Place): Resolved<Parsed<'Filter'>> {
   const { object, path } = place;
   const filter = find(read, 'Filter', object.namespace, name);
   if (filter === null) {
-    const message = `Filter ${object.namespace}/${name} does not exist; create it or correct the name`;
-    return { missing: diagnostic('FilterRefNotFound', object, path, message) };
+    return { missing: diagnostic('FilterRefNotFound', object, path, notFound(`Filter/${object.namespace}/${name}`)) };
   }
   if (filter.object === null) {
-    const message = `Filter ${object.namespace}/${name} ${hasErrors(filter.diagnostics)}`;
-    return { missing: diagnostic('FilterRefNotFound', object, path, message) };
+    const fault = hasErrors(`Filter ${object.namespace}/${name}`, filter.diagnostics);
+    return { missing: diagnostic('FilterRefNotFound', object, path, fault) };
   }
   return { found: filter };
 }
@@ -63,8 +79,7 @@ export function serviceNamed(
   if (refused !== null) return { missing: refused };
   const spec = backendService(read, namespace, reference);
   if (spec === undefined) {
-    const message = `${title} does not exist; create it or correct the name`;
-    return { missing: diagnostic('ServiceNotFound', object, `${path}.name`, message) };
+    return { missing: diagnostic('ServiceNotFound', object, `${path}.name`, notFound(keyOf(target))) };
   }
   if (spec.type === 'ExternalName') {
     const inner = serviceInCluster(spec.externalName);
@@ -73,7 +88,7 @@ export function serviceNamed(
         ? 'use the name in the `url` of a server'
         : `use \`service: {name: ${inner.name}, namespace: ${inner.namespace}}\``;
     const message = `${title} is of type ExternalName, which has no endpoints; ${remedy}`;
-    return { missing: diagnostic('ServiceNotFound', object, `${path}.name`, message) };
+    return { missing: diagnostic('ServiceNotFound', object, `${path}.name`, about(keyOf(target), message)) };
   }
   const port = portNamed(spec, reference.port);
   if (port === undefined) {
@@ -81,7 +96,8 @@ export function serviceNamed(
       each.name === '' ? `${each.port}` : `${each.port} (${each.name})`,
     );
     const message = `${title} has no port ${reference.port}; it has ${known.length === 0 ? 'none' : known.join(', ')}`;
-    return { missing: diagnostic('ServicePortNotFound', object, `${path}.port`, message) };
+    const facts = { related: keyOf(target), missingPort: String(reference.port) };
+    return { missing: diagnostic('ServicePortNotFound', object, `${path}.port`, { message, facts }) };
   }
   const { name } = reference;
   const calledPort = String(reference.port);

@@ -7,7 +7,7 @@ import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { portIn } from './endpoints.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { find, serviceSlices, straySlices, type Place } from '../engine/inputs.ts';
-import { isRenamed, type NamedService, portsWith, backendService } from '../tenancy/references.ts';
+import { isRenamed, type NamedService, portsWith, backendService, about } from '../tenancy/references.ts';
 
 type ServicePort = ServiceSpec['ports'][number];
 
@@ -17,18 +17,19 @@ export function serviceFindings(read: Reader, named: NamedService, { object, pat
   const service = backendService(read, namespace, { name, port: calledPort });
   if (service === undefined) return [];
   const title = `Service ${namespace}/${name}`;
+  const key = `Service/${namespace}/${name}`;
   const found: Diagnostic[] = [];
   if (isRenamed(port, calledPort)) {
     const message = `${title} has no port called ${calledPort}, so its only port ${portTitle(port)} is used; correct the name`;
-    found.push(diagnostic('ServicePortRenamed', object, path, message));
+    found.push(diagnostic('ServicePortRenamed', object, path, about(key, message)));
   }
   if (looksLikeTls(port)) {
     const message = `requests to port ${portTitle(port)} of ${title} are sent without TLS; set \`appProtocol\` of this port in the Service to \`https\` if it needs TLS, else to \`http\``;
-    found.push(diagnostic('BackendProtocolUnclear', object, path, message));
+    found.push(diagnostic('BackendProtocolUnclear', object, path, about(key, message)));
   }
   if (service.hasSelector) return found;
   const lacking = read.get(lackingCell, `${namespace}/${name}/${port.port}`);
-  if (lacking !== '') found.push(diagnostic('EndpointSliceUnusable', object, path, `${title} ${lacking}`));
+  if (lacking !== '') found.push(diagnostic('EndpointSliceUnusable', object, path, about(key, `${title} ${lacking}`)));
   return found;
 }
 

@@ -7,6 +7,7 @@ import { fleetInput } from '../listeners/fleet.ts';
 import type { Reader } from '../engine/graph.ts';
 import { find, type Place } from '../engine/inputs.ts';
 import { operatorNamespace, tenancyInput } from '../tenancy/options.ts';
+import { about } from '../tenancy/references.ts';
 
 /** `from`: the object that states the server. */
 export function shortNameWarning(read: Reader, host: string, from: Origin, { object, path }: Place): Diagnostic[] {
@@ -20,5 +21,5 @@ export function shortNameWarning(read: Reader, host: string, from: Origin, { obj
     ? `write \`${host}.${namespace}.svc\`, or the full name of another server`
     : 'name it in `service` of a pool';
   const message = `${JSON.stringify(host)} is looked up ${isCluster ? "in the gateway's namespace" : 'in DNS'}, so it does not mean Service ${namespace}/${host}; ${remedy}`;
-  return [diagnostic('ServerNameUnqualified', object, path, message)];
+  return [diagnostic('ServerNameUnqualified', object, path, about(`Service/${namespace}/${host}`, message))];
 }

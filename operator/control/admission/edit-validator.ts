@@ -9,7 +9,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { classNameOf, hasClass, isOurs } from '#operator/resources/class-name.ts';
 import { withoutEffect } from '#operator/resources/validation/finding.ts';
-import { isMisspelt } from '#operator/resources/validation/inspect.ts';
+import { isMisspeltOrMisplaced } from '#operator/resources/validation/inspect.ts';
 import { newFindings } from '#operator/resources/validation/new-findings.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { parseObject } from '#operator/resources/validation/parse-object.ts';
@@ -49,7 +49,7 @@ function classOf(object: RawObject, { kinds }: CompilerOptions): string {
   return hasClass(kind) ? classNameOf(object.spec) : (kind?.shared?.classOf(object) ?? '');
 }
 
-/** Errors and misspelt fields, excluding unresolved references. */
+/** Errors, misspelt fields and misplaced restrictions, excluding unresolved references. */
 export function errorsOf(
   { refusedEdit: _ofAnother, ...object }: RawObject,
   compiling: CompilerOptions,
@@ -64,7 +64,7 @@ export function errorsOf(
 const validatedTogether: ReadonlySet<string> = new Set(['Pipeline', 'GlobalFilter']);
 
 function isSlip(one: Diagnostic): boolean {
-  return isError(one) || isMisspelt(one);
+  return isError(one) || isMisspeltOrMisplaced(one);
 }
 
 function isError({ severity }: Diagnostic): boolean {

@@ -3,10 +3,10 @@
 // The object is compiled alone, so every lookup of another object fails. A finding depends on other objects if its
 // field supplied the name for such a lookup. Equal words can be a coincidence, such as a filter that is named after its
 // Service. A second compile therefore puts unique words into those fields, to see which of them reach a lookup. Some
-// objects have fixed names that no field supplies, so a finding also counts as dependent if it quotes an object that
+// objects have fixed names that no field supplies, so a finding also counts as dependent if it is about an object that
 // was not found.
 
-import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { type Diagnostic, diagnosticCodes } from '#proxy/common/contract/diagnostics.ts';
 import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { compile } from '#operator/compile/compile.ts';
 import { objects } from '#operator/compile/engine/inputs.ts';
@@ -24,8 +24,6 @@ export interface SortedFindings {
 }
 
 const words = /[\w-]+/g;
-/** As in `ConfigMap shop/custom-data`. */
-const objectTitles = /\b[A-Z]\w+ [\w-]+\/[\w.~-]+/g;
 
 /** `context`: objects without which this one would not be compiled at all. */
 export function sortFindings(
@@ -42,10 +40,10 @@ export function sortFindings(
   const marked = (text: string, path: FieldPath): string =>
     text.replace(words, (word) => {
       if (!missed.has(word)) return word;
-      // An error on a whole block concerns only the names that it quotes.
+
       const suspects = path.flatMap((_, index) =>
         (byPath.get(formatPath(path.slice(0, index + 1))) ?? []).filter(
-          ({ severity, message }) => index === path.length - 1 || (severity === 'error' && message.includes(word)),
+          (one) => index === path.length - 1 || mayConcern(one, word),
         ),
       );
       if (suspects.length === 0) return word;
@@ -65,10 +63,15 @@ export function sortFindings(
     if (input !== undefined) for (const one of suspects) dependent.set(one, input);
   }
   for (const one of later) {
-    const quoted = one.message.match(objectTitles) ?? [];
-    if (quoted.some((title) => alone.absent.has(title.replace(' ', '/')))) dependent.set(one, objects.name);
+    if (one.facts?.related !== undefined && alone.absent.has(one.facts.related)) dependent.set(one, objects.name);
   }
   return { own: found.filter((one) => !dependent.has(one)), dependent };
+}
+
+/** Whether a finding on a whole block may be an error about an object that this word of the block names. */
+function mayConcern({ code, facts }: Diagnostic, word: string): boolean {
+  const entry = diagnosticCodes[code];
+  return entry.severity === 'error' && (facts?.related?.includes(word) ?? entry.isTransient);
 }
 
 /** `absent`: the keys of failed lookups. `missed`: the words in them, each with the first input that lacked it. */

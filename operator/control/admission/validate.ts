@@ -169,7 +169,8 @@ function warningsOf(
     newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
   if (object === null || !mayRevealNames) return texts(own);
   // The operator only knows the Secrets and ConfigMaps that are in use. Other missing objects get a milder message.
-  const isKnown = ({ message }: Diagnostic): boolean => !/^(?:Secret|ConfigMap) \S+ does not exist/.test(message);
+  const isKnown = ({ facts }: Diagnostic): boolean =>
+    facts?.isMissing !== true || facts.cause !== undefined || !/^(?:Secret|ConfigMap)\//.test(facts.related ?? '');
   const stored = compiled.preview(object, maxPreviewSteps)?.filter(isKnown) ?? null;
   const absent = [...dependent].flatMap(([one, input]) => (input === objectInput.name ? [one] : []));
   const all = stored === null ? [...own, ...compiled.lostHosts(object)] : [...strays, ...newFindings(stored, absent)];

@@ -18,6 +18,7 @@ import { type FindNeeded, keepObjects, possiblyUnread } from './kept-objects.ts'
 import type { FileProblem, FileText } from './manifest-folder.ts';
 import type { ObjectEvent } from './object-event.ts';
 import type { YamlPart } from '#operator/resources/yaml/yaml.ts';
+import { locatedAt } from '#operator/resources/validation/finding.ts';
 import { resemblesManifest, resemblesManifestText } from './resemblance.ts';
 
 /** Returns the errors that reject an edit, in which case the previous version stays. An empty list accepts the edit. */
@@ -296,19 +297,19 @@ const unread: FileState = {
 /** The message begins with the file or, where it is known, the line. */
 export function aboutFile(place: string, { code, line, message }: FileProblem): Diagnostic {
   const location = line === undefined ? place : `${place}:${line}`;
-  return diagnostic(code, { kind: 'File', namespace: '', name: place }, '', `${location}: ${message}`);
+  return diagnostic(code, { kind: 'File', namespace: '', name: place }, '', locatedAt(location, message));
 }
 
 function aboutDocument(place: string, location: string, finding: DocumentFinding): Diagnostic {
   const { code, kind, namespace, name, message } = finding;
   const object = name === '' ? { kind: 'File', namespace: '', name: place } : { kind, namespace, name };
-  return diagnostic(code, object, '', `${location}: ${message}`);
+  return diagnostic(code, object, '', locatedAt(location, message));
 }
 
 function duplicate(object: RawObject, location: string, first: RawObject): Diagnostic {
   const { kind, namespace, name } = object;
-  const message = `${location}: the object also exists at ${locationOf(first, '')}, which is used; rename one of them`;
-  return diagnostic('DuplicateObject', { kind, namespace, name }, '', message);
+  const message = `the object also exists at ${locationOf(first, '')}, which is used; rename one of them`;
+  return diagnostic('DuplicateObject', { kind, namespace, name }, '', locatedAt(location, message));
 }
 
 // Detects a file that may still be partly written. Programs write files in steps: they truncate a file and fill it

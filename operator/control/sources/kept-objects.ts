@@ -11,6 +11,7 @@ import { sharedValue } from '#proxy/common/primitives/same-value.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import type { FindObject, Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject, titleOf } from '#operator/resources/object.ts';
+import { locatedAt } from '#operator/resources/validation/finding.ts';
 
 /** Returns the `removed` objects that the `retained` versions need. `find` looks up all other objects. */
 export type FindNeeded = (
@@ -73,5 +74,7 @@ export function keepObjects(
   // The list may be cut short. Objects without a status come first, because nothing else reports them.
   const names = kept.toSorted((a, b) => Number(hasStatus(a)) - Number(hasStatus(b))).map(titleOf);
   const message = `the previous version of these objects is served until the next restart: ${someOf(names, maxNamesShown).join(', ')}`;
-  return [diagnostic('EarlierVersionServed', { kind: 'File', namespace: '', name: place }, '', `${place}: ${message}`)];
+  return [
+    diagnostic('EarlierVersionServed', { kind: 'File', namespace: '', name: place }, '', locatedAt(place, message)),
+  ];
 }

@@ -23,7 +23,7 @@ import { readApiObject, type ApiObject } from '#operator/kubernetes/watch/watch-
 import { isNeeded, namespacesOf } from '#operator/resources/enabled-kinds.ts';
 import type { ResourceKind, ReadOptions } from '#operator/resources/kind.ts';
 import { isTerminating, namespaceKind } from '#operator/resources/builtin/namespace.ts';
-import { keyOf, noMetadata, type ObjectKey, type RawObject } from '#operator/resources/object.ts';
+import { keyOf, noMetadata, type ObjectKey, type RawObject, parseKey } from '#operator/resources/object.ts';
 import { referencesOf } from '#operator/resources/references.ts';
 import { FirstLists } from './first-lists.ts';
 import type { ObjectEvent, ObjectSource } from './object-event.ts';
@@ -130,10 +130,10 @@ class ClusterSource implements KubernetesSource {
     });
     this.referenced = new ReferencedObjects<RawObject>({
       fetch: (key, signal) => this.fetch(key, signal),
-      listedVersion: (key) => this.listedVersion(keyIn(key)),
-      unread: (key, version) => ({ ...keyIn(key), ...noMetadata, spec: {}, version, unread: true }),
+      listedVersion: (key) => this.listedVersion(parseKey(key)),
+      unread: (key, version) => ({ ...parseKey(key), ...noMetadata, spec: {}, version, unread: true }),
       onChange: (key, value) =>
-        this.outbox.push(value === null ? { type: 'delete', key: keyIn(key) } : { type: 'upsert', object: value }),
+        this.outbox.push(value === null ? { type: 'delete', key: parseKey(key) } : { type: 'upsert', object: value }),
       settled: (key) => this.released(key),
       failed: (key, error) => this.unreadable(key, error),
       clock,
@@ -185,7 +185,7 @@ class ClusterSource implements KubernetesSource {
   }
 
   unread(): readonly string[] {
-    return [...Array.from(this.referenced.unread.keys(), (key) => keyIn(key).kind), ...this.unreadPolicies.kinds];
+    return [...Array.from(this.referenced.unread.keys(), (key) => parseKey(key).kind), ...this.unreadPolicies.kinds];
   }
 
   observed(key: string): Observed | undefined {
@@ -341,7 +341,7 @@ class ClusterSource implements KubernetesSource {
 
   private async fetch(key: string, signal: AbortSignal): Promise<{ version: string; value: RawObject }> {
     const { client } = this.options;
-    const { kind: named, namespace, name } = keyIn(key);
+    const { kind: named, namespace, name } = parseKey(key);
     const kind = this.referable.get(named);
     // In namespaced mode an object may refer to a namespace that we may not read.
     if (kind === undefined || !this.mayRead(namespace)) throw new ApiError(404, {});
@@ -379,7 +379,7 @@ class ClusterSource implements KubernetesSource {
     // An API server outage is logged once, not for each object.
     const { state } = this.options.client.reach;
     if (state === 'away' || (kind === 'unreachable' && state === 'doubted')) return;
-    const { kind: named, namespace, name } = keyIn(key);
+    const { kind: named, namespace, name } = parseKey(key);
     const object = `${named} ${namespace}/${name}`;
     this.options.log.warn({ object, reason: message }, `cannot read a ${named} that objects refer to`);
   }
@@ -447,12 +447,6 @@ function added(a: ListWatchCounts, b: ListWatchCounts): ListWatchCounts {
 
 function of(kind: string, paths: readonly string[]): readonly string[] {
   return paths.map((path) => `${kind}/${path}`);
-}
-
-/** Parses `Secret/namespace/name`. */
-function keyIn(key: string): ObjectKey {
-  const slash = key.indexOf('/');
-  return keyOfPath(key.slice(0, slash), key.slice(slash + 1));
 }
 
 function keyOfPath(kind: string, path: string): ObjectKey {

@@ -251,3 +251,8 @@ const maxMessageLength = 4_096;
 export function shortened(message: string): string {
   return truncated(message, maxMessageLength);
 }
+
+/** Removes the number of rejecting proxies from the end of the message of `Programmed`. */
+export function withoutProxyCount(message: string): string {
+  return message.replace(/ \(\d+ \D+ \d+ \D+\)$/, '');
+}

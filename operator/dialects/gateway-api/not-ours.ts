@@ -70,17 +70,17 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
   };
 
   const ofRoute = ({ namespace: own, spec }: RawObject): string | null => {
-    const reasons = readableEntries(parentRefSchema, spec['parentRefs']).map(
-      ({ group, kind, namespace = own, name }) => {
-        if (isService({ group, kind })) return ofService(`${namespace}/${name}`);
-        if (group !== gatewayGroup || (kind !== 'Gateway' && kind !== 'ListenerSet')) return `its parent is a ${kind}`;
-        const parent = parents.get(`${kind}/${namespace}/${name}`);
-        const reason = parent === undefined ? null : (kind === 'Gateway' ? ofGateway : ofListenerSet)(parent);
-        return reason === null ? null : `its parent is ${kind} ${namespace}/${name}, and ${reason}`;
-      },
-    );
+    const references = readableEntries(parentRefSchema, spec['parentRefs']);
+    const reasons = references.map(({ group, kind, namespace = own, name }) => {
+      if (isService({ group, kind })) return ofService(`${namespace}/${name}`);
+      if (group !== gatewayGroup || (kind !== 'Gateway' && kind !== 'ListenerSet')) return `its parent is a ${kind}`;
+      const parent = parents.get(`${kind}/${namespace}/${name}`);
+      const reason = parent === undefined ? null : (kind === 'Gateway' ? ofGateway : ofListenerSet)(parent);
+      return reason === null ? null : `its parent is ${kind} ${namespace}/${name}, and ${reason}`;
+    });
     if (reasons.includes(null)) return null;
-    if (hasSeveral && /^its parent is (?:Gateway|ListenerSet) /.test(reasons[0] ?? ''))
+    const [first] = references;
+    if (hasSeveral && first?.group === gatewayGroup && (first.kind === 'Gateway' || first.kind === 'ListenerSet'))
       return `${reasons[0]}; it is served here once that Gateway is`;
     return `${reasons[0] ?? 'it has no valid parent'}; name a Gateway of the class ${ours.className} in \`parentRefs\` to have it served here`;
   };

@@ -6,6 +6,7 @@ import {
   diagnosticCodes,
   type Diagnostic,
   type DiagnosticCode,
+  type Statement,
 } from '#proxy/common/contract/diagnostics.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { abridged } from '#proxy/common/primitives/text/wording.ts';
@@ -13,10 +14,9 @@ import type { ObjectKey } from '../object.ts';
 
 export type FieldPath = readonly (string | number)[];
 
-export interface Finding {
+export interface Finding extends Statement {
   readonly code: DiagnosticCode;
   readonly path: FieldPath;
-  readonly message: string;
 }
 
 /** Maximum number per object. The last one contains the number of further findings. */
@@ -27,7 +27,7 @@ export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): 
   const origin = { kind, namespace, name };
   const shown = findings
     .slice(0, maxFindings)
-    .map(({ code, path, message }) => diagnostic(code, origin, formatPath(path), message));
+    .map((finding) => diagnostic(finding.code, origin, formatPath(finding.path), finding));
   const rest = findings.slice(maxFindings);
   // Prefer an error from the remaining findings, because it decides whether the object is served. Otherwise prefer a
   // finding that fails `validate`.
@@ -35,7 +35,10 @@ export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): 
     rest.find((finding) => isError(finding)) ?? rest.find(({ code }) => code === 'MisspeltRestriction') ?? rest[0];
   if (worst !== undefined) {
     shown.push(
-      diagnostic(worst.code, origin, formatPath(worst.path), `${worst.message} (and ${rest.length - 1} more)`),
+      diagnostic(worst.code, origin, formatPath(worst.path), {
+        ...worst,
+        message: `${worst.message} (and ${rest.length - 1} more)`,
+      }),
     );
   }
   return shown;
@@ -74,9 +77,17 @@ export const closes = {
   unit: ', so it answers 503',
 };
 
-/** Removes these texts for a refused edit, because the previous version is still served. */
+/** Removes the effect where it does not occur, as for a refused edit, whose previous version is still served. */
 export function withoutEffect(message: string): string {
   return Object.values(closes).reduce((text, effect) => text.replace(effect, ''), message);
+}
+
+/** The effect of a missing value on its pipeline. */
+export const closesPipeline = ', so the pipeline answers 503';
+
+/** For a missing value that does not close a pipeline, but has another effect or none. */
+export function withOtherEffect<S extends Statement>(found: S, effect: string): S {
+  return { ...found, message: found.message.replace(closesPipeline, effect) };
 }
 
 export function isError(finding: Finding): boolean {
@@ -127,4 +138,9 @@ export interface Reading<T> {
 
 export function invalidField(path: FieldPath, message: string): Finding {
   return { code: 'InvalidField', path, message };
+}
+
+/** For a finding about a file. The message begins with the location, because the log has no other place for it. */
+export function locatedAt(location: string, message: string): Statement {
+  return { message: `${location}: ${message}`, facts: { inFile: { location, message } } };
 }

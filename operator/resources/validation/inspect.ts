@@ -7,6 +7,7 @@ import { isMapping } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { metaOf, shapeOf, walkFields, type FieldMeta } from '#proxy/common/primitives/schema/shape.ts';
+import type { Facts } from '#proxy/common/contract/diagnostics.ts';
 import { formatPath, type FieldPath, type Finding } from './finding.ts';
 import { placeholderWarning } from './placeholder.ts';
 
@@ -41,8 +42,6 @@ interface Walk {
 
 /** Finding a similar field takes some 30 µs, so an object with very many unknown fields could block the operator. */
 const maxSuggestionSearches = 1000;
-
-const withoutValue = 'has no value, but restricts access; set its value';
 
 interface Place {
   readonly path: FieldPath;
@@ -126,7 +125,8 @@ function inspectMembers(
         walk.findings.push({
           code: 'InvalidField',
           path,
-          message: `\`${name}\` ${withoutValue}`,
+          message: `\`${name}\` has no value, but restricts access; set its value`,
+          facts: { isEmpty: true },
         });
       }
       continue;
@@ -191,7 +191,8 @@ function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place
   const guessed = Object.entries(shape.fields).find(([, field]) => metaOf(field).guesses.includes(name));
   if (guessed !== undefined) {
     const code = metaOf(guessed[1]).restricts === true ? 'MisspeltRestriction' : 'UnknownField';
-    return { code, path, message: `there is no field \`${shown}\` here, so it has no effect; ${meant(guessed[0])}` };
+    const facts = meant(guessed[0]);
+    return { code, path, message: `there is no field \`${shown}\` here, so it has no effect; ${facts.remedy}`, facts };
   }
   const reference = `${name}Ref`;
   const isReference = Object.hasOwn(shape.fields, reference) && metaOf(shape.fields[reference] as z.ZodType).protects;
@@ -205,33 +206,36 @@ function unknownField(walk: Walk, shape: ObjectShape, name: string, place: Place
   const restrictsHere = (field: string): boolean =>
     metaOf(shape.fields[field] as z.ZodType).restricts ?? place.restricts;
   let restricts = near !== null && !inactive && restrictsHere(near);
-  let hint: string;
+  let facts: Facts = {};
   if (longer !== null) {
-    hint = meant(longer);
+    facts = meant(longer);
     restricts = restrictsHere(longer);
   } else if (elsewhere[0] !== undefined && !nearProtects) {
-    hint = `\`${elsewhere[0].name}\` belongs in ${elsewhere[0].place}`;
+    facts = { remedy: `\`${elsewhere[0].name}\` belongs in ${elsewhere[0].place}` };
     restricts ||= elsewhere[0].restricts;
   } else if (near !== null) {
-    hint = inactive ? `the similar \`${near}\` is not supported yet` : meant(near);
-  } else {
-    hint = known.length > 16 ? 'remove it' : `possible fields are ${known.map((field) => `\`${field}\``).join(', ')}`;
+    facts = inactive ? { remedy: `the similar \`${near}\` is not supported yet` } : meant(near);
+  } else if (known.length <= 16) {
+    facts = { remedy: `possible fields are ${known.map((field) => `\`${field}\``).join(', ')}` };
   }
+  const hint = facts.remedy ?? 'remove it';
   return protects
     ? {
         code: 'UnknownProtectingField',
         path,
         message: `there is no field \`${shown}\` here, and a similar one restricts access; ${hint}`,
+        facts,
       }
     : {
         code: restricts ? 'MisspeltRestriction' : 'UnknownField',
         path,
         message: `there is no field \`${shown}\` here, so it has no effect; ${hint}`,
+        facts,
       };
 }
 
-function meant(name: string): string {
-  return `did you mean \`${name}\`?`;
+function meant(name: string): Facts {
+  return { suggestion: name, remedy: `did you mean \`${name}\`?` };
 }
 
 /** Whether the finding is about an unknown field that is ignored when the object is served. */
@@ -243,14 +247,17 @@ export function isUnknownField(code: string): boolean {
   return isIgnoredField(code) || code === 'UnknownProtectingField';
 }
 
-/** A misspelling can be harmful: with `pathPrefx`, a path has no condition and matches everything. */
-export function isMisspelt({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
-  return isIgnoredField(code) && message.endsWith('`?') && message.includes(' did you mean `');
+/**
+ * Whether an ignored field was meant to have an effect. That can be harmful: with `pathPrefx`, or with `pathPrefix` at the
+ * wrong level, a path has no condition and matches everything.
+ */
+export function isMisspeltOrMisplaced({ code, facts }: Pick<Finding, 'code' | 'facts'>): boolean {
+  return code === 'MisspeltRestriction' || (code === 'UnknownField' && facts?.suggestion !== undefined);
 }
 
 /** Whether the finding is about a field that restricts access and is null. */
-export function isWithoutValue({ code, message }: Pick<Finding, 'code' | 'message'>): boolean {
-  return code === 'InvalidField' && message.endsWith(withoutValue);
+export function isWithoutValue({ facts }: Finding): boolean {
+  return facts?.isEmpty === true;
 }
 
 /** Suggests `pathPrefix` for `prefix`: the only field here with this ending is more likely than one in another object. */

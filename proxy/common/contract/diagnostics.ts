@@ -429,16 +429,67 @@ export const diagnosticCodes = {
 } as const satisfies Record<string, CatalogueEntry>;
 export type DiagnosticCode = keyof typeof diagnosticCodes;
 
-export interface Diagnostic {
+/** What code may know of a finding besides its code and path. Objects are given by key: `Kind/namespace/name`. */
+export interface Facts {
+  /** The other object that the finding is about. */
+  readonly related?: string;
+  /** The related object does not exist. */
+  readonly isMissing?: boolean;
+  /** The name or number of the port that the related Service lacks. */
+  readonly missingPort?: string;
+  /** For a missing GatewayClass that the chart would create, its controller. */
+  readonly controllerName?: string;
+  /** The finding that this one quotes. The other facts are those of the cause. */
+  readonly cause?: Diagnostic;
+  /** The finding only follows from the findings below this path of a Gateway. */
+  readonly causePath?: string;
+  /** For an unknown field, the field that was probably meant. */
+  readonly suggestion?: string;
+  /** For an unknown field, the advice in the message, unless that is only to remove the field. */
+  readonly remedy?: string;
+  /** The field has no value, or the file has no objects. */
+  readonly isEmpty?: boolean;
+  /** Requests fail that ingress-nginx serves. */
+  readonly failsRequests?: boolean;
+  /** The host whose certificate was not issued. */
+  readonly host?: string;
+  /** For a finding about a file: its file and line, and the message without them. */
+  readonly inFile?: { readonly location: string; readonly message: string };
+}
+
+/** A message for people, and its facts for code. No decision may depend on the wording of the message. */
+export interface Statement {
+  /** One sentence that names the value and what is expected. Never contains a secret. */
+  readonly message: string;
+  readonly facts?: Facts | undefined;
+}
+
+export interface Diagnostic extends Statement {
   readonly severity: Severity;
   readonly code: DiagnosticCode;
   readonly object: Origin;
   /** Field, as `spec.rules[0].paths[2].backend`; `` for the object as a whole. */
   readonly path: string;
-  /** One sentence that names the value and what is expected. Never contains a secret. */
-  readonly message: string;
 }
 
-export function diagnostic(code: DiagnosticCode, object: Origin, path: string, message: string): Diagnostic {
-  return { severity: diagnosticCodes[code].severity, code, object, path, message };
+export function diagnostic(code: DiagnosticCode, object: Origin, path: string, what: string | Statement): Diagnostic {
+  return { severity: diagnosticCodes[code].severity, code, object, path, ...statementOf(what) };
+}
+
+/** Returns only the message and the facts. */
+export function statementOf(what: string | Statement): Statement {
+  if (typeof what === 'string') return { message: what };
+  const { message, facts } = what;
+  return facts === undefined ? { message } : { message, facts };
+}
+
+/** Puts a text before the message, and keeps the facts. */
+export function prefixed(prefix: string, what: string | Statement): Statement {
+  const statement = statementOf(what);
+  return { ...statement, message: prefix + statement.message };
+}
+
+/** Facts are internal, so commands and APIs leave them out of their output. */
+export function withoutFacts<S extends Statement>({ facts: _facts, ...rest }: S): Omit<S, 'facts'> {
+  return rest;
 }

@@ -98,7 +98,8 @@ const nameText = z.string().max(2048);
 const versionText = z.string().max(256);
 
 const rejection = z.object({ unit: nameText, diagnostics: z.array(diagnosticShape) });
-export type Rejection = z.infer<typeof rejection>;
+/** `isLate`: the build has timed out. Only the proxy needs to know, so it is not sent. */
+export type Rejection = z.infer<typeof rejection> & { readonly isLate?: true };
 
 export const toOperator = z.discriminatedUnion('type', [
   z.object({

@@ -8,7 +8,7 @@ import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutValue } from '#proxy/common/primitives/schema/redact.ts';
 import { SharedTexts } from '#proxy/common/primitives/text/shared-texts.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
-import { maxPreparationMs, PipelineBuildError, preparationTimeoutMessage } from './build-error.ts';
+import { maxPreparationMs, PipelineBuildError, PreparationTimeout } from './build-error.ts';
 import { BuiltScope, type FilterValues, type ScopeDeps } from './built-scope.ts';
 import type { FilterDefinition, FilterInstance } from '../filter.ts';
 import { HeldFilter, type UpstreamsByPath } from '../held-filter.ts';
@@ -78,7 +78,10 @@ export function buildFilter(content: FilterContent, place: FilterPlace): HeldFil
     scope.dispose();
     // A module's source is not secret, and its error messages need to quote it.
     const secrets = (definition.schema.runsModule ?? definition.schema.hasBinaryValues) === true ? noValues : values;
-    throw new PipelineBuildError(`${path}.spec`, messageWithout(secrets, error), causeOf(secrets, error));
+    throw new PipelineBuildError(`${path}.spec`, messageWithout(secrets, error), {
+      ...causeOf(secrets, error),
+      isLate: error instanceof PreparationTimeout,
+    });
   };
   try {
     const made = definition.create(spec, scope);
@@ -95,7 +98,7 @@ async function inTime(made: Promise<FilterInstance>, { timer }: ScopeDeps): Prom
   let isLate = false;
   const cancel = timer(maxPreparationMs, () => {
     isLate = true;
-    reject(new Error(preparationTimeoutMessage));
+    reject(new PreparationTimeout());
   });
   // An instance that arrives after the timeout has no owner, so dispose of it.
   made.then((instance) => isLate && instance.dispose?.()).catch(() => undefined);

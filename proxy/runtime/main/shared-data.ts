@@ -111,7 +111,7 @@ function answer({ pipeline, filter, put, clear = false }: DataQuestion, used: re
   const replica = used.find(({ owner }) => titleOf(owner) === name)?.replica;
   if (replica === undefined) {
     const others = used.map(({ owner }) => titleOf(owner));
-    return { error: `${name} has no shared data; these filters have: ${others.join(', ') || 'none'}` };
+    return { error: `${name} has no shared data; these filters have: ${others.join(', ') || 'none'}`, isUnknown: true };
   }
   try {
     if (clear) replica.clear();

@@ -9,7 +9,6 @@ import { type Expiring, expiringIn } from '#proxy/common/contract/units/expiring
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { listOf, memberOf } from '#proxy/common/primitives/mapping.ts';
-import { preparationTimeoutMessage } from '#proxy/pipeline/build/build-error.ts';
 import { mayHeal } from '#proxy/runtime/threads/bind-rejection.ts';
 import { PackedUnits } from './packed-units.ts';
 import type { ApplyResult, UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
@@ -129,8 +128,7 @@ export class UnitTable {
   /** The rejected units that may succeed on a retry. */
   retryable(): WireUnit[] {
     return [...this.rejected.values()].flatMap(({ unit, rejection, attempts }) => {
-      const wasLate = rejection.diagnostics.some(({ message }) => message.endsWith(preparationTimeoutMessage));
-      return mayHeal(rejection) || (wasLate && attempts < maxLateAttempts) ? [unit] : [];
+      return mayHeal(rejection) || (rejection.isLate === true && attempts < maxLateAttempts) ? [unit] : [];
     });
   }
 

@@ -327,7 +327,7 @@ function withinBound(rejections: readonly Rejection[]): Rejection[] {
   for (const { unit } of rejections) left -= Buffer.byteLength(unit) + 40;
   return rejections.map((rejection) => {
     left -= Buffer.byteLength(JSON.stringify(rejection.diagnostics));
-    return left > 0 ? rejection : { unit: rejection.unit, diagnostics: [] };
+    return { unit: rejection.unit, diagnostics: left > 0 ? rejection.diagnostics : [] };
   });
 }
 

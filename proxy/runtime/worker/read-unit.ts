@@ -48,7 +48,8 @@ export function isRejection(result: AnyUnit | Rejection): result is Rejection {
 
 export function rejectionOf(unit: Named, error: unknown): Rejection {
   if (error instanceof PipelineBuildError) {
-    return reject(unit, error.unsupported ? 'UnsupportedByProxy' : 'BuildFailed', error.path, error.message);
+    const rejection = reject(unit, error.unsupported ? 'UnsupportedByProxy' : 'BuildFailed', error.path, error.message);
+    return error.isLate ? { ...rejection, isLate: true } : rejection;
   }
   if (error instanceof RouterBuildError) {
     return reject(unit, 'BuildFailed', pathInObject(unit.name, error.path), error.message);

@@ -4,7 +4,7 @@
 // always use HTTP/1.1.
 
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
-import { type ConnectDeps, type ConnectTarget, noHttp2Message } from './connect.ts';
+import { type ConnectDeps, type ConnectTarget, NoHttp2Error } from './connect.ts';
 import { Http2Pool } from './http2-pool.ts';
 import type { IdleBudget } from './idle.ts';
 import { type ConnectionWaiter, EndpointPool, type OriginConnection, type Pool } from './pool.ts';
@@ -95,7 +95,7 @@ class Attempt implements ConnectionWaiter {
   }
 
   connectFailed(error: ProxyError): void {
-    if (error.message === noHttp2Message) this.giveUp = this.pool.connectPlain(this.waiter);
+    if (error instanceof NoHttp2Error) this.giveUp = this.pool.connectPlain(this.waiter);
     else this.waiter.connectFailed(error);
   }
 }

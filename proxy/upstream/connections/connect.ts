@@ -32,7 +32,6 @@ export const connectTimeoutMs = 10_000;
 const tcpKeepAliveMs = 60_000;
 /** The alert from an origin that supports none of the offered protocols (RFC 7301 3.2). */
 const noApplicationProtocol = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
-export const noHttp2Message = 'the upstream server does not offer HTTP/2';
 const onlyHttp2 = 'the upstream server does not offer HTTP/1.1';
 const offers: Readonly<Record<UpstreamProtocol, string[]>> = {
   http1: ['http/1.1'],
@@ -223,6 +222,12 @@ function connectToSidecar(
   };
 }
 
+export class NoHttp2Error extends ProxyError {
+  constructor(cause?: unknown) {
+    super('UpstreamProtocol', 'the upstream server does not offer HTTP/2', { retry: 'unsent', cause });
+  }
+}
+
 export function noMeshCertificate(): ProxyError {
   return new ProxyError('ConnectFailed', 'this proxy has not received its certificate of the mesh from the operator');
 }
@@ -308,7 +313,7 @@ class ConnectAttempt implements Deadline {
   private readonly onReady = (): void => {
     if (this.settled) return;
     if (this.target.protocol !== 'http1' && this.socket instanceof TLSSocket && this.socket.alpnProtocol !== 'h2') {
-      this.fail(new ProxyError('UpstreamProtocol', noHttp2Message, { retry: 'unsent' }));
+      this.fail(new NoHttp2Error());
       return;
     }
     this.settled = true;
@@ -332,8 +337,9 @@ class ConnectAttempt implements Deadline {
 
   private readonly onError = (error: NodeJS.ErrnoException): void => {
     if (error.code === noApplicationProtocol) {
-      const text = this.target.protocol === 'http1' ? onlyHttp2 : noHttp2Message;
-      this.fail(new ProxyError('UpstreamProtocol', text, { retry: 'unsent', cause: error }));
+      if (this.target.protocol === 'http1')
+        this.fail(new ProxyError('UpstreamProtocol', onlyHttp2, { retry: 'unsent', cause: error }));
+      else this.fail(new NoHttp2Error(error));
       return;
     }
     // Running out of descriptors, ports or memory is a local failure, so another address would not help.

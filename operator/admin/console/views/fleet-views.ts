@@ -138,9 +138,7 @@ function renewalOf({ control, now }: ViewContext, unit: Unit<'certificate'>): Pi
   if (!isAutoCert(unit.name)) return {};
   const host = unit.name.slice(unit.name.lastIndexOf('/') + 1);
   const findings = unit.origins.flatMap((origin) => control.compiler.diagnostics().get(keyOf(origin)) ?? []);
-  const failure = findings.find(
-    ({ code, message }) => code === 'CertificateNotIssued' && message.startsWith(`${host}:`),
-  );
+  const failure = findings.find(({ code, facts }) => code === 'CertificateNotIssued' && facts?.host === host);
   return {
     renewal: {
       host,

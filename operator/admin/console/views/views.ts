@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { threadCpuMs } from '#proxy/common/process/clock.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { TimeShares } from '#proxy/common/process/time-shares.ts';
+import { unknownApiPath } from '#proxy/common/contract/older-messages.ts';
 import type { ConsoleReads } from '../api.ts';
 import { aiQuery, listAiUsage } from './ai-view.ts';
 import { ConsoleCatalogue } from './catalogue.ts';
@@ -92,7 +93,7 @@ export class Views implements Disposable {
 
   readonly answer: Answer = async ({ method, path, query, body }, viewer) => {
     const show = method === 'GET' ? readsByPath.get(path) : path === '/api/explain' ? explain : undefined;
-    if (show === undefined) throw new Refusal(404, `The API has no ${method} ${path.slice(0, 100)}.`);
+    if (show === undefined) throw new Refusal(404, `${unknownApiPath}${method} ${path.slice(0, 100)}.`);
     const catalogue = this.catalogue();
     const rights = await viewer.rights(catalogue.scopes);
     const context = {

@@ -36,8 +36,11 @@ export async function convertEnvoyGateway(argv: readonly string[], terminal: Ter
   const input = await readInput(withEnvoyKinds(asked), terminal);
   const unread = reportUnread(input, terminal);
   const messages = new Set(skippedPolicies(input));
-  const report: Report = (severity, object, text) =>
+  let hasErrors = unread > 0 || messages.size > 0;
+  const report: Report = (severity, object, text) => {
+    hasErrors ||= severity === 'error';
     messages.add(`${severity}: ${placeOf({ ...object, kind: apiKindOf(object) }, object.location)}: ${text}`);
+  };
   const byKind = convertAll(input.objects);
   const all = Object.values(byKind).flat();
   for (const converted of all) reportFields(converted, report);
@@ -60,7 +63,7 @@ export async function convertEnvoyGateway(argv: readonly string[], terminal: Ter
   if (asked.settings.namespace.length > 0)
     messages.add('warning: the policies of routes in other namespaces were not read; do not delete them');
   if (all.length === 0) messages.add('error: there is no policy or Backend of Envoy Gateway to convert');
-  const failed = unread > 0 || [...messages].some((message) => message.startsWith('error'));
+  const failed = hasErrors || all.length === 0;
   terminal.err(lines([...messages, ...(all.length === 0 ? [] : summary(all, asked.settings.values))]));
   return failed ? 1 : 0;
 }

@@ -2,7 +2,7 @@
 // exist, but only if something that was skipped could define them, so that a misspelt name stays an error elsewhere.
 
 import { ownGroup } from '#operator/resources/index.ts';
-import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import { keyOf, type ObjectKey, parseKey } from '#operator/resources/object.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
 import { placeholdersFor } from '../placeholders.ts';
@@ -17,29 +17,25 @@ export function withAssumedObjects(input: Input): Input {
   return { ...input, objects: [...objects, ...assumed], assumed };
 }
 
-/**
- * Matches the message of a finding about a missing object. A missing class has no namespace and does not match. That is
- * intended, because the class decides which controller serves a route.
- */
-const missingObject = /\b([A-Z]\w+) ([^\s/]+)\/([^\s,;:]+) does not exist/;
-
 /** Removes the findings about missing objects that a skipped file may define, and returns those objects as `assumed`. */
 export function withoutAssumed<F extends Diagnostic>(findings: readonly F[], input: Input) {
   const mayExist = mayExistIn(input);
   const assumed = new Map<string, ObjectKey>(input.assumed?.map((object) => [keyOf(object), object]));
-  const left = findings.filter(({ message }) => {
-    const [, kind, namespace = '', name = ''] = missingObject.exec(message) ?? [];
-    if (kind === undefined || !mayExist({ kind, namespace, name })) return true;
-    assumed.set(keyOf({ kind, namespace, name }), { kind, namespace, name });
+  const left = findings.filter(({ facts }) => {
+    if (facts?.isMissing !== true || facts.related === undefined) return true;
+    const missing = parseKey(facts.related);
+    // A class has no namespace. It is never assumed, because it decides which controller serves a route.
+    if (missing.namespace === '' || !mayExist(missing)) return true;
+    assumed.set(facts.related, missing);
     return false;
   });
   return { findings: left.filter((one) => !lacksItsCause(one, left)), assumed: [...assumed.values()] };
 }
 
 /** Whether a listener's error only refers to findings about missing CAs, all of which have been removed. */
-function lacksItsCause({ code, message, object }: Diagnostic, findings: readonly Diagnostic[]): boolean {
-  const field = 'spec.tls.frontend';
-  if (code !== 'ListenerNotAccepted' || !message.includes(field)) return false;
+function lacksItsCause({ facts, object }: Diagnostic, findings: readonly Diagnostic[]): boolean {
+  const field = facts?.causePath;
+  if (field === undefined) return false;
   const isOfGateway = (other: ObjectKey): boolean => object.kind !== 'Gateway' || keyOf(other) === keyOf(object);
   return !findings.some((other) => other.path.startsWith(field) && isOfGateway(other.object));
 }

@@ -30,13 +30,15 @@ export function variablesOf({ spec, annotations }: RawObject): string[] {
 export function withUndecided<F extends Diagnostic>(findings: readonly F[], objects: readonly RawObject[]): F[] {
   const byKey = new Map(objects.map((object) => [keyOf(object), object]));
   const causes = findings.filter((one) => one.severity === 'error' && isOfVariable(one, byKey.get(keyOf(one.object))));
+  // The finding of a reference quotes the first error of its target, which may be a reference too.
+  const quotesCause = ({ facts: { cause } = {} }: Diagnostic): boolean =>
+    cause !== undefined &&
+    (causes.some(({ path, message }) => path === cause.path && message === cause.message) || quotesCause(cause));
   return findings.map((one) => {
-    // The finding of a reference quotes the first error of its target.
-    const isEffect =
-      one.severity === 'error' && causes.some(({ path, message }) => one.message.includes(`${path}: ${message}`));
+    const isEffect = one.severity === 'error' && quotesCause(one);
     if (!isEffect && !causes.includes(one)) return one;
     const message = `${isEffect ? 'the object that it names' : 'it'} has a variable, so it cannot be checked; substitute the variables first, as \`flux envsubst\` does`;
-    return { ...one, severity: 'warning', code: 'UnexpandedVariable', message };
+    return { ...one, severity: 'warning', code: 'UnexpandedVariable', message, facts: undefined };
   });
 }
 

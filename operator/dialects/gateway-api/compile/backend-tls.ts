@@ -1,7 +1,7 @@
 // BackendTLSPolicy: which policy applies to a port of a Service, and the `mtls` of a Proxy that follows from it. An invalid
 // policy closes the ports that it may have been meant for. They never fall back to plain text or to another policy.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { PolicyTarget } from '../resources/backend-tls-policy.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
@@ -12,7 +12,7 @@ import type { Group } from '#operator/compile/engine/group.ts';
 import { find, objects, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { clientCertificateCell } from './gateways/client-certificate.ts';
 import { type Mtls, trustCell } from './policy-trust.ts';
-import { hasErrors } from '#operator/compile/tenancy/references.ts';
+import { hasErrors, notFound, about } from '#operator/compile/tenancy/references.ts';
 
 export interface PolicyClaim {
   readonly name: string;
@@ -42,23 +42,27 @@ export function backendTlsOf(
   read: Reader,
   service: Origin,
   { port, gateway }: { readonly port: string; readonly gateway: string },
-): { readonly mtls: Mtls } | { readonly closed: string } | null {
+): { readonly mtls: Mtls } | { readonly closed: Statement } | null {
   const { namespace } = service;
   const claims = claimsOn(read, `${namespace}/${service.name}`);
   const chosen = claims.find(({ section }) => section === port) ?? claims.find(({ section }) => section === '');
   if (chosen === undefined) {
     const stray = claims.find(({ section }) => !hasPort(read, service, section)) ?? claimsOn(read, `${namespace}/`)[0];
     if (stray === undefined) return null;
-    return { closed: `BackendTLSPolicy ${namespace}/${stray.name} may be meant for it; correct its \`targetRefs\`` };
+    const message = `BackendTLSPolicy ${namespace}/${stray.name} may be meant for it; correct its \`targetRefs\``;
+    return { closed: about(`BackendTLSPolicy/${namespace}/${stray.name}`, message) };
   }
   const { mtls, diagnostics } = read.get(trustCell, `${namespace}/${chosen.name}`);
   if (mtls === null) {
     const own = find(read, 'BackendTLSPolicy', namespace, chosen.name)?.diagnostics ?? [];
-    return { closed: `BackendTLSPolicy ${namespace}/${chosen.name} ${hasErrors([...own, ...diagnostics])}` };
+    return { closed: hasErrors(`BackendTLSPolicy ${namespace}/${chosen.name}`, [...own, ...diagnostics]) };
   }
   const client = gateway === '' ? null : read.get(clientCertificateCell, gateway);
   if (client === null) return { mtls };
-  if ('reason' in client) return { closed: `the client certificate of Gateway ${gateway} is invalid; correct it` };
+  if ('reason' in client) {
+    const message = `the client certificate of Gateway ${gateway} is invalid; correct it`;
+    return { closed: about(`Gateway/${gateway}`, message) };
+  }
   return { mtls: { ...mtls, ...client.pair } };
 }
 
@@ -102,9 +106,9 @@ interface TargetFault {
 }
 
 function targetFault(read: Reader, policy: Origin, target: PolicyTarget, path: string): TargetFault | null {
-  const fault = (reason: TargetFault['reason'], field: string, message: string): TargetFault => ({
+  const fault = (reason: TargetFault['reason'], field: string, what: string | Statement): TargetFault => ({
     reason,
-    finding: diagnostic('BackendTlsPolicyInvalid', policy, `${path}.${field}`, message),
+    finding: diagnostic('BackendTlsPolicyInvalid', policy, `${path}.${field}`, what),
   });
   if (!meansService(target)) {
     const message = `kind ${JSON.stringify(target.kind)} of group ${JSON.stringify(target.group)} cannot be a target; use \`kind: Service\` and \`group: ""\``;
@@ -114,11 +118,11 @@ function targetFault(read: Reader, policy: Origin, target: PolicyTarget, path: s
   const { name, sectionName: section = '' } = target;
   const title = `Service ${namespace}/${name}`;
   if (find(read, 'Service', namespace, name) === null) {
-    return fault('TargetNotFound', 'name', `${title} does not exist; create it or correct the name`);
+    return fault('TargetNotFound', 'name', notFound(`Service/${namespace}/${name}`));
   }
   if (section !== '' && !hasPort(read, { kind: 'Service', namespace, name }, section)) {
     const message = `${title} has no port called ${section}, so its ports without a policy get no requests; use the name of a port`;
-    return fault('TargetNotFound', 'sectionName', message);
+    return fault('TargetNotFound', 'sectionName', about(`Service/${namespace}/${name}`, message));
   }
   const first = claimsOn(read, `${namespace}/${name}`).find((claim) => claim.section === section);
   if (first === undefined || first.name === policy.name) return null;

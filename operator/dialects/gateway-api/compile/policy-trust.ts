@@ -1,7 +1,7 @@
 // The `validation` of a BackendTLSPolicy: the CAs that it trusts and the names that it expects. It is read once per policy,
 // however many routes lead to its Services.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { mtlsSchema } from '#proxy/filters/schemas.ts';
 import { readCaBundle } from '#proxy/common/primitives/crypto/key-pair.ts';
@@ -12,6 +12,7 @@ import { type CellKind, type Reader, levels } from '#operator/compile/engine/gra
 import { find } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
+import { notFound, about } from '#operator/compile/tenancy/references.ts';
 
 type Validation = BackendTlsPolicySpec['validation'];
 
@@ -88,9 +89,9 @@ function trustOf(read: Reader, policy: Origin, validation: Validation): Trust {
       bundles.push(found);
       continue;
     }
-    unresolved ??= found;
+    unresolved ??= { reason: found.reason, message: found.message };
     const path = `spec.validation.caCertificateRefs[${index}]`;
-    diagnostics.push(diagnostic('BackendTlsPolicyInvalid', policy, path, found.message));
+    diagnostics.push(diagnostic('BackendTlsPolicyInvalid', policy, path, found));
   }
   if (unresolved !== undefined && bundles.length === 0) {
     const refused = { reason: 'NoValidCACertificate', message: unresolved.message } as const;
@@ -110,7 +111,7 @@ function bundleOf(
   read: Reader,
   policy: Origin,
   { group, kind, name }: Validation['caCertificateRefs'][number],
-): string | Fault<'InvalidKind' | 'InvalidCACertificateRef'> {
+): string | (Fault<'InvalidKind' | 'InvalidCACertificateRef'> & Statement) {
   if (group !== '' || (kind !== 'ConfigMap' && kind !== 'Secret')) {
     const message = `kind ${JSON.stringify(kind)} of group ${JSON.stringify(group)} cannot hold CA certificates; use a ConfigMap or a Secret`;
     return { reason: 'InvalidKind', message };
@@ -118,10 +119,11 @@ function bundleOf(
   const { namespace } = policy;
   const placeholder = placeholderFor(read, policy, { kind, namespace, name });
   if (placeholder !== null) return placeholder;
+  const key = `${kind}/${namespace}/${name}`;
   const fault = (text: string) =>
-    ({ reason: 'InvalidCACertificateRef', message: `${kind} ${namespace}/${name} ${text}` }) as const;
+    ({ reason: 'InvalidCACertificateRef', ...about(key, `${kind} ${namespace}/${name} ${text}`) }) as const;
   const found = find(read, kind, namespace, name);
-  if (found === null) return fault('does not exist; create it or correct the name');
+  if (found === null) return { reason: 'InvalidCACertificateRef', ...notFound(key) };
   const base64 = found.object === null ? null : valueIn(found.object, 'ca.crt');
   if (base64 === null) return fault('has no key `ca.crt`; add the certificate of the CA under that key');
   const pem = readCaBundle(atob(base64));

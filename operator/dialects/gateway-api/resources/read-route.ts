@@ -69,10 +69,10 @@ function readRule<R extends Rule>(
 }
 
 /** With `match` instead of `matches`, or `path` at the same level, the rule would match every request. */
-function isMisspeltMatches({ code, path, message }: Finding): boolean {
+function isMisspeltMatches({ code, path, facts }: Finding): boolean {
   const [, , , field, below] = path;
   if (!isUnknownField(code) || below !== undefined) return false;
-  return /^(?:match|(?:path|headers|queryParams|method)$)/i.test(String(field)) || message.endsWith('`matches`?');
+  return /^(?:match|(?:path|headers|queryParams|method)$)/i.test(String(field)) || facts?.suggestion === 'matches';
 }
 
 function strictAboutMatches(finding: Finding): Finding {

@@ -39,9 +39,8 @@ export function readStrictly<S extends z.ZodType>(schema: S, written: unknown, a
   const findings = withoutNulls(read.findings).map((finding): Finding => {
     const { code, path } = finding;
     if (!isIgnoredField(code) || !mayRestrict(path, path.slice(at.length).reduce(memberOf, written))) return finding;
-    const message = finding.message
-      .replace('so it has no effect', 'and it could be meant to restrict access')
-      .replace(/remove it$/, 'do its job with a supported field or filter, then remove it');
+    const remedy = finding.facts?.remedy ?? 'do its job with a supported field or filter, then remove it';
+    const message = `there is no field \`${formatPath(path.slice(-1))}\` here, and it could be meant to restrict access; ${remedy}`;
     return { ...finding, code: 'UnknownProtectingField', message };
   });
   return { value: findings.some(isError) ? null : read.value, known: read.value, findings };

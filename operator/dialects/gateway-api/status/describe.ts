@@ -244,8 +244,7 @@ function routeProgrammed(input: ConditionInput, isOfMesh: boolean): Condition {
 }
 
 function partiallyInvalid({ reason, message }: Fault<string>, generation: number): Condition {
-  const prefixed = message.startsWith('Dropped Rule') ? message : `Dropped Rule: ${message}`;
-  return condition('PartiallyInvalid', 'True', { reason, message: prefixed }, generation);
+  return condition('PartiallyInvalid', 'True', { reason, message: `Dropped Rule: ${message}` }, generation);
 }
 
 export function describePolicy(facts: PolicyFacts, ancestors: readonly Ancestor[], input: ConditionInput): Description {

@@ -2,7 +2,7 @@
 // Ingress has its own pipelines, because its annotations configure them. If the backend is invalid, there is no
 // pipeline, and the path responds with 503.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, prefixed } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { IngressBackend, IngressSpec } from '../resources/ingress.ts';
 import { externalTarget } from '#operator/compile/upstreams/external-name.ts';
@@ -19,13 +19,14 @@ import {
   spokenOf,
   backendService,
   type BackendService,
+  about,
 } from '#operator/compile/tenancy/references.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { Source } from '#operator/compile/engine/emit.ts';
 import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { withoutResponse } from '#operator/compile/routes/backend-warnings.ts';
 import { ownGroup } from '#operator/resources/index.ts';
-import { functionSchema } from '#proxy/filters/schemas.ts';
+import { functionSchema, type PoolFields } from '#proxy/filters/schemas.ts';
 
 interface ServedBackend {
   /** Null if the path responds with 503. */
@@ -64,11 +65,9 @@ export function ingressBackend(
   const inside = `${place.path}.filters[0].pools[0]`;
   const diagnostics = made.diagnostics.map((found) => {
     if (!found.path.startsWith(inside)) return found;
-    const message =
-      found.code === 'TlsNotVerified'
-        ? `certificates of Service ${origin.namespace}/${name} are not verified; to verify them, use a Pipeline with a \`Proxy\``
-        : found.message;
-    return { ...found, path: place.path, message };
+    if (found.code !== 'TlsNotVerified') return { ...found, path: place.path };
+    const message = `certificates of Service ${origin.namespace}/${name} are not verified; to verify them, use a Pipeline with a \`Proxy\``;
+    return { ...found, path: place.path, ...about(`Service/${origin.namespace}/${name}`, message) };
   });
   return { pipeline: made.sound ? made.name : null, units: made.units, diagnostics };
 }
@@ -124,13 +123,11 @@ export const defaultTimeout = '60s';
 
 /** Target of a pool: a Service, or servers in its fields. */
 export interface Target {
-  readonly fields: Fields;
+  readonly fields: PoolFields;
   readonly service?: ServiceReference;
   /** The Service of type ExternalName that leads to the target. */
   readonly alias?: ServiceReference;
 }
-
-type Fields = Readonly<Record<string, unknown>>;
 
 export function backendTarget(
   read: Reader,
@@ -180,15 +177,15 @@ function poolOf(
     if (inner === null) return resolved;
     const isChain =
       resolved.missing.code === 'ServiceNotFound' && find(read, 'Service', inner.namespace, inner.name) !== null;
-    const message = isChain
+    const fault = isChain
       ? `Service ${name} points to another ExternalName; name the Service that has the endpoints`
-      : `the backend is an ExternalName, and ${resolved.missing.message}`;
+      : prefixed('the backend is an ExternalName, and ', resolved.missing);
     return {
       missing: diagnostic(
         isChain ? 'ExternalNameRefused' : resolved.missing.code,
         place.object,
         `${place.path}.name`,
-        message,
+        fault,
       ),
     };
   }
@@ -202,7 +199,7 @@ function poolOf(
   };
 }
 
-export function withSettings(fields: Fields, { settings }: IngressSpec): Fields {
+export function withSettings(fields: PoolFields, { settings }: IngressSpec): PoolFields {
   const { loadBalance: policy, headerHashKey, serverMaxBodySize, timeout } = settings;
   const loadBalance = {
     ...(policy !== undefined && { policy }),

@@ -12,6 +12,7 @@ import { memberOrigin } from './member-id.ts';
 import { ingressOptions } from './options.ts';
 import { find, objects, type Parsed } from '#operator/compile/engine/inputs.ts';
 import type { TargetState } from '#operator/compile/targets.ts';
+import { notFound } from '#operator/compile/tenancy/references.ts';
 import { isNginxClass } from '../nginx/annotations/options.ts';
 
 export interface ServedState {
@@ -55,7 +56,9 @@ export function findClass(read: Reader, { name }: { readonly name: string }): Ta
   if (state !== 'missing') return state === 'other' ? null : { controllerName };
   return {
     controllerName,
-    missing: `IngressClass ${name} does not exist; correct the name (the class of this gateway is ${className})`,
+    missing: notFound(`IngressClass//${name}`, {
+      remedy: `correct the name (the class of this gateway is ${className})`,
+    }),
   };
 }
 

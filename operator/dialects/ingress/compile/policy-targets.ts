@@ -8,9 +8,10 @@ import { serviceTargets, targetsWithPolicies } from '#operator/compile/backend-p
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { targetKey, type TargetListener, type TargetState } from '#operator/compile/targets.ts';
-import type { ServiceReference } from '#operator/compile/tenancy/references.ts';
+import { type ServiceReference, notFound } from '#operator/compile/tenancy/references.ts';
 import type { SettingName } from '#operator/resources/backend-policy.ts';
 import type { PolicyTarget } from '#operator/resources/policy-target.ts';
+import type { Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { IngressSpec } from '../resources/ingress.ts';
 import { classOfIngress, servedCell } from './class.ts';
 import { ingressPortCell } from './listeners.ts';
@@ -44,16 +45,21 @@ export function findService(read: Reader, { name, sectionName }: PolicyTarget, n
   if (spec === undefined) return { controllerName, missing: missingTarget('Service', namespace, name) };
   const names = spec.ports.map((port) => port.name).filter((text) => text !== '');
   if (sectionName === undefined || names.includes(sectionName)) return { controllerName };
-  return { controllerName, missing: missingSection(`Service ${namespace}/${name} has no port`, sectionName, names) };
+  const { message } = missingSection(`Service ${namespace}/${name} has no port`, sectionName, names);
+  const facts = { related: `Service/${namespace}/${name}`, missingPort: sectionName };
+  return { controllerName, missing: { message, facts } };
 }
 
-export function missingTarget(kind: string, namespace: string, name: string): string {
-  return `${kind} ${namespace}/${name} does not exist; correct the name, or move this object to the ${kind}'s namespace`;
+export function missingTarget(kind: string, namespace: string, name: string): Statement {
+  const remedy = `correct the name, or move this object to the ${kind}'s namespace`;
+  return notFound(`${kind}/${namespace}/${name}`, { remedy });
 }
 
 /** `lack` begins the message, as in `Service shop/cart has no port`. */
-export function missingSection(lack: string, sectionName: string, names: readonly string[]): string {
-  return `${lack} ${sectionName}; correct \`sectionName\` (it has ${someOf(names, 8).join(', ') || 'none'})`;
+export function missingSection(lack: string, sectionName: string, names: readonly string[]): Statement {
+  return {
+    message: `${lack} ${sectionName}; correct \`sectionName\` (it has ${someOf(names, 8).join(', ') || 'none'})`,
+  };
 }
 
 interface IngressBackendUse {

@@ -17,6 +17,7 @@ import { memberOrigin, memberTitle } from './member-id.ts';
 import { oldestOf } from './order.ts';
 import { wildcardOf } from './tls-hosts.ts';
 import { certificatePlaceholder } from '#operator/compile/unread.ts';
+import { about } from '#operator/compile/tenancy/references.ts';
 
 /** The Ingress and the Secret with the certificate for a host, as `id secret`; `` if there is none. Key: a host of a TLS entry. */
 const tlsHostCell: CellKind<string> = {
@@ -153,7 +154,7 @@ export function secretFindings(read: Reader, key: string, { hosts, issued }: Sec
   const reading = read.get(secretNamesCell, key);
   if ('code' in reading && reading.code === 'SecretNotFound' && issued) {
     const message = `cert-manager has not created Secret ${key} yet; if it does not appear, \`kubectl describe certificate\` shows why`;
-    return [diagnostic('SecretPending', place.object, place.path, message)];
+    return [diagnostic('SecretPending', place.object, place.path, about(`Secret/${key}`, message))];
   }
   if ('code' in reading) return secretFault(reading, place);
   const uncovered = hosts.filter((host) => !coversHost(reading.names, host));

@@ -3,7 +3,7 @@
 // depend on the shares, so a gradual rollout only changes rules.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { filterSchemas } from '#proxy/filters/schemas.ts';
+import type { PoolFields, GeneratedFilter } from '#proxy/filters/schemas.ts';
 import { type KnativeBackend, knativeProtocol } from '../routes.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
@@ -14,10 +14,10 @@ import { find } from '#operator/compile/engine/inputs.ts';
 import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
 import { portNamed } from '#operator/compile/tenancy/references.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import { parseGenerated } from '#operator/compile/pipelines/generated.ts';
 import { revisionHeaders } from './revisions.ts';
 
-type Fields = Readonly<Record<string, unknown>>;
-type Filters = Readonly<Record<string, readonly [kind: string, fields: Fields]>>;
+type Filters = Readonly<Record<string, GeneratedFilter>>;
 
 export class KnativePipelines {
   readonly units: CompiledUnit[] = [];
@@ -41,8 +41,11 @@ export class KnativePipelines {
     return this.once(id, () => {
       const pool = this.poolOf(backend);
       if (pool === null) return null;
-      const proxy = ['Proxy', { pools: [pool], serverMaxBodySize: -1 }] as const;
-      const adaptor = ['RequestAdaptor', { ...(host === '' ? {} : { host }), header: { set: headers } }] as const;
+      const proxy: GeneratedFilter = { kind: 'Proxy', fields: { pools: [pool], serverMaxBodySize: -1 } };
+      const adaptor: GeneratedFilter = {
+        kind: 'RequestAdaptor',
+        fields: { ...(host === '' ? {} : { host }), header: { set: headers } },
+      };
       const title = `${this.source.origin.namespace}/${service}:${port}`;
       return this.compile(adapts ? { adaptor, proxy } : { proxy }, { id, title, path: formatPath(backend.at) });
     });
@@ -53,7 +56,7 @@ export class KnativePipelines {
     const id = 'not-found';
     const { namespace, name } = this.source.origin;
     const about = { id, title: `${namespace}/${name}#${id}`, path: 'spec' };
-    return this.once(id, () => this.compile({ mock: ['Mock', { rules: [{ code: 404 }] }] }, about));
+    return this.once(id, () => this.compile({ mock: { kind: 'Mock', fields: { rules: [{ code: 404 }] } } }, about));
   }
 
   private once(id: string, make: () => string | null): string | null {
@@ -61,7 +64,7 @@ export class KnativePipelines {
     return this.known.get(id) ?? null;
   }
 
-  private poolOf({ service: name, port, at }: KnativeBackend): Fields | null {
+  private poolOf({ service: name, port, at }: KnativeBackend): PoolFields | null {
     const { origin } = this.source;
     const path = formatPath(at);
     const target = backendTarget(this.read, origin, { kind: 'service', name, port }, path);
@@ -88,8 +91,8 @@ export class KnativePipelines {
     const { source } = this;
     const { origin } = source;
     const entries: FilterEntry[] = [];
-    for (const [name, [kind, fields]] of Object.entries(filters)) {
-      const parsed = filterSchemas.get(kind)?.spec.safeParse(fields);
+    for (const [name, { kind, fields }] of Object.entries(filters)) {
+      const parsed = parseGenerated(kind, fields);
       if (parsed?.success !== true) {
         const { path: field, message } = parsed?.error.issues[0] ?? { path: [], message: '' };
         const text = `${shownField(field)} is invalid, so the path answers 503; expected ${message}`;
@@ -108,10 +111,8 @@ export class KnativePipelines {
 }
 
 /** Servers that an ExternalName leads to get the request's host too. */
-function serversOf({ service, fields: { servers } }: Target): Fields {
-  return Array.isArray(servers)
-    ? { servers: servers.map((server: Fields) => ({ ...server, keepHost: true })) }
-    : { service };
+function serversOf({ service, fields: { servers } }: Target): PoolFields {
+  return Array.isArray(servers) ? { servers: servers.map((server) => ({ ...server, keepHost: true })) } : { service };
 }
 
 /** Translates a field of a generated filter to its name in the Ingress. */

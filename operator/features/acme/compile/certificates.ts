@@ -12,6 +12,7 @@ import { isStrict, mayAnswerFor } from '#operator/compile/tenancy/hosts.ts';
 import { keyOf, titleOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
+import { about } from '#operator/compile/tenancy/references.ts';
 import { type ManagerSpec, isCertifiable } from '../resources/manager.ts';
 import { managerCell, managerFor, sharedManager } from './managers.ts';
 
@@ -106,7 +107,7 @@ export function certificatesFor(read: Reader, request: AutoCertRequest): AutoCer
   };
   if (read.get(managerCell, keyOf(manager)).facts === undefined) {
     const message = `${titleOf(manager)} has errors, so nothing is ordered or renewed; correct them`;
-    diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, message));
+    diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, about(keyOf(manager), message)));
   }
   const names = hostsByCertificate(read, request, manager, refuse);
   const certificates = [...names].slice(0, maxNamesPerObject).flatMap(([name, hosts]) => {
@@ -119,7 +120,12 @@ export function certificatesFor(read: Reader, request: AutoCertRequest): AutoCer
     read.hold(wantedCell, wantedPrefix + JSON.stringify(wanted));
     const problem = read.get(problems, `${problemKind}//${id}`)?.['message'];
     if (typeof problem === 'string')
-      diagnostics.push(diagnostic('CertificateNotIssued', source.origin, path, `${name}: ${problem}`));
+      diagnostics.push(
+        diagnostic('CertificateNotIssued', source.origin, path, {
+          message: `${name}: ${problem}`,
+          facts: { host: name },
+        }),
+      );
     const unit = `${prefix}/${autoCertLabel}/${name}`;
     const ids = manager === sharedManager(read) ? [id] : [id, ...sharedCertificateId(read, request, hosts)];
     read.hold(unitCell, JSON.stringify({ unit, source, hosts, ids } satisfies CertificateUse));

@@ -18,6 +18,8 @@ import { textOf } from '#proxy/common/primitives/mapping.ts';
 import { type SourcedText, sourceId } from '#proxy/common/primitives/schema/sourced-text.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { aiGatewayProxySchema } from '#proxy/filters/schemas.ts';
+import { withOtherEffect } from '#operator/resources/validation/finding.ts';
+import { about } from '#operator/compile/tenancy/references.ts';
 import { isInvalid, providerFault } from '../resources/controller.ts';
 
 const kind = 'AIGatewayController';
@@ -71,7 +73,7 @@ export const controllerCell: CellKind<Output> = {
 /** Corrects the message for a missing consumer key: only that key stops working, and the pipeline keeps serving. */
 function rewordMissingKey(found: Diagnostic): Diagnostic {
   if (!found.path.startsWith('spec.consumers')) return found;
-  return { ...found, message: found.message.replace('the pipeline answers 503', 'this key does not work') };
+  return withOtherEffect(found, ', so this key does not work');
 }
 
 function findDuplicateKeys(
@@ -106,7 +108,7 @@ export const expansion: FilterExpansion = {
         'ControllerNotFound',
         place.object,
         `${place.path}.${field}`,
-        `${kind} ${controller}${message}`,
+        about(`${kind}/${controller}`, `${kind} ${controller}${message}`),
       ),
     });
     if (object === null || isInvalid(object.spec))

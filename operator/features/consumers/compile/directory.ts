@@ -16,6 +16,7 @@ import {
 } from '#proxy/common/contract/units/consumers-unit.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { notFound, hasErrors } from '#operator/compile/tenancy/references.ts';
 import { planContentOf, rankOf, recordCell } from './records.ts';
 
 /** The limit per namespace. A Consumer has up to three usage totals, so one namespace cannot fill the leader's ledger. */
@@ -151,9 +152,12 @@ const consumerCell: CellKind<Output> = {
     const { plan: planName = '', tokens, usd } = content;
     const plan = find(read, 'Plan', namespace, planName)?.object;
     if (planName !== '' && !plan) {
-      const fault = plan === null ? 'has errors' : 'does not exist';
-      const message = `Plan ${namespace}/${planName} ${fault}, so this consumer gets 403; ${plan === null ? 'correct them' : 'create it or correct the name'}`;
-      diagnostics.push(diagnostic('PlanNotFound', origin, 'spec.plan', message));
+      const effect = ', so this consumer gets 403';
+      const fault =
+        plan === null
+          ? hasErrors(`Plan ${namespace}/${planName}`, [], effect)
+          : notFound(`Plan/${namespace}/${planName}`, { effect });
+      diagnostics.push(diagnostic('PlanNotFound', origin, 'spec.plan', fault));
     }
     const facts: ConsumerFacts = { plan: planName, requests: plan ? planContentOf(plan).quota : {}, tokens, usd };
     return { units: [], diagnostics, facts };

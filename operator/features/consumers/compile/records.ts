@@ -4,7 +4,7 @@ import { type CellKind, levels, type Reader } from '#operator/compile/engine/gra
 import { find, withMetadata, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, prefixed, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import {
   budgetLimits,
   type ConsumerContent,
@@ -19,6 +19,7 @@ import { fileText } from '#proxy/common/primitives/text/file-text.ts';
 import { type ConsumerSpec, expiryOf, maxKeys } from '../resources/kinds.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { notFound, about } from '#operator/compile/tenancy/references.ts';
 
 /** The name is stored with each usage total, and thousands of totals must fit into one ConfigMap. */
 const maxNameLength = 63;
@@ -49,15 +50,15 @@ export const recordCell: CellKind<ConsumerRecord> = {
       const digests = digestsOf(read, one, origin);
       const secret = `Secret ${namespace}/${one.valueFrom?.secretKeyRef.name}`;
       const path = `spec.keys[${index}].valueFrom.secretKeyRef`;
-      if (typeof digests !== 'string' && placeholdersIn(digests).length > 0) {
+      if (Array.isArray(digests) && placeholdersIn(digests).length > 0) {
         const message = `the operator cannot read ${secret}, so this key gets 401 from each proxy that has no unchanged copy; the operator's log has the cause`;
         findings.push(diagnostic('InputUnread', origin, path, message));
       }
-      if (typeof digests !== 'string')
+      if (Array.isArray(digests))
         return digests.map((digest) =>
           one.expires === undefined ? { digest } : { digest, expires: expiryOf(one.expires) },
         );
-      findings.push(diagnostic('ValueNotFound', origin, path, `this key does not work, because ${secret} ${digests}`));
+      findings.push(diagnostic('ValueNotFound', origin, path, prefixed('this key does not work, because ', digests)));
       return [];
     });
     const content = { ...fields, ...budgetLimits(budget), name, rank: rankOf(parsed.object), keys };
@@ -75,23 +76,25 @@ function digestsOf(
   read: Reader,
   { sha256 = '', valueFrom }: ConsumerSpec['keys'][number],
   consumer: Origin,
-): string[] | string {
+): string[] | Statement {
   if (valueFrom === undefined) return [sha256.toLowerCase()];
   const { name, key } = valueFrom.secretKeyRef;
   const { namespace } = consumer;
   const placeholder = placeholderFor(read, consumer, { kind: 'Secret', namespace, name });
   if (placeholder !== null) return [placeholder];
   const secret = find(read, 'Secret', namespace, name)?.object;
-  if (secret === undefined) return 'does not exist; create it or correct the name';
-  if (secret === null) return 'cannot be read; correct it';
+  const related = `Secret/${namespace}/${name}`;
+  const fault = (text: string): Statement => about(related, `Secret ${namespace}/${name} ${text}`);
+  if (secret === undefined) return notFound(related);
+  if (secret === null) return fault('cannot be read; correct it');
   const names = key === undefined ? Object.keys({ ...secret.spec.data, ...secret.spec.stringData }).toSorted() : [key];
-  if (names.length > maxKeys) return `has over ${maxKeys} entries; remove some, or name one in \`key\``;
+  if (names.length > maxKeys) return fault(`has over ${maxKeys} entries; remove some, or name one in \`key\``);
   const keys = names
     .map((entry) => fileText(Buffer.from(valueIn(secret, entry) ?? '', 'base64')).trim())
     .filter(Boolean);
   return keys.length > 0
     ? keys.map(keyDigest)
-    : `has no value${key === undefined ? '' : ` for ${JSON.stringify(key)}`}; add one`;
+    : fault(`has no value${key === undefined ? '' : ` for ${JSON.stringify(key)}`}; add one`);
 }
 
 export function planContentOf({ name, spec: { rate, quota } }: TypedObject<'Plan'>): PlanContent {

@@ -9,10 +9,11 @@ import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import { missingRemedies } from '#operator/compile/pipelines/values.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
+import type { Statement } from '#proxy/common/contract/diagnostics.ts';
+import { notFound, about } from '#operator/compile/tenancy/references.ts';
 
-export interface MissingValue {
+export interface MissingValue extends Statement {
   readonly path: string;
-  readonly message: string;
 }
 
 export interface Environment {
@@ -52,7 +53,7 @@ export function environmentOf(
       for (const key of keysOf(found.object)) env.set(prefix + key, textIn(found.object, key) ?? '');
       if (kind === 'Secret') for (const key of keysOf(found.object)) secretEnv.add(prefix + key);
     } else if (reference.optional !== true) {
-      missing.push({ path: `spec.envFrom[${index}]`, message: absent(kind, namespace, reference.name) });
+      missing.push({ path: `spec.envFrom[${index}]`, ...absent(kind, namespace, reference.name) });
     }
   }
   for (const [index, { name, value = '', valueFrom = {} }] of template.env.entries()) {
@@ -66,7 +67,7 @@ export function environmentOf(
       env.set(name, found.text);
       if (kind === 'Secret') secretEnv.add(name);
     } else if (reference?.optional !== true) {
-      missing.push({ path: `spec.env[${index}].valueFrom`, message: found.fault });
+      missing.push({ path: `spec.env[${index}].valueFrom`, ...found.fault });
     }
   }
   return { env: Object.fromEntries(env), secretEnv: [...secretEnv].toSorted(), inputs, missing };
@@ -77,16 +78,17 @@ export function entryOf(
   read: Reader,
   kind: ValueKind,
   { namespace, name, key }: { readonly namespace: string; readonly name: string; readonly key: string },
-): { readonly text: string; readonly base64: string; readonly inputs: string } | { readonly fault: string } {
+): { readonly text: string; readonly base64: string; readonly inputs: string } | { readonly fault: Statement } {
   const found = find(read, kind, namespace, name);
   if (found === null || found.object === null) return { fault: absent(kind, namespace, name) };
   const base64 = valueIn(found.object, key);
   if (base64 !== null) return { text: Buffer.from(base64, 'base64').toString(), base64, inputs: found.source.inputs };
-  return { fault: `${kind} ${namespace}/${name} has no key ${JSON.stringify(key)}; add it or correct the name` };
+  const message = `${kind} ${namespace}/${name} has no key ${JSON.stringify(key)}; add it or correct the name`;
+  return { fault: about(`${kind}/${namespace}/${name}`, message) };
 }
 
-function absent(kind: ValueKind, namespace: string, name: string): string {
-  return `${kind} ${namespace}/${name} does not exist or is invalid; ${missingRemedies[kind]}`;
+function absent(kind: ValueKind, namespace: string, name: string): Statement {
+  return notFound(`${kind}/${namespace}/${name}`, { effect: ' or is invalid', remedy: missingRemedies[kind] });
 }
 
 function keysOf(object: TypedObject<ValueKind>): string[] {

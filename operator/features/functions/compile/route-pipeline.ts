@@ -10,7 +10,7 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { compilePipeline, pipelineCell } from '#operator/compile/pipelines/pipelines.ts';
 import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
-import { hasErrors } from '#operator/compile/tenancy/references.ts';
+import { hasErrors, notFound } from '#operator/compile/tenancy/references.ts';
 
 export interface RoutePipeline extends Output {
   /** Null if the route answers 503. */
@@ -53,19 +53,15 @@ function closed(diagnostics: readonly Diagnostic[]): RoutePipeline {
 
 function pipelineBefore(read: Reader, name: string, { origin }: Source): Before | Diagnostic {
   const title = `Pipeline ${origin.namespace}/${name}`;
+  const effect = ', so the route answers 503';
   if (find(read, 'Pipeline', origin.namespace, name) === null) {
-    const message = `${title} does not exist, so the route answers 503; create it or correct the name`;
-    return diagnostic('PipelineNotFound', origin, referencePath, message);
+    const fault = notFound(`Pipeline/${origin.namespace}/${name}`, { effect });
+    return diagnostic('PipelineNotFound', origin, referencePath, fault);
   }
   const { units, diagnostics } = read.get(pipelineCell, `Pipeline/${origin.namespace}/${name}`);
   const [made] = units;
   if (made?.unit.kind !== 'pipeline') {
-    return diagnostic(
-      'PipelineInvalid',
-      origin,
-      referencePath,
-      `${title} ${hasErrors(diagnostics, ', so the route answers 503')}`,
-    );
+    return diagnostic('PipelineInvalid', origin, referencePath, hasErrors(title, diagnostics, effect));
   }
   const end = earlyEnd(made.unit.content.flow);
   if (end !== null) {

@@ -1,6 +1,6 @@
 // The units that runners get for an inline function: one for each revision that may be called, with its code and environment.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, prefixed, type Facts } from '#proxy/common/contract/diagnostics.ts';
 import { type FunctionContent, functionUnitName } from '#proxy/common/contract/units/function-unit.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
@@ -30,9 +30,7 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
   const { namespace, spec } = object;
   const diagnostics = [
     ...sourceFindings(read, object),
-    ...environmentOf(read, object, spec).missing.map(({ path, message }) =>
-      diagnostic('ValueNotFound', origin, path, message),
-    ),
+    ...environmentOf(read, object, spec).missing.map((one) => diagnostic('ValueNotFound', origin, one.path, one)),
   ];
   if (spec.state === 'stopped') return { units: [], diagnostics };
   const revisions = revisionsOf(read, object);
@@ -54,7 +52,7 @@ export function runnerUnits(read: Reader, object: InlineFunction, { origin, inpu
       const isNews = called.has(revision) && !diagnostics.some(({ message }) => message === lacking.message);
       if (isNews)
         diagnostics.push(
-          diagnostic('ValueNotFound', origin, 'spec.env', `revision ${revision} cannot run: ${lacking.message}`),
+          diagnostic('ValueNotFound', origin, 'spec.env', prefixed(`revision ${revision} cannot run: `, lacking)),
         );
       continue;
     }
@@ -150,10 +148,11 @@ function settingsOf(
 /** Code in the object itself is checked when the object is read. */
 function sourceFindings(read: Reader, object: InlineFunction): Diagnostic[] {
   const { kind, namespace, name, spec } = object;
-  const { source, isMissing } = referencedSource(read, object);
+  const { source, isMissing, facts } = referencedSource(read, object);
   if (typeof source !== 'string') return [];
   const path = spec.source?.file === undefined ? 'spec.source.configMapRef' : 'spec.source.file';
-  return [diagnostic(isMissing === true ? 'ValueNotFound' : 'InvalidSource', { kind, namespace, name }, path, source)];
+  const code = isMissing === true ? 'ValueNotFound' : 'InvalidSource';
+  return [diagnostic(code, { kind, namespace, name }, path, { message: source, facts })];
 }
 
 /**
@@ -162,7 +161,7 @@ function sourceFindings(read: Reader, object: InlineFunction): Diagnostic[] {
 function referencedSource(
   read: Reader,
   { kind, namespace, name, spec }: InlineFunction,
-): { readonly source?: ReadSource; readonly isMissing?: true } {
+): { readonly source?: ReadSource; readonly isMissing?: true; readonly facts?: Facts | undefined } {
   const { file, configMapRef: reference } = spec.source ?? {};
   if (file !== undefined) {
     // Do not look the file up in a cluster: the webhook would take it for an object that may appear later, and admit
@@ -173,8 +172,9 @@ function referencedSource(
   }
   if (reference === undefined) return {};
   const found = entryOf(read, 'ConfigMap', { ...reference, namespace });
-  if ('fault' in found) return { source: found.fault, isMissing: true };
+  if ('fault' in found) return { source: found.fault.message, isMissing: true, facts: found.fault.facts };
   const source = storedSource(found.base64);
   const title = `key ${JSON.stringify(reference.key)} of ConfigMap ${namespace}/${reference.name}`;
-  return { source: typeof source === 'string' ? `${title}: ${source}` : source };
+  const facts = { related: `ConfigMap/${namespace}/${reference.name}` };
+  return { source: typeof source === 'string' ? `${title}: ${source}` : source, facts };
 }

@@ -1,7 +1,7 @@
 // What a filter that names a function is expanded to: the settings of the function, and a pool for each revision in use. The
 // route of the function uses it, and so does any Pipeline of its namespace.
 
-import { portNamed } from '#operator/compile/tenancy/references.ts';
+import { portNamed, notFound, about } from '#operator/compile/tenancy/references.ts';
 import { revisionHeaders } from '#operator/dialects/knative/compile/revisions.ts';
 import { type KnativeBackend, knativeProtocol, knativeRoutes } from '#operator/dialects/knative/routes.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
@@ -76,9 +76,9 @@ export function functionTarget(
   if (target !== null) return target;
   const why =
     read.get(objects, key) === null
-      ? 'does not exist; create it or correct the name'
-      : 'cannot run on this gateway; its conditions say why';
-  return { missing: diagnostic('FunctionNotFound', object, path, `FunctionSpec ${object.namespace}/${name} ${why}`) };
+      ? notFound(key)
+      : about(key, `FunctionSpec ${object.namespace}/${name} cannot run on this gateway; its conditions say why`);
+  return { missing: diagnostic('FunctionNotFound', object, path, why) };
 }
 
 // Where proxies send the calls of a function with `runtime: knative`. Knative gives the function and each of its tags a host,

@@ -5,7 +5,7 @@ import { type CellKind, levels } from '#operator/compile/engine/graph.ts';
 import { find, serviceSlices } from '#operator/compile/engine/inputs.ts';
 import type { DiscoveryLookup } from '#operator/compile/hooks.ts';
 import { attachments } from '#operator/compile/targets.ts';
-import { portsWith } from '#operator/compile/tenancy/references.ts';
+import { portsWith, about } from '#operator/compile/tenancy/references.ts';
 import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { annotationPrefix, meshLabel, meshServiceLabel } from '../resources/pod.ts';
@@ -50,5 +50,8 @@ export const warnOfDirectRoute: DiscoveryLookup = (read, _use, service, { object
   if (meshService(read, namespace, name)?.mode !== 'strict') return null;
   if (read.get(bypassesCell, `${namespace}/${name}`) === null) return null;
   const message = `Service ${namespace}/${name} is strict in its ServiceMesh, but this route calls it past its sidecars; use \`meshService\` or the Ingress annotation \`mesh\`, or ${intercept}`;
-  return { endpoints: null, found: [diagnostic('MeshBypassed', object, `${path}.service`, message)] };
+  return {
+    endpoints: null,
+    found: [diagnostic('MeshBypassed', object, `${path}.service`, about(`Service/${namespace}/${name}`, message))],
+  };
 };

@@ -15,9 +15,12 @@ export function meshBackend(read: Reader, name: string, { object, path }: Place)
   const pipeline = name.includes('/') ? null : meshPipeline(read, namespace, name);
   if (pipeline !== null) return { pipeline, diagnostics: [] };
   const holder = meshService(read, namespace, name)?.source.origin.name;
-  const message =
+  const fault =
     holder === undefined
       ? `no ServiceMesh in namespace ${namespace} has the service ${name}; add it or correct the name, and in a cluster set the chart's \`mesh.enabled\``
-      : `the service ${name} of ServiceMesh ${namespace}/${holder} ${hasErrors(read.get(targetCell, `${namespace}/${name}`).findings.map((one) => ({ ...one, path: '' })))}`;
-  return { pipeline, diagnostics: [diagnostic('MeshBackendNotServed', object, path, message)] };
+      : hasErrors(
+          `the service ${name} of ServiceMesh ${namespace}/${holder}`,
+          read.get(targetCell, `${namespace}/${name}`).findings.map((one) => ({ ...one, path: '' })),
+        );
+  return { pipeline, diagnostics: [diagnostic('MeshBackendNotServed', object, path, fault)] };
 }

@@ -1,6 +1,6 @@
 // Compiles a pipeline of the mesh from ordinary filters, whose fields the schema of ServiceMesh has already checked.
 
-import { filterSchemas } from '#proxy/filters/schemas.ts';
+import { filterSchemas, type GeneratedFilter } from '#proxy/filters/schemas.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
 import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
@@ -8,11 +8,7 @@ import type { Output, Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
 
-export interface MeshFilter {
-  readonly name: string;
-  readonly kind: string;
-  readonly fields: Readonly<Record<string, unknown>>;
-}
+export type MeshFilter = GeneratedFilter & { readonly name: string };
 
 interface MeshPipeline {
   /** The name of the unit after `pipeline/ServiceMesh/`. No namespace can have that name. */

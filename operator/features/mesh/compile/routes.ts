@@ -2,7 +2,7 @@
 // service. Their rules run in the callers' sidecars. Only sidecars that intercept tell ports apart, take consumer routes
 // and run Pipelines. Parents that are not in the mesh may belong to another one, and are ignored.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement, withoutFacts } from '#proxy/common/contract/diagnostics.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { Origin, PathContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -27,7 +27,7 @@ import { meshService } from './claims.ts';
 import { invalidBackend, isPortable, portBackend, targetBackend } from './interception/route-backends.ts';
 import { interceptsCell } from './members.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
-import { portsWith } from '#operator/compile/tenancy/references.ts';
+import { portsWith, notFound } from '#operator/compile/tenancy/references.ts';
 import type { MeshServiceName } from '#proxy/common/contract/sidecar.ts';
 
 export interface ServiceRoute {
@@ -70,9 +70,9 @@ export const meshRouteCell: CellKind<MeshRoute | null> = {
       const isListed = meshService(read, namespace, name) !== null;
       if (!isListed && !isIntercepted) continue;
       const refused = refusalOf(read, reference, isIntercepted ? namespace : route.namespace);
-      parents.push(refused === undefined ? { index } : { index, refused });
+      parents.push(refused === undefined ? { index } : { index, refused: withoutFacts(refused) });
       if (refused !== undefined) {
-        findings.push(diagnostic('RouteNotAttached', source.origin, `spec.parentRefs[${index}]`, refused.message));
+        findings.push(diagnostic('RouteNotAttached', source.origin, `spec.parentRefs[${index}]`, refused));
         continue;
       }
       const compile = (at: number | null): ServiceRoute => {
@@ -126,7 +126,7 @@ function refusalOf(
   read: Reader,
   { namespace, name, port, sectionName }: ParentRef,
   home: string,
-): ParentFacts['refused'] {
+): (ParentFacts['refused'] & Statement) | undefined {
   if ((namespace ?? home) !== home) {
     const message = `Service ${namespace}/${name} is in another namespace, and consumer routes are not supported without interception there; move the route there`;
     return { reason: 'UnsupportedValue', message };
@@ -135,7 +135,8 @@ function refusalOf(
   const isNamed = ports?.some((each) => (port ?? each.port) === each.port && (sectionName ?? each.name) === each.name);
   if (isNamed !== false || (port ?? sectionName) === undefined) return undefined;
   const message = `Service ${home}/${name} has no port ${sectionName ?? port}; correct it, or remove \`port\` and \`sectionName\``;
-  return { reason: 'NoMatchingParent', message };
+  const facts = { related: `Service/${home}/${name}`, missingPort: String(sectionName ?? port) };
+  return { reason: 'NoMatchingParent', message, facts };
 }
 
 interface BackendUse {
@@ -149,8 +150,8 @@ interface BackendUse {
 /** A Service that is not in the mesh itself selects some instances of the parent. */
 function backendOf(read: Reader, ref: BackendReference, { route, parent, path, confined }: BackendUse): RuleBackend {
   const { namespace } = route;
-  const invalid = (reason: RouteReference, field: string, message: string): RuleBackend =>
-    invalidBackend({ route, path }, reason, field, message);
+  const invalid = (reason: RouteReference, field: string, what: string | Statement): RuleBackend =>
+    invalidBackend({ route, path }, reason, field, what);
   if (path.endsWith('.requestMirror.backendRef')) {
     return invalid(
       'InvalidKind',
@@ -177,8 +178,7 @@ function backendOf(read: Reader, ref: BackendReference, { route, parent, path, c
   }
   const isMember = meshService(read, namespace, ref.name) !== null;
   if (!isMember && find(read, 'Service', namespace, ref.name) === null) {
-    const message = `Service ${namespace}/${ref.name} does not exist; create it or correct the name`;
-    return invalid('BackendNotFound', '.name', message);
+    return invalid('BackendNotFound', '.name', notFound(`Service/${namespace}/${ref.name}`));
   }
   return targetBackend(read, isMember ? `${namespace}/${ref.name}` : `${namespace}/${parent.name}/${ref.name}`);
 }

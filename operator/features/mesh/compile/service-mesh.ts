@@ -4,7 +4,12 @@
 //                             └─▶ members.ts ─▶ target.ts ─▶ rules.ts          shared by all of its callers
 //   HTTPRoute ─▶ routes.ts ──────────────────────────────────┘
 
-import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import {
+  diagnostic,
+  type Diagnostic,
+  type DiagnosticCode,
+  type Statement,
+} from '#proxy/common/contract/diagnostics.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import {
   globalTenant,
@@ -16,6 +21,7 @@ import {
 import { type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
+import { about } from '#operator/compile/tenancy/references.ts';
 import { canariesOf, meshService } from './claims.ts';
 import { admits, directoryCell, servicesNamed } from './directory.ts';
 import { missingSidecarCell } from './pods.ts';
@@ -23,7 +29,7 @@ import { meshRuleCell } from './rules.ts';
 import { targetCell } from './target.ts';
 import { bypassesCell } from './bypasses.ts';
 
-type Found = readonly [code: DiagnosticCode, field: string, message: string];
+type Found = readonly [code: DiagnosticCode, field: string, what: string | Statement];
 
 interface Checking {
   readonly read: Reader;
@@ -43,7 +49,7 @@ export const serviceMeshCell: CellKind<Output> = {
     const { services, canaries } = parsed.object.spec;
     const checking = { read, namespace: origin.namespace, object: origin.name };
     const placed = (path: string, found: Iterable<Found>): Diagnostic[] =>
-      Array.from(found, ([code, field, message]) => diagnostic(code, origin, `${path}${field}`, message));
+      Array.from(found, ([code, field, what]) => diagnostic(code, origin, `${path}${field}`, what));
     const found = [
       ...services.flatMap((service, index) => placed(`spec.services[${index}]`, serviceFindings(checking, service))),
       ...canaries.flatMap((canary, index) => placed(`spec.canaries[${index}]`, canaryFindings(checking, canary))),
@@ -60,10 +66,11 @@ function* serviceFindings(checking: Checking, { name, tenant, calls = [], allow 
     yield conflict(`${namespace}/${holder}`, `service ${name}`);
     return;
   }
-  for (const { code, message } of read.get(targetCell, `${namespace}/${name}`).findings) yield [code, '', message];
+  for (const one of read.get(targetCell, `${namespace}/${name}`).findings) yield [one.code, '', one];
   const missing = read.get(missingSidecarCell, `${namespace}/${name}`);
   if (missing !== null) yield ['SidecarMissing', '', missing];
-  for (const message of read.get(bypassesCell, `${namespace}/${name}`) ?? []) yield ['MeshBypassed', '', message];
+  for (const message of read.get(bypassesCell, `${namespace}/${name}`) ?? [])
+    yield ['MeshBypassed', '', about(`Service/${namespace}/${name}`, message)];
   if (
     own.hasFixedAccounts !== true &&
     own.accounts.includes('default') &&

@@ -94,7 +94,7 @@ function incomingUnits(read: Reader, key: string, claim: ServiceClaim): Compiled
   const limits = service.resilience?.rateLimiter;
   const pool = { servers: [{ url: `http://${applicationHost}`, keepHost: true }], protocol: service.protocol };
   const application = pipeline('incoming', [
-    ...(limits === undefined ? [] : [{ name: 'rateLimiter', kind: 'RateLimiter', fields: limits }]),
+    ...(limits === undefined ? [] : [{ name: 'rateLimiter', kind: 'RateLimiter', fields: limits } as const]),
     { name: 'proxy', kind: 'Proxy', fields: { pools: [pool], serverMaxBodySize: -1 } },
   ]);
   const forbidden = (): string | null =>

@@ -16,7 +16,7 @@ import { find, objects, type Parsed, type Place } from '#operator/compile/engine
 import { accessFiles } from './access-files.ts';
 import { compileMqttPort } from './mqtt-port.ts';
 import { pipelineCell, pipelineStateCell } from '#operator/compile/pipelines/pipelines.ts';
-import { hasErrors } from '#operator/compile/tenancy/references.ts';
+import { hasErrors, notFound } from '#operator/compile/tenancy/references.ts';
 import { shortNameWarning } from '#operator/compile/upstreams/short-names.ts';
 import { reachOf } from '#operator/compile/tenancy/servers.ts';
 import { optionalText } from '#operator/compile/pipelines/values.ts';
@@ -58,14 +58,14 @@ export function mqttBackend(read: Reader, name: string, { object, path }: Place)
     return { pipeline: brokerUnitName(object.namespace, name), diagnostics: [] };
   }
   const enable = read.get(fleetInput, '') === null ? '' : ', and set `mqtt.enabled: true` in the values of the chart';
+  const title = `MQTTProxy ${object.namespace}/${name}`;
   const fault =
     parsed === null
-      ? `does not exist; create it or correct the name${enable}`
+      ? notFound(`MQTTProxy/${object.namespace}/${name}`, { remedy: `create it or correct the name${enable}` })
       : parsed.diagnostics.length === 0
-        ? 'has another class; correct it'
-        : hasErrors(parsed.diagnostics);
-  const message = `MQTTProxy ${object.namespace}/${name} ${fault}`;
-  return { pipeline: null, diagnostics: [diagnostic('MQTTProxyNotFound', object, path, message)] };
+        ? `${title} has another class; correct it`
+        : hasErrors(title, parsed.diagnostics);
+  return { pipeline: null, diagnostics: [diagnostic('MQTTProxyNotFound', object, path, fault)] };
 }
 
 /** Null if the store or a file cannot be used. Adds its findings to `found`. */
@@ -112,10 +112,12 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
     const effect = `, so ${when.packetType} packets are refused`;
     const [code, fault] =
       state === 'missing'
-        ? (['PipelineNotFound', `does not exist${effect}; create it or correct the name`] as const)
-        : (['PipelineInvalid', hasErrors(read.get(pipelineCell, `Pipeline/${key}`).diagnostics, effect)] as const);
-    const message = `Pipeline ${key} ${fault}`;
-    found.push(diagnostic(code, origin, `spec.rules[${index}].pipeline`, message));
+        ? (['PipelineNotFound', notFound(`Pipeline/${key}`, { effect })] as const)
+        : ([
+            'PipelineInvalid',
+            hasErrors(`Pipeline ${key}`, read.get(pipelineCell, `Pipeline/${key}`).diagnostics, effect),
+          ] as const);
+    found.push(diagnostic(code, origin, `spec.rules[${index}].pipeline`, fault));
   }
   if (files === null) return null;
   if (spec.store?.sqlite !== undefined) return hasVolume(read, origin, found) ? { ...service, sqlite: true } : null;

@@ -214,7 +214,7 @@ export class SchemaTable {
   private patternOf(configured: string, at: string): string | null {
     const pattern = getOrInsert(this.patterns, configured, () => this.translate(configured));
     if (typeof pattern === 'string') return pattern;
-    const fault = `the pattern ${quoted(configured)} cannot be run in linear time (${abridged(pattern.message.replace(/^.*regular expression: /s, ''), 100)})`;
+    const fault = `the pattern ${quoted(configured)} cannot be run in linear time (${abridged(pattern.reason, 100)})`;
     if (this.options.skipUnsupportedPatterns !== true)
       throw new DocumentError(at, `${fault}; rewrite it, or leave it to the server with \`skipUnsupportedPatterns\``);
     this.document.noteUnchecked(at, `${fault}, and is skipped`);

@@ -1,7 +1,7 @@
 // The endpoints unit of a pool that names registries: the instances of each, and the endpoints of its Service. It is live,
 // so instances come and go without a new generation. Its `discovery` also tells the operator which services to watch.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { EndpointsContent, Origin } from '#proxy/common/contract/units/units.ts';
 import type { Pool } from '#proxy/filters/schemas.ts';
 import { keyOf } from '#operator/resources/object.ts';
@@ -12,6 +12,7 @@ import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { type CellKind, type InputKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import type { Discovery } from '#operator/compile/hooks.ts';
 import { find, type Place } from '#operator/compile/engine/inputs.ts';
+import { notFound } from '#operator/compile/tenancy/references.ts';
 import { isTenantRegistry } from './registry.ts';
 
 /** By the key of the DiscoveredService. Null if this replica has no data for the service yet. */
@@ -68,15 +69,14 @@ function registryNamed(read: Reader, written: string, { object, path, from }: Re
   const slash = written.indexOf('/');
   const namespace = slash === -1 ? object.namespace : written.slice(0, slash);
   const target = { kind: 'ServiceRegistry', namespace, name: written.slice(slash + 1) };
-  const missing = (message: string): Diagnostic => diagnostic('RegistryNotFound', object, path, message);
+  const missing = (what: string | Statement): Diagnostic => diagnostic('RegistryNotFound', object, path, what);
   const refused = refusal(read, from, target, { object, path });
   if (refused !== null) return missing(refused.message);
   const parsed = find(read, 'ServiceRegistry', namespace, target.name);
   const title = `ServiceRegistry ${namespace}/${target.name}`;
   if (parsed === null) {
-    return missing(
-      `${title} does not exist; create it or correct the name, and in a cluster set \`registries.enabled\``,
-    );
+    const remedy = 'create it or correct the name, and in a cluster set `registries.enabled`';
+    return missing(notFound(keyOf(target), { remedy }));
   }
   const isOurs = parsed.object !== null || parsed.diagnostics.length > 0;
   return isOurs ? target : missing(`${title} belongs to another gateway; correct its \`className\``);

@@ -8,7 +8,7 @@ import type { FilterExpansion } from '#operator/compile/hooks.ts';
 import { takeValues } from '#operator/compile/pipelines/values.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
 import { sharedObjectHint } from '#operator/compile/tenancy/shared-objects.ts';
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Facts } from '#proxy/common/contract/diagnostics.ts';
 import { type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
 import { ruleFindings, wafSchema } from '#proxy/filters/schemas.ts';
 
@@ -56,13 +56,11 @@ function withGroup(
   fields: Mapping,
   { name, ...place }: Place & { name: string },
 ): ReturnType<FilterExpansion['expand']> {
-  const missing = (why: string, remedy: string) => ({
-    missing: diagnostic(
-      'ControllerNotFound',
-      place.object,
-      place.path,
-      `${why}, so the pipeline answers 503; ${remedy}`,
-    ),
+  const missing = (why: string, remedy: string, facts?: Facts) => ({
+    missing: diagnostic('ControllerNotFound', place.object, place.path, {
+      message: `${why}, so the pipeline answers 503; ${remedy}`,
+      facts,
+    }),
   });
   for (const namespace of [place.object.namespace, read.get(operatorNamespace, '')]) {
     const controller = (read.get(controllers, `${namespace}/${name}`) ?? read.get(controllers, namespace))?.first()
@@ -71,7 +69,9 @@ function withGroup(
     const found = find(read, kind, namespace, controller);
     const group = found?.object?.spec.ruleGroups.find((each) => each.name === name);
     if (found === null || group === undefined)
-      return missing(`${kind} ${namespace}/${controller} has errors`, 'correct them');
+      return missing(`${kind} ${namespace}/${controller} has errors`, 'correct them', {
+        related: `${kind}/${namespace}/${controller}`,
+      });
     const spec = { ...fields, ...group.rules, loadOwaspCrs: group.loadOwaspCrs || group.rules.loadOwaspCrs === true };
     return { spec, source: found.source, findings: inlineFindings(spec, place) };
   }

@@ -111,6 +111,7 @@ export type DataQuestion = z.infer<typeof dataQuestion>;
 
 export const dataPage = z.union([
   z.object({ data: z.record(z.string(), z.string()) }),
-  z.object({ error: z.string() }),
+  // `isUnknown`: there is no such filter with shared data.
+  z.object({ error: z.string(), isUnknown: z.boolean().optional() }),
 ]);
 export type DataPage = z.infer<typeof dataPage>;

@@ -74,8 +74,8 @@ function whyInvalid(build: () => unknown): string {
     build();
     return '';
   } catch (error) {
-    if (error instanceof RegexpError || error instanceof CidrError)
-      return error.message.replace(/^.* is not a valid regular expression: /s, '');
+    if (error instanceof RegexpError) return error.reason;
+    if (error instanceof CidrError) return error.message;
     throw error;
   }
 }

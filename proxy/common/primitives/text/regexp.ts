@@ -106,9 +106,13 @@ export interface Regexp {
 }
 
 export class RegexpError extends Error {
+  /** What is wrong, without the pattern. */
+  readonly reason: string;
+
   constructor(pattern: string, reason: string) {
     super(`${quote(pattern)} is not a valid regular expression: ${reason}`);
     this.name = 'RegexpError';
+    this.reason = reason;
   }
 }
 

@@ -64,7 +64,7 @@ function regexp(pattern: string): Regexp {
   try {
     return compile(pattern.includes('.') ? prefix + pattern : pattern);
   } catch (error) {
-    if (error instanceof RegexpError) throw new Fault(error.message.replace(`"${prefix}`, '"'));
+    if (error instanceof RegexpError) throw new Fault(new RegexpError(pattern, error.reason).message);
     throw error;
   }
 }

@@ -79,7 +79,7 @@ export function missingClassRemedy(
   { className, controller }: IngressOptions,
   hasOthers: boolean,
 ): string {
-  if (`${name}-`.startsWith(`${className}-`)) {
+  if (isChartClass(name, className)) {
     return `if the CRDs of the Gateway API were installed after the chart, run \`helm upgrade\` again to create it; otherwise create it with \`controllerName: ${controller}\`${name === className ? '' : ` and the annotation \`${placementAnnotation}: separate\``}`;
   }
   return `to have this gateway serve the Gateway, ${classAdvice(className, hasOthers)}`;
@@ -112,3 +112,8 @@ export const gatewayClassCell: CellKind<Output> = {
     return { units: [], diagnostics: [...diagnostics, found.finding], facts };
   },
 };
+
+/** Whether the name is that of a class which the chart creates. */
+export function isChartClass(name: string, className: string): boolean {
+  return `${name}-`.startsWith(`${className}-`);
+}

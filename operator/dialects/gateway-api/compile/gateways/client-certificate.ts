@@ -1,12 +1,14 @@
 // The certificate that a Gateway presents to backends which have a BackendTLSPolicy.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { pairOf } from '#operator/compile/listeners/secret-pairs.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
+import { notFound, about } from '#operator/compile/tenancy/references.ts';
+import { keyOf } from '#operator/resources/object.ts';
 
 type ClientCertificate =
   | { readonly pair: { readonly certBase64: string; readonly keyBase64: string } }
@@ -24,9 +26,9 @@ export const clientCertificateCell: CellKind<ClientCertificate | null> = {
     const ref = find(read, 'Gateway', namespace, name)?.object?.spec.tls?.backend?.clientCertificateRef;
     if (ref === undefined) return null;
     const gateway = { kind: 'Gateway', namespace, name };
-    const invalid = (message: string): ClientCertificate => ({
+    const invalid = (what: string | Statement): ClientCertificate => ({
       reason: 'InvalidClientCertificateRef',
-      diagnostic: diagnostic('ClientCertificateInvalid', gateway, path, message),
+      diagnostic: diagnostic('ClientCertificateInvalid', gateway, path, what),
     });
     if (ref.group !== '' || ref.kind !== 'Secret') {
       return invalid(
@@ -40,9 +42,10 @@ export const clientCertificateCell: CellKind<ClientCertificate | null> = {
     if (placeholder !== null) return { pair: { certBase64: btoa(placeholder), keyBase64: btoa(placeholder) } };
     const title = `Secret ${target.namespace}/${target.name}`;
     const secret = find(read, 'Secret', target.namespace, target.name);
-    if (secret === null) return invalid(`${title} does not exist; create it or correct the name`);
+    if (secret === null) return invalid(notFound(keyOf(target)));
     const pair = secret.object === null ? { fault: 'cannot be read' } : pairOf(secret.object.spec);
-    if ('fault' in pair) return invalid(`${title} ${pair.fault}; store a certificate and its key there`);
+    if ('fault' in pair)
+      return invalid(about(keyOf(target), `${title} ${pair.fault}; store a certificate and its key there`));
     const encoded = (text: string): string => Buffer.from(text).toString('base64');
     return { pair: { certBase64: encoded(pair.certificate), keyBase64: encoded(pair.key) } };
   },

@@ -1,7 +1,7 @@
 // How a port of a Gateway verifies client certificates (`spec.tls.frontend`). Without a usable CA its HTTPS listeners are
 // refused. Everything here reads only inputs, because the settings of a folder's ports depend on it.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin, TlsContent } from '#proxy/common/contract/units/units.ts';
 import { readCaBundle } from '#proxy/common/primitives/crypto/key-pair.ts';
 import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
@@ -11,6 +11,8 @@ import { grantsAllow, notGranted } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
+import { notFound, about } from '#operator/compile/tenancy/references.ts';
+import { keyOf } from '#operator/resources/object.ts';
 
 export interface Unresolved {
   readonly reason: ListenerReference;
@@ -48,9 +50,9 @@ const caKey = 'ca.crt';
 
 function authorityOf(read: Reader, object: Origin, reference: ObjectRef, path: string): string | Unresolved {
   const { group, kind, namespace = object.namespace, name } = reference;
-  const fault = (reason: ListenerReference, message: string): Unresolved => ({
+  const fault = (reason: ListenerReference, what: string | Statement): Unresolved => ({
     reason,
-    finding: diagnostic('ListenerReferenceInvalid', object, path, message),
+    finding: diagnostic('ListenerReferenceInvalid', object, path, what),
   });
   if (group !== '' || (kind !== 'ConfigMap' && kind !== 'Secret')) {
     const message = `${kind}${group === '' ? '' : ` of group ${group}`} cannot hold a CA; refer to a ConfigMap or a Secret with the key ${caKey}`;
@@ -64,12 +66,15 @@ function authorityOf(read: Reader, object: Origin, reference: ObjectRef, path: s
   if (placeholder !== null) return placeholder;
   const title = `${kind} ${namespace}/${name}`;
   if (find(read, kind, namespace, name) === null) {
-    return fault('InvalidCACertificateRef', `${title} does not exist; create it or correct the name`);
+    return fault('InvalidCACertificateRef', notFound(keyOf(target)));
   }
   const text = kind === 'Secret' ? ofSecret(read, target) : ofConfigMap(read, target);
-  if (text === '') return fault('InvalidCACertificateRef', `${title} has no key ${caKey}; add the CA as PEM`);
+  if (text === '')
+    return fault('InvalidCACertificateRef', about(keyOf(target), `${title} has no key ${caKey}; add the CA as PEM`));
   const pem = readCaBundle(text);
-  return typeof pem === 'string' ? pem : fault('InvalidCACertificateRef', `${caKey} of ${title} ${pem.fault}`);
+  return typeof pem === 'string'
+    ? pem
+    : fault('InvalidCACertificateRef', about(keyOf(target), `${caKey} of ${title} ${pem.fault}`));
 }
 
 function ofSecret(read: Reader, { namespace, name }: Origin): string {

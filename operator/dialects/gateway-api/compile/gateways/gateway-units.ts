@@ -17,8 +17,9 @@ import { type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
 import { namedDefault } from '#operator/compile/listeners/listeners.ts';
 import { listenerContent, listenerOf, peerSettingsOf } from '#operator/compile/listeners/port-settings.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
+import { notFound } from '#operator/compile/tenancy/references.ts';
 import { allGateways } from '../claims.ts';
-import { classOf, missingClassRemedy } from './classes.ts';
+import { classOf, missingClassRemedy, isChartClass } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
 import { noValidation } from './client-validation.ts';
 import { type GatewayState, gatewayStateCell, isAccepted, type ListenerState, waitingForPorts } from './gateways.ts';
@@ -86,8 +87,11 @@ function missingClass(read: Reader, { source }: Parsed, { gatewayClassName }: Ga
   // Without permission to read classes, a missing one cannot be detected.
   if ((classByName && !classless) || classOf(read, gatewayClassName).state !== 'missing') return [];
   const hasOthers = (read.get(allGateways, '')?.size ?? 0) > 1;
-  const message = `GatewayClass ${gatewayClassName} does not exist; ${missingClassRemedy(gatewayClassName, options, hasOthers)}`;
-  return [diagnostic('GatewayClassNotFound', source.origin, 'spec.gatewayClassName', message)];
+  const remedy = missingClassRemedy(gatewayClassName, options, hasOthers);
+  const { message, facts } = notFound(`GatewayClass//${gatewayClassName}`, { remedy });
+  const ofChart = isChartClass(gatewayClassName, options.className) && { controllerName: options.controller };
+  const fault = { message, facts: { ...facts, ...ofChart } };
+  return [diagnostic('GatewayClassNotFound', source.origin, 'spec.gatewayClassName', fault)];
 }
 
 function withoutEffect({ source }: Parsed, { infrastructure }: GatewaySpec, { placement }: GatewayState): Diagnostic[] {

@@ -263,7 +263,8 @@ function validateListener(
     ['ListenerConflict', conflict],
     ['ListenerReferenceInvalid', kinds.fault],
   ] as const) {
-    if (fault !== null) diagnostics.push(diagnostic(code, origin, `${at}.${fault.field}`, fault.message));
+    const facts = fault === noAuthority ? { causePath: 'spec.tls.frontend' } : undefined;
+    if (fault !== null) diagnostics.push(diagnostic(code, origin, `${at}.${fault.field}`, { ...fault, facts }));
   }
   const { secrets, unresolved } = terminates ? secretsOf(read, origin, listener, at) : { secrets: [], unresolved: [] };
   diagnostics.push(...unresolved.map(({ finding }) => finding));

@@ -49,7 +49,7 @@ export function secretsOf(read: Reader, object: Origin, listener: GatewayListene
     }
     secrets.add(`${namespace}/${name}`);
     const reading = secretPair(read, `${namespace}/${name}`);
-    if ('code' in reading) invalid(reading.code, object, path, reading.message);
+    if ('code' in reading) invalid(reading.code, object, path, reading);
   }
   return { secrets: [...secrets], unresolved };
 }

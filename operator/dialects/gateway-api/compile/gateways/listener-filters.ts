@@ -4,7 +4,7 @@
 //
 // A listener whose filters cannot run stays in the routing table and responds with 503.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 import { emit, type Output } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
@@ -111,12 +111,7 @@ function externalAuth(compiling: Compiling, state: ListenerState, filter: Extern
   const server = backendOf(read, filter.backendRef, { route: origin, path: `${path}.backendRef`, gateway });
   if (server.type === 'invalid') {
     const [found] = server.diagnostics;
-    return unresolved(
-      compiling,
-      found?.path ?? path,
-      found?.message ?? '',
-      server.unresolved?.reason === 'RefNotPermitted',
-    );
+    return unresolved(compiling, found?.path ?? path, found ?? '', server.unresolved?.reason === 'RefNotPermitted');
   }
   if (server.type !== 'pool') {
     return unresolved(compiling, `${path}.backendRef.kind`, 'the authorization server must be a Service; use one');
@@ -128,10 +123,16 @@ function externalAuth(compiling: Compiling, state: ListenerState, filter: Extern
   return 'fault' in made ? invalid(compiling, made.fault.path, made.fault.message) : { pipeline: made.name };
 }
 
-function unresolved({ holder, diagnostics }: Compiling, path: string, message: string, lacksGrant = false): Compiled {
-  diagnostics.push(diagnostic('ListenerReferenceInvalid', holder.source.origin, path, message));
+function unresolved(
+  { holder, diagnostics }: Compiling,
+  path: string,
+  what: string | Statement,
+  lacksGrant = false,
+): Compiled {
+  const finding = diagnostic('ListenerReferenceInvalid', holder.source.origin, path, what);
+  diagnostics.push(finding);
   const reason = lacksGrant ? 'RefNotPermitted' : 'InvalidListenerFilterRef';
-  return { unresolved: { reason, message: conditionMessage(path, message) } };
+  return { unresolved: { reason, message: conditionMessage(path, finding.message) } };
 }
 
 function invalid({ holder, diagnostics }: Compiling, path: string, message: string): Compiled {

@@ -5,6 +5,7 @@ import { type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import type { Fault, ListenerSetFacts, ListenerSetRefusal } from '../facts.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
+import { notFound, about } from '#operator/compile/tenancy/references.ts';
 import { isMissingGateway } from '../routes/attach.ts';
 import { gatewayOf } from '../claims.ts';
 import { certificateUnits } from './gateway-units.ts';
@@ -32,7 +33,9 @@ export const listenerSetCell: CellKind<Output> = {
     const facts: ListenerSetFacts = { kind: 'listenerSet', refused, unserved: set?.unserved, listeners };
     const diagnostics = [...parsed.diagnostics, ...(set?.diagnostics ?? []), ...findings];
     if (refusal !== undefined)
-      diagnostics.push(diagnostic('ListenerSetNotAttached', origin, 'spec.parentRef', refusal.message));
+      diagnostics.push(
+        diagnostic('ListenerSetNotAttached', origin, 'spec.parentRef', about(`Gateway/${gateway}`, refusal.message)),
+      );
     const states = set?.listeners ?? [];
     return withListenerFilters(read, parsed, states, {
       units: certificateUnits(read, parsed, states),
@@ -44,11 +47,11 @@ export const listenerSetCell: CellKind<Output> = {
 
 function withoutParent(read: Reader, { source }: Parsed, gateway: string | null): Diagnostic[] {
   if (gateway !== null && !isMissingGateway(read, gateway)) return [];
-  const message =
+  const fault =
     gateway === null
       ? 'the parent is no Gateway; remove `kind` and `group`'
-      : `Gateway ${gateway} does not exist; create it, or correct \`name\` and \`namespace\``;
-  return [diagnostic('ParentNotServed', source.origin, 'spec.parentRef', message)];
+      : notFound(`Gateway/${gateway}`, { remedy: 'create it, or correct `name` and `namespace`' });
+  return [diagnostic('ParentNotServed', source.origin, 'spec.parentRef', fault)];
 }
 
 function parentRefusal(

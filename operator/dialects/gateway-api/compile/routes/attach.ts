@@ -7,6 +7,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ParentRef } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { objects, watchedNamespaces } from '#operator/compile/engine/inputs.ts';
+import { notFound } from '#operator/compile/tenancy/references.ts';
 import { isRoute } from '../../resources/shared.ts';
 import type { AttachedListener, ParentReason, ParentVerdict, RouteAttachment } from './attachment.ts';
 import { parentOf } from '../claims.ts';
@@ -36,7 +37,7 @@ export const attachmentCell: CellKind<RouteAttachment> = {
       const path = `spec.parentRefs[${index}]`;
       const title = parent.replace('/', ' ');
       const offer = read.get(offerCell, JSON.stringify([origin.kind, origin.namespace, reference]));
-      if (offer === 'missing') diagnostics.push(parentNotFound(origin, path, title));
+      if (offer === 'missing') diagnostics.push(parentNotFound(origin, path, parent));
       if (typeof offer === 'string') continue;
       const { gateway, controller, isPending } = offer;
       const { accepting, reason, message } = withHostnames(offer, hostnames, title);
@@ -97,9 +98,9 @@ function isMissing(read: Reader, key: string): boolean {
   return read.get(objects, key) === null && (namespaces.length === 0 || namespaces.includes(key.split('/')[1] ?? ''));
 }
 
-function parentNotFound(route: Origin, path: string, title: string): Diagnostic {
-  const message = `${title} does not exist; create it, or correct \`name\` and \`namespace\``;
-  return diagnostic('ParentNotServed', route, path, message);
+function parentNotFound(route: Origin, path: string, key: string): Diagnostic {
+  const fault = notFound(key, { remedy: 'create it, or correct `name` and `namespace`' });
+  return diagnostic('ParentNotServed', route, path, fault);
 }
 
 interface Parent {

@@ -1,11 +1,11 @@
 // Resolves a backendRef of a route: a port of a Service, a Pipeline or a FunctionSpec. It creates no pipeline. The caller
 // builds the rule's pipeline around the result.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, prefixed } from '#proxy/common/contract/diagnostics.ts';
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { functionSchema } from '#proxy/filters/schemas.ts';
+import { functionSchema, type FieldsOf, type PoolFields } from '#proxy/filters/schemas.ts';
 import { tlsOf } from '#operator/compile/upstreams/upstreams.ts';
 import { holdEndpoints } from '#operator/compile/routes/stream-units.ts';
 import { ownGroup } from '#operator/resources/index.ts';
@@ -26,10 +26,11 @@ import {
   type ServiceReference,
   backendService,
   type BackendService,
+  notFound,
 } from '#operator/compile/tenancy/references.ts';
+import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { backendTlsOf } from '../backend-tls.ts';
 
-type Fields = Readonly<Record<string, unknown>>;
 type ServicePort = ServiceSpec['ports'][number];
 
 export interface BackendReference {
@@ -51,9 +52,9 @@ export type Backend = { readonly diagnostics: readonly Diagnostic[] } & (
   | {
       readonly type: 'pool';
       readonly title: string;
-      readonly pool: Fields;
+      readonly pool: PoolFields;
       /** Fields of the filter that has the pool. They belong to this backend alone. */
-      readonly proxy: Fields;
+      readonly proxy: FieldsOf<'Proxy'>;
       /**
        * The Service that has the endpoints. If the route names an ExternalName that leads there, the ExternalName
        * follows.
@@ -135,8 +136,8 @@ export function streamBackend(
   }
   const policy = terminates ? backendTlsOf(read, target, { port: port?.name ?? '', gateway: use.gateway }) : null;
   if (policy !== null && 'closed' in policy) {
-    const message = `${title} gets no connections, because ${policy.closed}`;
-    return invalid(use, null, diagnostic('BackendTlsUnusable', route, path, message));
+    const fault = prefixed(`${title} gets no connections, because `, policy.closed);
+    return invalid(use, null, diagnostic('BackendTlsUnusable', route, path, fault));
   }
   const backend = {
     endpoints: holdEndpoints(read, target, number, route.kind === 'UDPRoute'),
@@ -175,14 +176,16 @@ function servicePortOf(
 ): Omit<FoundPort, 'secure'> | Invalid {
   const { route, path } = use;
   const target = { kind: 'Service', namespace: namespaceOf(ref, use), name: ref.name };
-  const title = `Service ${target.namespace}/${target.name}`;
   // Check the grant first, so that a route cannot find out which Services another namespace has.
   const refused = refusal(read, route, target, { object: route, path: `${path}.namespace` });
   if (refused !== null) return invalid(use, 'RefNotPermitted', refused);
   const service = backendService(read, target.namespace, { name: ref.name, port: ref.port ?? 0 }, protocolOf(use));
   if (service === undefined) {
-    const message = `${title} does not exist; create it or correct the name`;
-    return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, `${path}.name`, message));
+    return invalid(
+      use,
+      'BackendNotFound',
+      diagnostic('BackendInvalid', route, `${path}.name`, notFound(keyOf(target))),
+    );
   }
   const inner = service.type === 'ExternalName' ? serviceInCluster(service.externalName.toLowerCase()) : null;
   // An ExternalName with its own BackendTLSPolicy is not followed, because that policy would be lost.
@@ -196,7 +199,7 @@ function servicePortOf(
   const port = service.ports.find((each) => each.port === number && each.protocol === protocolOf(use));
   // A Service of type ExternalName need not list its ports.
   const isMissing = port === undefined && (number === 0 || service.type !== 'ExternalName');
-  return isMissing ? missingPort(service, number, title, use) : { target, service, port, number };
+  return isMissing ? missingPort(service, number, target, use) : { target, service, port, number };
 }
 
 function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): Backend {
@@ -207,8 +210,8 @@ function serviceBackend(read: Reader, ref: BackendReference, use: BackendUse): B
   const title = `Service ${target.namespace}/${target.name}`;
   const tls = backendTlsOf(read, target, { port: port?.name ?? '', gateway: use.gateway });
   if (tls !== null && 'closed' in tls) {
-    const message = `${title} gets no requests, because ${tls.closed}`;
-    return invalid(use, null, diagnostic('BackendTlsUnusable', route, path, message));
+    const fault = prefixed(`${title} gets no requests, because `, tls.closed);
+    return invalid(use, null, diagnostic('BackendTlsUnusable', route, path, fault));
   }
   const servers = serversOf(read, { target, service, port, number, secure: tls !== null }, use);
   if ('invalid' in servers) return servers.invalid;
@@ -232,7 +235,8 @@ function appProtocolOf(port: ServicePort | undefined): string {
   return port?.appProtocol.toLowerCase() ?? '';
 }
 
-function missingPort({ ports }: BackendService, number: number, title: string, use: BackendUse): Invalid {
+function missingPort({ ports }: BackendService, number: number, target: Origin, use: BackendUse): Invalid {
+  const title = titleOf(target);
   const wanted = protocolOf(use);
   const other = ports.find(({ port }) => port === number);
   const known = ports.filter(({ protocol }) => protocol === wanted).map(({ port }) => port);
@@ -243,7 +247,8 @@ function missingPort({ ports }: BackendService, number: number, title: string, u
       : number === 0
         ? `the reference to ${title} has no port`
         : `${title} has no port ${number}`;
-  const found = diagnostic('BackendInvalid', use.route, `${use.path}.port`, `${fault}; ${remedy}`);
+  const facts = { related: keyOf(target), ...(other === undefined && number !== 0 && { missingPort: String(number) }) };
+  const found = diagnostic('BackendInvalid', use.route, `${use.path}.port`, { message: `${fault}; ${remedy}`, facts });
   return invalid(use, other === undefined ? 'BackendNotFound' : 'UnsupportedProtocol', found);
 }
 
@@ -260,7 +265,7 @@ function serversOf(
   read: Reader,
   { target: { namespace, name }, service, port, number, secure }: FoundPort,
   use: BackendUse,
-): { readonly fields: Fields } | { readonly invalid: Backend } {
+): { readonly fields: PoolFields } | { readonly invalid: Backend } {
   const title = `Service ${namespace}/${name}`;
   const needsTls = tlsProtocols.has(appProtocolOf(port));
   if (service.type === 'ExternalName') {
@@ -294,14 +299,16 @@ function pipelineBackend(read: Reader, name: string, use: BackendUse): Backend {
   const title = `Pipeline ${route.namespace}/${name}`;
   const path = `${use.path}.name`;
   if (find(read, 'Pipeline', route.namespace, name) === null) {
-    const message = `${title} does not exist; create it or correct the name`;
-    return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, path, message));
+    return invalid(
+      use,
+      'BackendNotFound',
+      diagnostic('BackendInvalid', route, path, notFound(`Pipeline/${route.namespace}/${name}`)),
+    );
   }
   const { units, diagnostics } = read.get(pipelineCell, `Pipeline/${route.namespace}/${name}`);
   const [made] = units;
   if (made?.unit.kind !== 'pipeline') {
-    const message = `${title} ${hasErrors(diagnostics)}`;
-    return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, path, message));
+    return invalid(use, 'BackendNotFound', diagnostic('BackendInvalid', route, path, hasErrors(title, diagnostics)));
   }
   const source = { origin: { kind: 'Pipeline', namespace: route.namespace, name }, inputs: made.inputs };
   return { type: 'pipeline', name: made.unit.name, content: made.unit.content, source, diagnostics: [] };

@@ -3,17 +3,17 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
-import { maxForwardedBody } from '#proxy/filters/schemas.ts';
+import { maxForwardedBody, type FieldsOf, type PoolFields } from '#proxy/filters/schemas.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { entries } from '#operator/resources/references.ts';
 import type { ExternalAuthFilter } from '../../resources/route-filters.ts';
 import { crdVersionOf, gatewayOptions } from '../options.ts';
-import type { Fields, FilterFault, FilterStep } from './filter-steps.ts';
+import type { FilterFault, FilterStep } from './filter-steps.ts';
 
 /** The resolved `backendRef`. */
 interface AuthServer {
-  readonly pool: Fields;
-  readonly proxy: Fields;
+  readonly pool: PoolFields;
+  readonly proxy: FieldsOf<'Proxy'>;
 }
 
 interface Place {
@@ -66,12 +66,12 @@ export function externalAuthFault(read: Reader, { http }: ExternalAuthFilter, pa
   return { reason: 'UnsupportedValue', path: `${path}.http.allowedResponseHeaders`, message };
 }
 
-function grpcFields({ grpc: { allowedHeaders } }: ExternalAuthFilter, server: AuthServer): Fields {
+function grpcFields({ grpc: { allowedHeaders } }: ExternalAuthFilter, server: AuthServer): FieldsOf<'ForwardAuth'> {
   const sent = allowedHeaders.length === 0 ? {} : { sendHeaders: allowedHeaders };
   return { url: originOf(server), protocol: 'grpc', ...sent };
 }
 
-function httpFields({ http }: ExternalAuthFilter, server: AuthServer): Fields {
+function httpFields({ http }: ExternalAuthFilter, server: AuthServer): FieldsOf<'ForwardAuth'> {
   const prefix = http.path.replace(/^\/?/, '/').replace(/\/$/, '');
   return {
     url: `${originOf(server)}${prefix}$request_uri`,
@@ -94,7 +94,7 @@ function unlistedHeaders(
   read: Reader,
   { http }: ExternalAuthFilter,
   warn: (field: string, message: string) => void,
-): Fields {
+): FieldsOf<'ForwardAuth'> {
   if (http.allowedResponseHeaders.length > 0) return {};
   const copiesNone = hasStrictCrds(read) && read.get(gatewayOptions, '').copiesAllAuthHeaders !== true;
   const effect = copiesNone

@@ -11,17 +11,14 @@ import type {
   RouteFilter,
 } from '#operator/dialects/gateway-api/resources/route-filters.ts';
 import type { GrpcRule, HttpRule } from '#operator/dialects/gateway-api/resources/routes.ts';
-
-export type Fields = Readonly<Record<string, unknown>>;
+import type { FieldsOf, GeneratedFilter, GeneratedKind } from '#proxy/filters/schemas.ts';
 
 /** One of our filters, before its fields are checked. */
-export interface FilterStep {
+export type FilterStep = GeneratedFilter & {
   readonly name: string;
-  readonly kind: string;
-  readonly fields: Fields;
   /** The field of the route that it comes from. */
   readonly path: string;
-}
+};
 
 export interface PublicListener {
   readonly scheme: 'http' | 'https';
@@ -40,8 +37,9 @@ export function stepsOf(
   { path, prefix, listener }: { readonly path: string; readonly prefix: string; readonly listener: PublicListener },
 ): FilterStep[] {
   const steps: FilterStep[] = [];
-  const add = (name: string, kind: string, field: string, fields: Fields): void => {
-    steps.push({ name, kind, fields, path: `${path}.${field}` });
+  const add = <K extends GeneratedKind>(name: string, kind: K, field: string, fields: FieldsOf<K>): void => {
+    // Type-safe because `fields` has the type of its kind.
+    steps.push({ name, kind, fields, path: `${path}.${field}` } as FilterStep);
   };
   if (requestHeaderModifier !== undefined) {
     add('request-headers', 'RequestAdaptor', 'requestHeaderModifier', { header: editOf(requestHeaderModifier) });
@@ -108,19 +106,19 @@ function pathProblem(
   return '`ReplacePrefixMatch` needs all matches of the rule to have the same `PathPrefix`; give each prefix its own rule';
 }
 
-function editOf({ set, add, remove }: HeaderModifier): Fields {
+function editOf({ set, add, remove }: HeaderModifier): FieldsOf<'ResponseAdaptor'>['finalHeader'] {
   return { del: remove, set: byName(set), add: byName(add) };
 }
 
 /** If names differ only in case, the first one counts, as the specification requires. */
-function byName(headers: HeaderModifier['set']): Fields {
+function byName(headers: HeaderModifier['set']): Record<string, string> {
   const firsts = new Map<string, [string, string]>();
   for (const { name, value } of headers)
     if (!firsts.has(name.toLowerCase())) firsts.set(name.toLowerCase(), [name, value]);
   return Object.fromEntries(firsts.values());
 }
 
-function pathChange(change: PathModifier | undefined, prefix: string): Fields {
+function pathChange(change: PathModifier | undefined, prefix: string): FieldsOf<'RequestAdaptor'> {
   if (change === undefined) return {};
   const { replaceFullPath, replacePrefixMatch = '' } = change;
   if (replaceFullPath !== undefined) return { path: { replace: decoded(replaceFullPath) || '/' } };
@@ -133,7 +131,10 @@ function decoded(path: string): string {
 }
 
 /** Omits a standard port, so that the redirect also suits a client whose TLS ended at a load balancer. */
-function redirectOf({ scheme, hostname, port, statusCode }: RedirectFilter, listener: PublicListener): Fields {
+function redirectOf(
+  { scheme, hostname, port, statusCode }: RedirectFilter,
+  listener: PublicListener,
+): FieldsOf<'RedirectorV2'> {
   const isStandard = listener.port === (listener.scheme === 'https' ? 443 : 80);
   const configured = {
     scheme,
@@ -154,7 +155,7 @@ export function corsOf({
   allowHeaders,
   exposeHeaders,
   maxAge,
-}: CorsFilter): Fields {
+}: CorsFilter): FieldsOf<'CORSAdaptor'> {
   // With credentials the response must name the origin, which CORSAdaptor only does for patterns.
   const origins = allowOrigins.flatMap((origin) => {
     if (origin === '*') return allowCredentials ? ['http://*', 'https://*'] : [origin];

@@ -5,7 +5,7 @@
 //   filters ─▶ ExtensionRef ─▶ filters, backend's filters, Proxy
 //   └──────── `through` ────┘  └────────── `pipeline` ─────────┘
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { PersistenceContent } from '#proxy/common/contract/units/session-persistence.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import type {
@@ -246,7 +246,7 @@ export class RuleActions {
     const found = attachedNamed(this.read, { kind, name }, { object: this.source.origin, path: `${path}.name` });
     if ('fault' in found) {
       this.report('BackendInvalid', `${path}.name`, found.fault);
-      this.note({ rule: use.index, type: 'ResolvedRefs', reason: 'BackendNotFound', message: found.fault });
+      this.note({ rule: use.index, type: 'ResolvedRefs', reason: 'BackendNotFound', message: found.fault.message });
       return null;
     }
     this.findings.push(...found.findings);
@@ -317,7 +317,10 @@ export class RuleActions {
     if (found.type === 'pipeline' && ref.kind === 'Pipeline') {
       this.findings.push(...withoutResponse(this.read, ref.name, { object: this.source.origin, path: `${path}.name` }));
     }
-    const last = found.type === 'pipeline' ? found.name : { ...found.filter, fields: found.filter.spec ?? {}, path };
+    const last: Step =
+      found.type === 'pipeline'
+        ? found.name
+        : { name: found.filter.name, kind: 'Function', fields: found.filter.spec ?? {}, path };
     return { steps: [...own, last], policies: [], title: `${this.source.origin.namespace}/${ref.name}` };
   }
 
@@ -390,7 +393,7 @@ export class RuleActions {
   /** Ends a request that has no backend. gRPC clients map 503 to UNAVAILABLE, which the specification requires. */
   private failure(before: readonly Step[] = []): Plan {
     const code = this.source.origin.kind === 'GRPCRoute' ? 503 : 500;
-    const mock = { name: 'no-backend', kind: 'Mock', fields: { rules: [{ code }] }, path: 'spec' };
+    const mock: FilterStep = { name: 'no-backend', kind: 'Mock', fields: { rules: [{ code }] }, path: 'spec' };
     return { steps: [...before, mock], policies: [], title: this.title('no-backend') };
   }
 
@@ -411,8 +414,8 @@ export class RuleActions {
     this.note({ rule: index, type: 'ResolvedRefs', reason: 'InvalidKind', message });
   }
 
-  private report(code: Diagnostic['code'], path: string, message: string): void {
-    this.findings.push(diagnostic(code, this.source.origin, path, message));
+  private report(code: Diagnostic['code'], path: string, what: string | Statement): void {
+    this.findings.push(diagnostic(code, this.source.origin, path, what));
   }
 
   private note(problem: RuleProblem): void {

@@ -6,10 +6,10 @@ import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.t
 import { defaultTimeout } from '#operator/dialects/ingress/compile/backends.ts';
 import type { LimiterWithBody, RetryWithReserve } from '#operator/compile/upstreams/policies.ts';
 import type { SettingName } from '#operator/resources/backend-policy.ts';
-import type { Fields } from './filter-steps.ts';
+import type { PoolFields } from '#proxy/filters/schemas.ts';
 
 export interface RuleLimits {
-  readonly pool: Fields;
+  readonly pool: PoolFields;
   readonly policies: readonly ResiliencePolicy[];
   /** The statuses that the rule retries. `pool` has them as `failureCodes`. */
   readonly retryCodes: number[];
@@ -35,13 +35,13 @@ export function configuredLimits(rule: HttpRule | GrpcRule): Limits {
 export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): RuleLimits {
   const { request, backendRequest } = timeouts;
   const timeout = backendRequest ?? (request !== undefined || streams ? '0s' : defaultTimeout);
-  const pool: Record<string, unknown> = { timeout };
+  const pool: PoolFields = { timeout };
   const policies: ResiliencePolicy[] = [];
   const retryCodes = retry === undefined || retry.codes.length === 0 ? [unassignedStatus] : retry.codes;
   if ([request, backendRequest].some((configured = '0s') => durationMs(configured) > 0)) {
     const timeoutDuration = request ?? '0s';
     const policy: LimiterWithBody = { name: 'request', kind: 'TimeLimiter', timeoutDuration, timesBody: true };
-    pool['timeLimiterPolicy'] = policy.name;
+    pool.timeLimiterPolicy = policy.name;
     policies.push(policy);
   }
   if (retry !== undefined && retry.attempts !== 0) {
@@ -57,13 +57,13 @@ export function limitsOf({ timeouts = {}, retry }: Limits, streams: boolean): Ru
       retryNonIdempotent: false,
       reserve: retryReserve,
     };
-    pool['retryPolicy'] = policy.name;
-    pool['failureCodes'] = retryCodes;
+    pool.retryPolicy = policy.name;
+    pool.failureCodes = retryCodes;
     policies.push(policy);
   }
   // An empty policy name keeps a BackendPolicy from adding retries or a time limit that the rule has switched off.
-  if (retry?.attempts === 0) pool['retryPolicy'] = '';
-  if (request !== undefined) pool['timeLimiterPolicy'] ??= '';
+  if (retry?.attempts === 0) pool.retryPolicy = '';
+  if (request !== undefined) pool.timeLimiterPolicy ??= '';
   const hasOwnTimeout = (request ?? backendRequest) !== undefined;
   return { pool, policies, retryCodes, defaults: hasOwnTimeout ? ['failureCodes'] : ['failureCodes', 'timeout'] };
 }

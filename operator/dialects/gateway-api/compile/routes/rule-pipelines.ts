@@ -3,7 +3,6 @@
 
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { mappingOf, mappingsIn } from '#proxy/common/primitives/mapping.ts';
-import { filterSchemas } from '#proxy/filters/schemas.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
 import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import { type BackendScope, identityOf } from '#operator/compile/backend-policies/apply.ts';
@@ -13,6 +12,7 @@ import { isInternalError } from '#operator/compile/bugs.ts';
 import { compilePipeline, placeholderService, sharedProxySpec } from '#operator/compile/pipelines/pipelines.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { ServiceReference } from '#operator/compile/tenancy/references.ts';
+import { parseGenerated } from '#operator/compile/pipelines/generated.ts';
 import type { FilterFault, FilterStep } from './filter-steps.ts';
 
 export interface PipelinePlan {
@@ -64,7 +64,7 @@ export class RulePipelines {
     const services: Record<string, ServiceReference | undefined> = {};
     for (const [index, step] of steps.entries()) {
       const shared = scope === undefined ? null : sharedBackend(step);
-      const parsed = shared === null ? filterSchemas.get(step.kind)?.spec.safeParse(step.fields) : undefined;
+      const parsed = shared === null ? parseGenerated(step.kind, step.fields) : undefined;
       const spec = shared?.spec ?? parsed?.data;
       if (spec === undefined) return { fault: invalidStep(step, parsed?.error?.issues[0]) };
       const earlier = steps.slice(0, index).filter(({ name }) => name === step.name).length;
@@ -104,7 +104,7 @@ export class RulePipelines {
  * The pipeline's name must not depend on the content of a Secret or ConfigMap, because proxies can only keep the pipeline
  * under its name while that content is unread. The backend decides the CA, and the Gateway the client certificate.
  */
-function withoutCertificates(fields: FilterStep['fields'], gateway: string): FilterStep['fields'] {
+function withoutCertificates(fields: FilterStep['fields'], gateway: string): object {
   if (!('mtls' in fields)) return fields;
   const { rootCertBase64: _ca, certBase64: _certificate, keyBase64: _key, ...others } = mappingOf(fields['mtls']);
   return { ...fields, mtls: { ...others, gateway } };
@@ -120,8 +120,9 @@ function sharedBackend({
   kind,
   fields,
 }: FilterStep): { spec: FilterEntry['spec']; service: ServiceReference } | null {
-  const [pool] = mappingsIn(fields['pools']);
-  if (name !== 'proxy' || kind !== 'Proxy' || pool?.['service'] === undefined || 'mtls' in fields) return null;
+  if (name !== 'proxy' || kind !== 'Proxy' || 'mtls' in fields) return null;
+  const [pool] = mappingsIn(fields.pools);
+  if (pool?.['service'] === undefined) return null;
   const spec = sharedProxySpec({ ...fields, pools: [{ ...pool, service: placeholderService }] });
   // Type-safe because backends.ts has written the reference, for a Service that exists.
   return spec === null ? null : { spec, service: pool['service'] as ServiceReference };

@@ -1,10 +1,10 @@
 // The access phase of a route: address rules and authentication. By default a request must pass all of them; with
 // `satisfy: any` one is enough.
 
-import { type Action, type Condition, splitAuthUrl, type Step } from '#proxy/filters/schemas.ts';
+import { type Action, type Condition, splitAuthUrl, type Step, type FilterFields } from '#proxy/filters/schemas.ts';
 import { asksOwnHost, withServer } from './auth-server.ts';
 import type { Flow } from './flow.ts';
-import { type FilterFields, requestHeader, type Route } from './route.ts';
+import { requestHeader, type Route } from './route.ts';
 
 export const allAddresses = ['0.0.0.0/0', '::/0'];
 
@@ -72,7 +72,7 @@ function copiedHeaders({ authentication }: Readonly<Route>): string[] {
 
 interface Alternatives {
   readonly basic: FilterFields | undefined;
-  readonly external: FilterFields | undefined;
+  readonly external: FilterFields<'ForwardAuth'> | undefined;
   /** Something reads `$remote_user`. */
   readonly needsUser: boolean;
 }
@@ -99,7 +99,11 @@ function addAlternatives(flow: Flow, rules: Route['addressRules'], alternatives:
 }
 
 /** The external filter with its server, and with the headers that describe the client's certificate. */
-function placed(filter: FilterFields, route: Readonly<Route>, { access, variables }: Where): FilterFields {
+function placed(
+  filter: FilterFields<'ForwardAuth'>,
+  route: Readonly<Route>,
+  { access, variables }: Where,
+): FilterFields<'ForwardAuth'> {
   const url = withServer(String(filter['url']), { ...variables, host: access?.host });
   const certificate = route.requestHeaders.flatMap(({ requestHeader: header }) =>
     header !== undefined && /^ssl-client-[\w-]+$/i.test(header.name) ? [[header.name, header.value] as const] : [],
@@ -114,7 +118,7 @@ function placed(filter: FilterFields, route: Readonly<Route>, { access, variable
   return { ...filter, url, headers: Object.fromEntries(last.values()) };
 }
 
-function isExternal(filter: FilterFields): boolean {
+function isExternal(filter: FilterFields): filter is FilterFields<'ForwardAuth'> {
   return 'url' in filter;
 }
 

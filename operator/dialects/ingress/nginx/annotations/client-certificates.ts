@@ -46,7 +46,7 @@ export function readClientCertificates(keys: Keys, route: Route): void {
     keys.setVerdict(
       secretKey,
       'differs',
-      `plain HTTP requests are refused, while nginx serves them without a certificate${failsRequests}`,
+      failsRequests('plain HTTP requests are refused, while nginx serves them without a certificate'),
     );
   }
 }

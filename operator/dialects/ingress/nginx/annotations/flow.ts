@@ -1,8 +1,8 @@
 // Collects the filters and the flow of a pipeline. Consecutive steps share one Rewriter, because every node costs each request
 // some time.
 
-import { filterSchemas, type Step } from '#proxy/filters/schemas.ts';
-import type { Fields, FilterFields } from './route.ts';
+import { filterSchemas, type Step, type FilterFields } from '#proxy/filters/schemas.ts';
+import type { Fields } from './route.ts';
 
 type Jumps = Record<string, string>;
 

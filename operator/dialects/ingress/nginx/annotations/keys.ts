@@ -1,11 +1,12 @@
 // The annotations of one Ingress while features read them: typed values in, verdicts out. A getter returns undefined for a
 // key that is absent, empty or invalid, and records the verdict for an invalid one.
 
-import type { DiagnosticCode } from '#proxy/common/contract/diagnostics.ts';
+import { type DiagnosticCode, prefixed, type Statement, statementOf } from '#proxy/common/contract/diagnostics.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import type { NginxOptions } from './options.ts';
 import { isNetwork, parseCount, parseFlag, parseList, parseSize, parseTime, quoted } from './values.ts';
 import { placeholdersIn } from '#proxy/common/contract/units/unread.ts';
+import { withoutEffect } from '#operator/resources/validation/finding.ts';
 
 export type Annotations = Readonly<Record<string, string>>;
 
@@ -24,13 +25,15 @@ export interface KeyFacts {
   readonly names?: 'Secret' | 'ConfigMap';
 }
 
-/** Ends the reason for a difference that makes requests fail. `migrate` does not count such an Ingress as movable. */
-export const failsRequests = ', so some requests that ingress-nginx serves fail';
+/** States a difference that makes requests fail. `migrate` does not count such an Ingress as movable. */
+export function failsRequests(difference: string, remedy = ''): Statement {
+  const message = `${difference}, so some requests that ingress-nginx serves fail${remedy && `; ${remedy}`}`;
+  return { message, facts: { failsRequests: true } };
+}
 
-export interface Verdict {
+export interface Verdict extends Statement {
   readonly key: string;
   readonly verdict: Support | 'invalid';
-  readonly message: string;
   /** The paths respond with 503. */
   readonly closes: boolean;
   /** For an object that the key names and that is not available. */
@@ -50,7 +53,7 @@ export type Lookup = (
   kind: 'Secret' | 'ConfigMap',
   name: ObjectName,
   trusted: boolean,
-) => { readonly entries: Annotations } | { readonly code: DiagnosticCode; readonly message: string };
+) => { readonly entries: Annotations } | (Statement & { readonly code: DiagnosticCode });
 
 export interface Context {
   readonly options: NginxOptions;
@@ -175,7 +178,7 @@ export class Keys {
     this.needsObjects = true;
     const found = this.context.lookup?.(kind, name, !this.has(key));
     if (found === undefined || 'entries' in found) return found?.entries;
-    if (optional) this.setVerdict(key, 'invalid', found.message.replace(/, so the paths answer 503/, ''), false);
+    if (optional) this.setVerdict(key, 'invalid', { ...found, message: withoutEffect(found.message) }, false);
     else this.verdicts.push({ key, verdict: 'invalid', closes: true, ...found });
     return undefined;
   }
@@ -190,14 +193,14 @@ export class Keys {
   }
 
   /** Replaces the verdict of the catalogue. A key can have several. `protects` defaults to what the catalogue says. */
-  setVerdict(key: string, verdict: Verdict['verdict'], message: string, protects?: boolean): void {
+  setVerdict(key: string, verdict: Verdict['verdict'], what: string | Statement, protects?: boolean): void {
     const failed = verdict === 'invalid' || verdict === 'unsupported';
     // An option such as `global-auth-url` protects if its annotation does.
     const facts = this.catalogue.keys.get(key) ?? this.catalogue.keys.get(key.replace(/^global-/, ''));
     const closes = failed && (protects ?? facts?.protects ?? false);
-    if (Object.hasOwn(this.configured, key)) this.verdicts.push({ key, verdict, message, closes });
+    if (Object.hasOwn(this.configured, key)) this.verdicts.push({ key, verdict, ...statementOf(what), closes });
     else if (failed)
-      this.verdicts.push({ key, verdict, message: `the default in \`nginxClass.config\` ${message}`, closes });
+      this.verdicts.push({ key, verdict, ...prefixed('the default in `nginxClass.config` ', what), closes });
   }
 }
 

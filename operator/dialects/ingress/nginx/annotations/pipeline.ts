@@ -8,7 +8,15 @@
 //
 //   checks: entrance ─▶ server steps ─▶ steps ─▶ limits ─▶ access      rest: snippets, rewrite ─▶ request headers ─▶ proxy …
 
-import { literal, variablesIn, type Action, type Step } from '#proxy/filters/schemas.ts';
+import {
+  literal,
+  variablesIn,
+  type Action,
+  type Step,
+  type FieldsOf,
+  type PoolFields,
+  type FilterFields,
+} from '#proxy/filters/schemas.ts';
 import { type AccessPlace, addAccess, passwordRemoval } from './access.ts';
 import { affinityFields } from './groups/balancing.ts';
 import { canaryChoice, canaryPool } from './groups/canaries.ts';
@@ -16,7 +24,7 @@ import { errorChoice, errorRequest } from './groups/error-pages.ts';
 import { sharedBy } from './groups/limits.ts';
 import { Flow } from './flow.ts';
 import { rewriteSteps } from './rewrite.ts';
-import { bufferingOf, type Fields, type FilterFields, requestHeader, type Route, timeoutsOf } from './route.ts';
+import { bufferingOf, type Fields, requestHeader, type Route, timeoutsOf } from './route.ts';
 import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase, handOver } from '../snippets/phases.ts';
 import type { PathLocation } from '../snippets/search.ts';
 import { fromPcre } from './values.ts';
@@ -39,7 +47,7 @@ export interface Place {
   /** Whether unmatched requests get the route's redirect and snippet before their 404. */
   readonly isRoot?: true | undefined;
   /** Fields of pools, by the name of their Proxy filter. A backend that does not exist has none. */
-  readonly pools: Readonly<Partial<Record<'proxy' | 'canary' | 'default-backend' | `pass-${number}`, Fields>>>;
+  readonly pools: Readonly<Partial<Record<'proxy' | 'canary' | 'default-backend' | `pass-${number}`, PoolFields>>>;
   /** For snippets that search a location. */
   readonly locations?: readonly PathLocation[] | undefined;
   readonly canary?: Readonly<Route> | undefined;
@@ -174,7 +182,7 @@ function addBackends(flow: Flow, route: Readonly<Route>, place: Place): void {
   flow.filter(proxyFilter('default-backend', { ...fallback, ...bufferingOf(route), ...timeoutsOf(route) }, {}));
 }
 
-function proxyFilter(name: string, pool: Fields, fields: Fields): FilterFields {
+function proxyFilter(name: string, pool: PoolFields, fields: FieldsOf<'Proxy'>): FilterFields {
   const { servers, serviceScheme, ...rest } = pool;
   if (!Array.isArray(servers)) return { name, kind: 'Proxy', ...fields, pools: [pool] };
   // A Service of type ExternalName is a URL. As in ingress-nginx, it gets the host of the request or `upstream-vhost`.

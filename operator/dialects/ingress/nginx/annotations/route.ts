@@ -1,15 +1,18 @@
 // What the annotations of an Ingress say about each of its paths. Features fill it in, and pipeline.ts turns it into a
 // pipeline. The parts are listed in the order in which nginx applies them to a request.
 
+import type { z } from 'zod';
 import type { HostTls } from '#proxy/common/contract/units/host-tls.ts';
-import type { Action, Step } from '#proxy/filters/schemas.ts';
+import type { Action, Step, FieldsOf, PoolFields, FilterFields } from '#proxy/filters/schemas.ts';
 import type { PathTracing } from '#proxy/common/contract/units/tracing.ts';
 import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
+import type { policySchema } from '#operator/resources/pipeline/resilience.ts';
 import type { Snippets } from '../snippets/model.ts';
 
 /** Fields as users write them in a Pipeline. */
 export type Fields = Record<string, unknown>;
-export type FilterFields = { name: string; kind: string } & Fields;
+
+export type Balancing = Required<NonNullable<PoolFields['loadBalance']>>;
 
 /** Annotations that ingress-nginx applies to all Ingresses of a host. The first key names the group. */
 export interface HostSetting {
@@ -74,13 +77,13 @@ export interface Route {
   beforeProxy: FilterFields[];
 
   /** Fields of the Proxy filter, of its pool, and the policies that the pool names. */
-  proxy: Fields;
-  pool: Fields;
-  resilience: Fields[];
+  proxy: FieldsOf<'Proxy'>;
+  pool: PoolFields;
+  resilience: z.input<typeof policySchema>[];
   /** Settings that annotations have turned on or off, so that no BackendPolicy may change them. */
   decided: ('bufferRequests' | 'compression')[];
   /** Name of the affinity cookie, and the other fields of `stickySession`. */
-  affinity: { readonly cookie: string; readonly fields: Fields } | null;
+  affinity: { readonly cookie: string; readonly fields: Partial<NonNullable<Balancing['stickySession']>> } | null;
   /** For a canary: steps that yield `result0` for its requests. */
   canary: { readonly steps: Step[]; readonly sticky: boolean; readonly hasWeight: boolean } | null;
   /** Name of the Service that responds for a backend without endpoints, and for `errorCodes`. */
@@ -146,12 +149,12 @@ export function responseHeader(name: string, value: string): Action {
 }
 
 /** Returns the fields for a path's additional pools, which buffer requests if the path's main pool does. */
-export function bufferingOf({ pool }: Pick<Route, 'pool'>): Fields {
-  return pool['bufferRequests'] === true ? { bufferRequests: true } : {};
+export function bufferingOf({ pool }: Pick<Route, 'pool'>): PoolFields {
+  return pool.bufferRequests === true ? { bufferRequests: true } : {};
 }
 
 /** For the pool of `default-backend`, which gets as much time as the path's own pool. */
-export function timeoutsOf({ pool }: Pick<Route, 'pool'>): Fields {
+export function timeoutsOf({ pool }: Pick<Route, 'pool'>): PoolFields {
   const names = ['connectTimeout', 'timeout', 'idleTimeout'];
   return Object.fromEntries(Object.entries(pool).filter(([name]) => names.includes(name)));
 }

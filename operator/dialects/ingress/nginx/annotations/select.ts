@@ -93,6 +93,10 @@ export function nginxPath(key: string): Finding['path'] {
 }
 
 export function findingOf(verdict: Verdict): Finding {
+  return { ...describeVerdict(verdict), facts: verdict.facts };
+}
+
+function describeVerdict(verdict: Verdict): Finding {
   const { key, message, code } = verdict;
   const path = nginxPath(key);
   if (code !== undefined) return { code, path, message };

@@ -80,7 +80,7 @@ export function regexpProblem(pattern: string): string {
     if (/\(\?[=!]/.test(pattern)) return `needs look-ahead, ${linear}`;
     if (/\(\?<[=!]/.test(pattern)) return `needs look-behind, ${linear}`;
     if (/\\[1-9gk]/.test(pattern)) return `needs a back-reference, ${linear}`;
-    return error.message.slice(error.message.lastIndexOf('is not a valid regular expression'));
+    return `is not a valid regular expression: ${error.reason}`;
   }
 }
 

@@ -59,7 +59,7 @@ export function refusesRequests({ closed, route }: Translation): boolean {
 function backendTlsOf({ route, configured, isNginxClass }: Translation): NginxClaim['backendTls'] {
   if (!isNginxClass) return 'none';
   if (configured['proxy-ssl-secret']?.trim()) return 'secret';
-  return route.pool['serviceScheme'] === 'https' ? 'bare' : 'none';
+  return route.pool.serviceScheme === 'https' ? 'bare' : 'none';
 }
 
 /** The path makes all paths of its host regular expressions. */

@@ -143,7 +143,7 @@ function passthroughTarget(
   }
   const { endpoints, port } = service.found;
   // On our own class, a leftover annotation must not take down a plain HTTP backend.
-  const speaksTls = route.pool['serviceScheme'] === 'https' || /https|tls|443$/.test(`${port.name} ${port.port}`);
+  const speaksTls = route.pool.serviceScheme === 'https' || /https|tls|443$/.test(`${port.name} ${port.port}`);
   if (isNginxClass || speaksTls || route.passthrough === 'always') return { endpoints, root };
   return { obstacle: 'the backend is not known to use TLS; set `backend-protocol: HTTPS`' };
 }

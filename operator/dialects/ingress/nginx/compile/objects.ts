@@ -7,18 +7,19 @@ import { find } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import { missingRemedies } from '#operator/compile/pipelines/values.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
+import { notFound } from '#operator/compile/tenancy/references.ts';
 
 export function lookupFor(read: Reader, ingress: Origin): Lookup {
   return (kind, { name, namespace = ingress.namespace }, trusted) => {
     const refused = trusted ? null : refusal(read, ingress, { kind, namespace, name }, { object: ingress, path: '' });
-    if (refused !== null) return { code: refused.code, message: refused.message };
+    if (refused !== null) return { code: refused.code, message: refused.message, facts: refused.facts };
     const placeholder = placeholderFor(read, ingress, { kind, namespace, name });
     if (placeholder !== null) return { entries: { [placeholder]: placeholder } };
     const object = find(read, kind, namespace, name)?.object ?? null;
     if (object === null) {
       return {
         code: 'ValueNotFound',
-        message: `${kind} ${namespace}/${name} does not exist${closes.paths}; ${missingRemedies[kind]}`,
+        ...notFound(`${kind}/${namespace}/${name}`, { effect: closes.paths, remedy: missingRemedies[kind] }),
       };
     }
     const others = object.kind === 'Secret' ? object.spec.stringData : object.spec.binaryData;

@@ -10,7 +10,6 @@ import { closes, formatPath, isError, type Reading } from '#operator/resources/v
 import type { IngressBackend, IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
 import { nginxPath } from '../annotations/select.ts';
 import type { PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
-import { readPipeline } from '#operator/resources/pipeline/read-pipeline.ts';
 import { digest, type Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
@@ -27,6 +26,7 @@ import {
 } from '#operator/dialects/ingress/compile/backends.ts';
 import { ingressScope } from '#operator/dialects/ingress/compile/policy-targets.ts';
 import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
+import { readGeneratedPipeline } from '#operator/compile/pipelines/generated.ts';
 import { snippetTarget } from './snippets.ts';
 import { withPlainBackend } from './substitutes.ts';
 
@@ -229,7 +229,7 @@ export class NginxPipelines {
     );
     const path = formatPath(nginxPath('default-backend'));
     if ('refused' in fallback)
-      this.report(fallback.refused.map(({ message }) => diagnostic('AnnotationNotApplied', origin, path, message)));
+      this.report(fallback.refused.map((one) => diagnostic('AnnotationNotApplied', origin, path, one)));
     else targets.push(['default-backend', fallback]);
     return targets;
   }
@@ -274,7 +274,7 @@ const maxSpecs = 64;
 function specOf(route: Readonly<Route>, place: Place, shape: string): Reading<PipelineSpec> {
   const known = specs.get(route) ?? new Map<string, Reading<PipelineSpec>>();
   specs.set(route, known);
-  const spec = known.get(shape) ?? readPipeline(pipelineOf(route, place), []);
+  const spec = known.get(shape) ?? readGeneratedPipeline(pipelineOf(route, place));
   if (known.size < maxSpecs) known.set(shape, spec);
   return spec;
 }

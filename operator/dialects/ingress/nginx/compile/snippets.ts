@@ -1,6 +1,6 @@
 // What snippets need from other objects: the backends that they name, and the paths that compete with their locations.
 
-import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, prefixed, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Route } from '../annotations/route.ts';
@@ -25,14 +25,14 @@ type Resolved = Target | { readonly refused: readonly Diagnostic[] };
 
 /** A snippet may only name a target that a path of its Ingress could use as a backend. */
 export function snippetTarget(read: Reader, origin: Origin, { target, key, line }: Backend): Resolved {
-  const refuse = (why: string): Resolved => {
-    const message = `line ${line}: requests for this backend answer 503: ${why}`;
-    return { refused: [diagnostic('InvalidAnnotation', origin, formatPath(nginxPath(key)), message)] };
+  const refuse = (why: string | Statement): Resolved => {
+    const fault = prefixed(`line ${line}: requests for this backend answer 503: `, why);
+    return { refused: [diagnostic('InvalidAnnotation', origin, formatPath(nginxPath(key)), fault)] };
   };
   const service = serviceOf(read, origin.namespace, target);
   if (service !== null) {
     const found = backendTarget(read, origin, { kind: 'service', ...service }, '');
-    if ('refused' in found) return refuse(found.refused[0]?.message ?? '');
+    if ('refused' in found) return refuse(found.refused[0] ?? '');
     const hasScheme = 'scheme' in target && found.service !== undefined;
     return hasScheme ? { ...found, fields: { ...found.fields, serviceScheme: target.scheme } } : found;
   }

@@ -1,13 +1,13 @@
 // The ConfigMaps `tcp-services` and `udp-services` of ingress-nginx. The administrator names them in flags, so their
 // Services need no ReferenceGrant.
 
-import { type Diagnostic, diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { type Diagnostic, diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import { type Output, type Source, emit, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, levels, type Reader } from '#operator/compile/engine/graph.ts';
 import { type Parsed, find, objects } from '#operator/compile/engine/inputs.ts';
 import { holdEndpoints, streamUnits } from '#operator/compile/routes/stream-units.ts';
-import { portNamed } from '#operator/compile/tenancy/references.ts';
+import { portNamed, notFound, about } from '#operator/compile/tenancy/references.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
 import { ingressOptions } from '../../compile/options.ts';
@@ -78,8 +78,8 @@ function dataOf(parsed: Parsed | null): Readonly<Record<string, string>> {
 }
 
 function compileEntry(read: Reader, source: Source, protocol: StreamProtocol, [key, value]: [string, string]): Output {
-  const finding = (code: Diagnostic['code'], message: string): Diagnostic[] => [
-    diagnostic(code, source.origin, formatPath(['data', key]), message),
+  const finding = (code: Diagnostic['code'], what: string | Statement): Diagnostic[] => [
+    diagnostic(code, source.origin, formatPath(['data', key]), what),
   ];
   const entry = readStreamService(protocol, key, value);
   if (typeof entry === 'string') return { units: [], diagnostics: finding('InvalidField', entry) };
@@ -89,7 +89,7 @@ function compileEntry(read: Reader, source: Source, protocol: StreamProtocol, [k
   const stream: StreamContent = {
     mode: protocol,
     backends:
-      typeof target === 'string'
+      typeof target !== 'number'
         ? []
         : [{ endpoints: holdEndpoints(read, entry.service, target, protocol === 'udp'), weight: 1 }],
     idleTimeout: idleTimeouts[protocol],
@@ -103,16 +103,21 @@ function compileEntry(read: Reader, source: Source, protocol: StreamProtocol, [k
       emit('listener', port.unit, { ...port.content, proxyProtocolFrom }, [source]),
       ...streamUnits({ name, listener: port.unit, precedence, hosts: [], ipFilter: null, stream }, source),
     ],
-    diagnostics: typeof target === 'string' ? finding('BackendInvalid', target) : [],
+    diagnostics: typeof target !== 'number' ? finding('BackendInvalid', target) : [],
   };
 }
 
 /** The number of the port, or what is wrong. */
-function portOfService(read: Reader, wanted: StreamService['service'], protocol: StreamProtocol): number | string {
+function portOfService(read: Reader, wanted: StreamService['service'], protocol: StreamProtocol): number | Statement {
+  const key = `Service/${wanted.namespace}/${wanted.name}`;
   const title = `Service ${wanted.namespace}/${wanted.name}`;
   const service = find(read, 'Service', wanted.namespace, wanted.name)?.object?.spec;
-  if (service === undefined) return `${title} does not exist; create it or correct the name`;
-  if (service.type === 'ExternalName') return `${title} is of type ExternalName; use a Service with an EndpointSlice`;
+  if (service === undefined) return notFound(key);
+  if (service.type === 'ExternalName')
+    return about(key, `${title} is of type ExternalName; use a Service with an EndpointSlice`);
   const found = portNamed(service, wanted.port, protocol.toUpperCase());
-  return found?.port ?? `${title} has no ${protocol.toUpperCase()} port ${wanted.port}; add it or correct the port`;
+  return (
+    found?.port ??
+    about(key, `${title} has no ${protocol.toUpperCase()} port ${wanted.port}; add it or correct the port`)
+  );
 }

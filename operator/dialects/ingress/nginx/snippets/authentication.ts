@@ -1,7 +1,7 @@
 // Directives that adjust the authentication which annotations have set up, and the snippet for the request to its server.
 
-import type { Step } from '#proxy/filters/schemas.ts';
-import type { FilterFields, Route } from '../annotations/route.ts';
+import type { Step, FilterFields } from '#proxy/filters/schemas.ts';
+import type { Route } from '../annotations/route.ts';
 import { parseTime } from '../annotations/values.ts';
 import type { Block } from './block.ts';
 import { proxyHeaders } from './headers.ts';
@@ -10,8 +10,8 @@ import { allDirectives } from './parser.ts';
 import { denials } from './restrictions.ts';
 import { assignment, scriptOf } from './script.ts';
 
-export function externalAuth(route: Route): FilterFields | undefined {
-  return route.authentication.find(({ name }) => name === 'external-auth');
+export function externalAuth(route: Route): FilterFields<'ForwardAuth'> | undefined {
+  return route.authentication.find((filter) => filter.kind === 'ForwardAuth');
 }
 
 export function adjustAuthentication(main: Block, route: Route): void {
@@ -29,7 +29,7 @@ export function adjustAuthentication(main: Block, route: Route): void {
 const understood = /^(if|set|return|allow|deny|access_log|proxy_(set_header|method|(read|connect)_timeout))$/;
 
 /** Returns the steps that precede the request to the server. */
-export function readAuthSnippet(block: Block, filter: FilterFields): Step[] {
+export function readAuthSnippet(block: Block, filter: FilterFields<'ForwardAuth'>): Step[] {
   const { reader } = block;
   for (const directive of allDirectives(block.directives)) {
     if (/^proxy_(cache|no_cache)/.test(directive.name))
@@ -62,17 +62,17 @@ export function readAuthSnippet(block: Block, filter: FilterFields): Step[] {
   return guarded([holds('skip-auth', '')], [...script, ...denials(reader, block.own('allow', 'deny'))]);
 }
 
-export function allowSkipping(filter: FilterFields): void {
+export function allowSkipping(filter: FilterFields<'ForwardAuth'>): void {
   const before = typeof filter['skipIf'] === 'string' ? filter['skipIf'] : '';
   if (!before.includes(state('skip-auth'))) filter['skipIf'] = before + state('skip-auth');
 }
 
 function addEntry(
-  filter: FilterFields | undefined,
-  field: string,
+  filter: FilterFields<'ForwardAuth'> | undefined,
+  field: 'headers' | 'variables',
   { name, value }: { name: string; value: string },
 ): void {
   if (filter === undefined) return;
   const others = Object.entries(filter[field] ?? {}).filter(([other]) => other.toLowerCase() !== name.toLowerCase());
-  filter[field] = Object.fromEntries([...others, [name, value]]);
+  Object.assign(filter, { [field]: Object.fromEntries([...others, [name, value]]) });
 }

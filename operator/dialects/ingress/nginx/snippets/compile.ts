@@ -140,7 +140,7 @@ function adjustRoute(server: Block, main: Block, route: Route): void {
   const [named] = main.own('proxy_ssl_name', 'grpc_ssl_name');
   const [serverName = ''] = named?.args ?? [];
   if (/^[\w.-]+$/.test(serverName)) {
-    route.proxy['mtls'] = Object.assign({}, route.proxy['mtls'] ?? { insecureSkipVerify: true }, { serverName });
+    route.proxy.mtls = Object.assign({}, route.proxy.mtls ?? { insecureSkipVerify: true }, { serverName });
   } else if (named !== undefined) main.reader.skipped(named, 'write a name without variables');
   const passed = new Set(main.nearest('proxy_pass_header').map(({ args }) => args[0]?.toLowerCase()));
   for (const list of ['responseHeaders', 'backendHeaders'] as const) {

@@ -1,8 +1,6 @@
 // The snippets of a route after they have been read, and the variables in which the generated steps keep their state.
 
-import type { Action, Condition, Step } from '#proxy/filters/schemas.ts';
-
-type Fields = Record<string, unknown>;
+import type { Action, Condition, Step, FieldsOf, PoolFields, FilterFields } from '#proxy/filters/schemas.ts';
 
 export interface Location {
   readonly id: string;
@@ -15,9 +13,9 @@ export interface Location {
 
 /** A block's settings for the call to its backend. */
 export interface Upstream {
-  readonly beforeProxy: ({ name: string; kind: string } & Fields)[];
-  readonly proxy: Fields;
-  readonly pool: Fields;
+  readonly beforeProxy: FilterFields[];
+  readonly proxy: FieldsOf<'Proxy'>;
+  readonly pool: PoolFields;
 }
 
 export interface Backend extends Upstream {
@@ -28,7 +26,7 @@ export interface Backend extends Upstream {
   /** `upstream` is `namespace-service-port`, as in ingress-nginx. */
   readonly target:
     | { readonly upstream: string }
-    | { readonly scheme: string; readonly host: string; readonly port: number };
+    | { readonly scheme: 'http' | 'https'; readonly host: string; readonly port: number };
 }
 
 /** In the order of nginx's phases. */

@@ -46,7 +46,7 @@ export class Backends {
       return reader.unsupported(directive, 'needs a URL with a fixed host; write one such as `http://service:8080`');
     }
     const target = {
-      scheme: scheme.toLowerCase(),
+      scheme: /s/i.test(scheme) ? ('https' as const) : ('http' as const),
       host: host.toLowerCase(),
       port: Number(port.slice(1)) || (/s/i.test(scheme) ? 443 : 80),
     };

@@ -2,6 +2,7 @@
 // quote header values or URLs, because they may contain credentials.
 
 import { variablesIn } from '#proxy/filters/schemas.ts';
+import { prefixed, type Statement, statementOf } from '#proxy/common/contract/diagnostics.ts';
 import type { Keys, Verdict } from '../annotations/keys.ts';
 import { quoted } from '../annotations/values.ts';
 import { unknownVariable } from '../annotations/variables.ts';
@@ -63,11 +64,12 @@ export class Reader {
     return this.report(directive, 'unsupported', `is left out: ${why}`, false);
   }
 
-  differs(directive: Directive, how: string): [] {
+  differs(directive: Directive, how: string | Statement): [] {
     return this.report(directive, 'differs', how, false);
   }
 
-  setVerdict(source: string, verdict: Verdict['verdict'], message: string, closes: boolean): void {
+  setVerdict(source: string, verdict: Verdict['verdict'], what: string | Statement, closes: boolean): void {
+    const { message } = statementOf(what);
     const kind = `${source} ${verdict} ${closes}`;
     const reported = this.reported.get(kind) ?? new Set();
     if (reported.has(message) || reported.size >= maxVerdicts) return;
@@ -76,11 +78,17 @@ export class Reader {
     const isInherited = this.keys.context.inherited?.includes(source) === true;
     const other = isInherited ? 'in the snippet of another Ingress of the host, ' : '';
     const where = key === source ? other : 'in `nginxClass.config`, ';
-    this.keys.verdicts.push({ key, verdict, message: where + message, closes });
+    this.keys.verdicts.push({ key, verdict, ...prefixed(where, what), closes });
   }
 
-  private report({ source, line, name }: Directive, verdict: Verdict['verdict'], text: string, closes: boolean): [] {
-    this.setVerdict(source, verdict, `line ${line}: \`${name.slice(0, 60).replaceAll(/\s/g, ' ')}\` ${text}`, closes);
+  private report(
+    { source, line, name }: Directive,
+    verdict: Verdict['verdict'],
+    what: string | Statement,
+    closes: boolean,
+  ): [] {
+    const place = `line ${line}: \`${name.slice(0, 60).replaceAll(/\s/g, ' ')}\` `;
+    this.setVerdict(source, verdict, prefixed(place, what), closes);
     return [];
   }
 }

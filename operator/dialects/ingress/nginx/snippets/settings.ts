@@ -55,7 +55,7 @@ export function accessSteps({ block, location }: Scope, route: Route): Step[] {
   if (lifting !== undefined && route.addressRules.length + route.authentication.length > 0) {
     reader.differs(
       lifting,
-      `does not lift the restrictions of the path${failsRequests}; use an Ingress of its own for this location`,
+      failsRequests('does not lift the restrictions of the path', 'use an Ingress of its own for this location'),
     );
   }
   const [stricter] = location.own('satisfy');

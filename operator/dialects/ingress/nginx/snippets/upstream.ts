@@ -1,7 +1,7 @@
 // Directives about the call to a backend and the body of its response: timeouts, cache, compression and substitution.
 
-import { variablesIn } from '#proxy/filters/schemas.ts';
-import type { Fields, FilterFields } from '../annotations/route.ts';
+import { variablesIn, type FieldsOf, type PoolFields, type FilterFields } from '#proxy/filters/schemas.ts';
+import type { Fields } from '../annotations/route.ts';
 import { parseCount, parseSize, parseTime } from '../annotations/values.ts';
 import type { Block } from './block.ts';
 import type { Upstream } from './model.ts';
@@ -16,10 +16,10 @@ export function upstreamOf(block: Block): Upstream {
     const ms = block.reader.value(directive, parseTime, 'a time such as `60s`');
     return ms === undefined ? undefined : `${Math.min(ms, maxTimerMs)}ms`;
   });
-  if (connect !== undefined) pool['connectTimeout'] = connect;
-  if (read !== undefined) Object.assign(pool, { timeout: read, idleTimeout: read });
+  if (connect !== undefined) pool.connectTimeout = connect;
+  if (read !== undefined) pool.timeout = pool.idleTimeout = read;
   if (block.setting('proxy_request_buffering') !== undefined)
-    pool['bufferRequests'] = block.is('proxy_request_buffering', 'on');
+    pool.bufferRequests = block.is('proxy_request_buffering', 'on');
   const beforeProxy = substitution(block);
   const proxy = compressionOf(block);
   // The Proxy would compress the body before the texts are replaced.
@@ -27,7 +27,7 @@ export function upstreamOf(block: Block): Upstream {
   return { pool, proxy, beforeProxy };
 }
 
-function substitution(block: Block): FilterFields[] {
+function substitution(block: Block): FilterFields<'BodyReplacer'>[] {
   const replacements = block.nearest('sub_filter').flatMap((directive) => {
     const [text = '', replacement = ''] = directive.args;
     return block.reader.knows(directive, `${text} ${replacement}`) ? [{ text, with: replacement }] : [];
@@ -44,9 +44,12 @@ function typesOf(block: Block, name: string): string[] {
   return configured.includes('*') ? ['*/*'] : [...new Set(['text/html', ...configured])];
 }
 
-function compressionOf(block: Block): Fields {
+function compressionOf(block: Block): FieldsOf<'Proxy'> {
   const { reader } = block;
-  const encodings = [...(block.is('brotli', 'on') ? ['br'] : []), ...(block.is('gzip', 'on') ? ['gzip'] : [])];
+  const encodings = [
+    ...(block.is('brotli', 'on') ? ['br' as const] : []),
+    ...(block.is('gzip', 'on') ? ['gzip' as const] : []),
+  ];
   if (encodings.length === 0) return {};
   const minLength = reader.value(block.setting('gzip_min_length'), parseSize, 'a size such as `1k`') ?? 20;
   const gzip = reader.value(block.setting('gzip_comp_level'), parseCount, 'a level from 1 to 9') ?? 1;
@@ -57,7 +60,7 @@ function compressionOf(block: Block): Fields {
 const partOfUrl = /^(scheme|(proxy_|http_)?host|server_name|request_(uri|method)|uri|(is_)?args|query_string|arg_.*)$/;
 const staleTime = '10m';
 
-function cacheOf(block: Block): Fields {
+function cacheOf(block: Block): PoolFields {
   const { reader } = block;
   const directive = block.setting('proxy_cache');
   if (directive === undefined || block.is('proxy_cache', 'off')) return {};

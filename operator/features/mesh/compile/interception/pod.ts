@@ -114,7 +114,7 @@ function compilePort(
   };
   const [limits] = claims.flatMap(({ service }) => service.resilience?.rateLimiter ?? []);
   const application = pipeline('', [
-    ...(limits === undefined ? [] : [{ name: 'rateLimiter', kind: 'RateLimiter', fields: limits }]),
+    ...(limits === undefined ? [] : [{ name: 'rateLimiter', kind: 'RateLimiter', fields: limits } as const]),
     { name: 'proxy', kind: 'Proxy', fields: { pools: [{}], serverMaxBodySize: -1 } },
   ]);
   let refusal: string | null = null;

@@ -2,11 +2,11 @@
 
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
-import { portsWith } from '#operator/compile/tenancy/references.ts';
+import { portsWith, notFound, about } from '#operator/compile/tenancy/references.ts';
 import type { RouteReference } from '#operator/dialects/gateway-api/compile/facts.ts';
 import type { BackendReference } from '#operator/dialects/gateway-api/compile/routes/backends.ts';
 import type { RuleBackend } from '#operator/dialects/gateway-api/compile/routes/rule-actions.ts';
-import { diagnostic } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { MeshServiceName } from '#proxy/common/contract/sidecar.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { meshService } from '../claims.ts';
@@ -23,11 +23,11 @@ export function invalidBackend(
   { route, path }: BackendUse,
   reason: RouteReference,
   field: string,
-  message: string,
+  what: string | Statement,
 ): RuleBackend {
   const code = reason === 'BackendNotFound' ? 'ServiceNotFound' : 'BackendInvalid';
-  const diagnostics = [diagnostic(code, route, `${path}${field}`, message)];
-  return { type: 'invalid', status: 500, unresolved: { reason, message }, diagnostics };
+  const finding = diagnostic(code, route, `${path}${field}`, what);
+  return { type: 'invalid', status: 500, unresolved: { reason, message: finding.message }, diagnostics: [finding] };
 }
 
 /** `key` is that of targetCell. */
@@ -56,7 +56,7 @@ export function portBackend(
       use,
       'BackendNotFound',
       '.name',
-      `${title} does not exist, or is of type ExternalName; create it or correct the name`,
+      notFound(`Service/${namespace}/${ref.name}`, { effect: ', or is of type ExternalName' }),
     );
   }
   const ports = portsWith('TCP', spec.ports).map(({ port }) => port);
@@ -65,7 +65,10 @@ export function portBackend(
       use,
       'BackendNotFound',
       '.port',
-      `${title} has no TCP port ${ref.port ?? 0}; it has ${ports.join(', ') || 'none'}`,
+      about(
+        `Service/${namespace}/${ref.name}`,
+        `${title} has no TCP port ${ref.port ?? 0}; it has ${ports.join(', ') || 'none'}`,
+      ),
     );
   }
   const isListed = (name: string): boolean => meshService(read, namespace, name) !== null;

@@ -1,12 +1,12 @@
 // Verification of backends, and the client certificate that the gateway presents to them.
 
+import type { FieldsOf } from '#proxy/filters/schemas.ts';
 import { differs, type Feature, meaningless, works } from '../feature.ts';
-import type { Fields } from '../route.ts';
 import { placeholderIn } from '../keys.ts';
 
 const protects = { protects: true } as const;
 const secretKey = 'proxy-ssl-secret';
-const fieldsByEntry = { 'ca.crt': 'rootCertBase64', 'tls.crt': 'certBase64', 'tls.key': 'keyBase64' };
+const fieldsByEntry = { 'ca.crt': 'rootCertBase64', 'tls.crt': 'certBase64', 'tls.key': 'keyBase64' } as const;
 
 export const backendTls: Feature = {
   title: 'TLS to backends',
@@ -24,8 +24,11 @@ export const backendTls: Feature = {
   read(keys, route) {
     const verifies = keys.flag('proxy-ssl-verify') === true;
     const serverName = keys.matching('proxy-ssl-name', /^[\w.-]{1,253}$/, 'a host name');
-    const mtls: Fields = { insecureSkipVerify: true, ...(serverName === undefined ? {} : { serverName }) };
-    if (serverName !== undefined || keys.has(secretKey)) route.proxy['mtls'] = mtls;
+    const mtls: FieldsOf<'Proxy'>['mtls'] = {
+      insecureSkipVerify: true,
+      ...(serverName === undefined ? {} : { serverName }),
+    };
+    if (serverName !== undefined || keys.has(secretKey)) route.proxy.mtls = mtls;
     if (!keys.has(secretKey)) {
       if (verifies)
         keys.setVerdict(

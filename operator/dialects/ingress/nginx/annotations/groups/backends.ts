@@ -2,7 +2,7 @@
 
 import { differs, type Feature, meaningless, unsupported, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
-import type { Fields, Route } from '../route.ts';
+import type { Route } from '../route.ts';
 import { parseCount } from '../values.ts';
 
 const noFastCgi = 'there is no FastCGI; add a web server to the Pod';
@@ -42,9 +42,9 @@ export const backends: Feature = {
   read(keys, route) {
     readProtocol(keys, route);
     const connect = timeout(keys, 'proxy-connect-timeout');
-    if (connect !== undefined) route.pool['connectTimeout'] = `${connect}ms`;
+    if (connect !== undefined) route.pool.connectTimeout = `${connect}ms`;
     const read = timeout(keys, 'proxy-read-timeout');
-    if (read !== undefined) Object.assign(route.pool, { timeout: `${read}ms`, idleTimeout: `${read}ms` });
+    if (read !== undefined) route.pool = { ...route.pool, timeout: `${read}ms`, idleTimeout: `${read}ms` };
     readRetries(keys, route, read ?? 60_000);
     readMirror(keys, route);
   },
@@ -100,7 +100,7 @@ function readRetries(keys: Keys, route: Route, readMs: number): void {
   const limit = timeout(keys, `${key}-timeout`);
   const cases = (configured ?? 'error timeout').split(/\s+/);
   // An empty name keeps a BackendPolicy from adding retries.
-  if (cases.includes('off') || tries === 1) route.pool['retryPolicy'] = '';
+  if (cases.includes('off') || tries === 1) route.pool.retryPolicy = '';
   if (cases.includes('off')) return keys.unused([`${key}-tries`, `${key}-timeout`], `\`${key}\` is \`off\``);
   if ((configured ?? tries ?? limit) === undefined || tries === 1) return;
   const isSelective = !cases.includes('error') || !cases.includes('timeout');
@@ -116,17 +116,18 @@ function readRetries(keys: Keys, route: Route, readMs: number): void {
       !isSelective && (cases.includes('non_idempotent') || keys.flag('retry-non-idempotent') === true),
   });
   // An empty list would mean all server errors, and 599 is not assigned.
-  Object.assign(route.pool, {
+  route.pool = {
+    ...route.pool,
     retryPolicy: 'next-upstream',
     failureCodes: codes.length === 0 ? [599] : [...new Set(codes)],
-  });
+  };
   if (limit === undefined) return;
   route.resilience.push({
     name: 'all-attempts',
     kind: 'TimeLimiter',
     timeoutDuration: `${Math.min(limit + readMs, maxTimerMs)}ms`,
   });
-  route.pool['timeLimiterPolicy'] = 'all-attempts';
+  route.pool.timeLimiterPolicy = 'all-attempts';
 }
 
 const mirrorTarget = /^(https?:\/\/([\w.-]{1,253})(?::[1-9]\d{0,4})?(?:\/[\w.~-]+)*)\/?(\$request_uri)?$/;
@@ -139,16 +140,17 @@ function readMirror(keys: Keys, route: Route): void {
   if (url === undefined) return keys.unused(['mirror-request-body', 'mirror-host'], 'it needs `mirror-target`');
   if (rest === undefined || route.rewriteTarget !== '')
     keys.setVerdict('mirror-target', 'differs', 'the path that the backend gets is added to the URL');
-  const requests: Fields = { url: { prefix: '/' } };
-  if (keys.flag('mirror-request-body') === false) {
-    requests['methods'] = ['GET', 'HEAD', 'OPTIONS'];
+  const skipsBodies = keys.flag('mirror-request-body') === false;
+  const methods = ['GET', 'HEAD', 'OPTIONS'] as const;
+  const requests = { url: { prefix: '/' }, ...(skipsBodies && { methods: [...methods] }) };
+  if (skipsBodies) {
     keys.setVerdict('mirror-request-body', 'differs', 'only GET, HEAD and OPTIONS are mirrored');
   }
   const wanted = keys.text('mirror-host') ?? host;
   const keepHost = wanted === '$host' || wanted === '$http_host';
   if (!keepHost && wanted !== host)
     keys.setVerdict('mirror-host', 'unsupported', 'the mirror gets the host of `mirror-target`; put the name there');
-  route.proxy['mirrorPool'] = {
+  route.proxy.mirrorPool = {
     servers: [{ url, keepHost }],
     setUpstreamHost: !keepHost,
     filter: { urls: [requests] },

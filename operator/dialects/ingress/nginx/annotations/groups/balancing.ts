@@ -1,9 +1,9 @@
 // Which Pod gets a request: balancers, hashing and cookie affinity.
 
-import { variablesIn } from '#proxy/filters/schemas.ts';
+import { variablesIn, type PoolFields } from '#proxy/filters/schemas.ts';
 import { differs, type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
-import type { Fields, Route } from '../route.ts';
+import type { Route, Balancing } from '../route.ts';
 
 const cookieKeys = {
   'affinity-mode': works(),
@@ -42,24 +42,31 @@ export const balancing: Feature = {
     const hashKey = readHashKey(keys);
     if (hashKey.length > 0) {
       keys.unused(['load-balance'], '`upstream-hash-by` takes precedence');
-      route.pool['loadBalance'] = { policy: 'consistentHash', hashKey };
+      route.pool.loadBalance = { policy: 'consistentHash', hashKey };
       return;
     }
     const method = keys.choice('load-balance', ['round_robin', 'ewma']);
-    if (method === 'round_robin') route.pool['loadBalance'] = { policy: 'roundRobin' };
+    if (method === 'round_robin') route.pool.loadBalance = { policy: 'roundRobin' };
     if (method === 'ewma') {
       keys.setVerdict('load-balance', 'differs', 'Pods are chosen by their requests in progress, not by their latency');
-      route.pool['loadBalance'] = { policy: 'leastRequest' };
+      route.pool.loadBalance = { policy: 'leastRequest' };
     }
   },
 };
 
 /** Fields of a pool. `path` is that of the rule, and `suffix` is added to the name of the cookie. */
-export function affinityFields({ affinity }: Readonly<Route>, path = '/', suffix = ''): Fields {
+export function affinityFields({ affinity }: Readonly<Route>, path = '/', suffix = ''): PoolFields {
   if (affinity === null) return {};
   const lbCookiePath = cookiePathOf(path);
   return {
-    loadBalance: { stickySession: { lbCookiePath, ...affinity.fields, lbCookieName: affinity.cookie + suffix } },
+    loadBalance: {
+      stickySession: {
+        lbCookiePath,
+        mode: 'DurationBased',
+        ...affinity.fields,
+        lbCookieName: affinity.cookie + suffix,
+      },
+    },
   };
 }
 
@@ -72,7 +79,7 @@ export function cookieDeletion({ cookie, fields }: NonNullable<Route['affinity']
   const { lbCookiePath = cookiePathOf(path), lbCookieDomain: domain } = fields;
   // Browsers ignore a cookie with one of these prefixes unless it is secure.
   const secure = /^__(?:host|secure)-/i.test(cookie) ? '; Secure' : '';
-  return `${cookie}=; Max-Age=0; Path=${String(lbCookiePath)}${typeof domain === 'string' ? `; Domain=${domain}` : ''}${secure}`;
+  return `${cookie}=; Max-Age=0; Path=${lbCookiePath}${typeof domain === 'string' ? `; Domain=${domain}` : ''}${secure}`;
 }
 
 /** Browsers keep no cookie for longer than 400 days. */
@@ -80,8 +87,7 @@ const maxCookieAgeSeconds = 400 * 86_400;
 
 function readCookie(keys: Keys): Route['affinity'] {
   const seconds = keys.count('session-cookie-max-age') ?? keys.count('session-cookie-expires') ?? 0;
-  const fields = {
-    mode: 'DurationBased',
+  const fields: NonNullable<Route['affinity']>['fields'] = {
     lbCookieExpire: `${Math.min(seconds, maxCookieAgeSeconds)}s`,
     lbCookiePath: keys.matching('session-cookie-path', /^\/[!-:<-~]{0,1000}$/, 'a path'),
     lbCookieDomain: keys.matching('session-cookie-domain', /^[a-z\d.-]{1,253}$/i, 'a domain name'),
@@ -97,7 +103,9 @@ function readCookie(keys: Keys): Route['affinity'] {
   };
 }
 
-const hashSources: readonly (readonly [variable: RegExp, source: string])[] = [
+type HashPart = NonNullable<Balancing['hashKey']>[number];
+
+const hashSources: readonly (readonly [variable: RegExp, source: HashPart['source']])[] = [
   [/^(?:(?:binary_)?remote_addr|proxy_protocol_addr|the_real_ip|(?:proxy_add|http)_x_forwarded_for)$/, 'clientAddress'],
   [/^(?:host|(?:best_)?http_host|server_name)$/, 'host'],
   [/^(?:document_)?uri$/, 'path'],
@@ -107,13 +115,14 @@ const hashSources: readonly (readonly [variable: RegExp, source: string])[] = [
   [/^arg_(\w{1,256})$/, 'query'],
 ];
 
-function readHashKey(keys: Keys): Fields[] {
+function readHashKey(keys: Keys): HashPart[] {
   const text = keys.text('upstream-hash-by');
   if (text === undefined) return [];
-  const parts = variablesIn(text).map((variable): Fields | null => {
+  const parts = variablesIn(text).map((variable): HashPart | null => {
     const [pattern, source] = hashSources.find(([one]) => one.test(variable)) ?? [];
     const lower = pattern?.exec(variable)?.[1];
-    if (lower === undefined) return source === undefined ? null : { source };
+    if (source === undefined) return null;
+    if (lower === undefined) return { source };
     // Cookie and parameter names keep their original case.
     const end = text.toLowerCase().indexOf(variable) + variable.length;
     return { source, name: source === 'header' ? lower.replaceAll('_', '-') : text.slice(end - lower.length, end) };

@@ -25,6 +25,6 @@ export const bodies: Feature = {
     const isGrpc = /^grpcs?$/i.test(keys.text('backend-protocol') ?? '');
     const buffers = keys.flag('proxy-request-buffering');
     if (buffers !== undefined || isGrpc) route.decided.push('bufferRequests');
-    if ((buffers ?? keys.context.isNginxClass) && !isGrpc) route.pool['bufferRequests'] = true;
+    if ((buffers ?? keys.context.isNginxClass) && !isGrpc) route.pool.bufferRequests = true;
   },
 };

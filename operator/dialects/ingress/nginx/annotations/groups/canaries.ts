@@ -1,10 +1,10 @@
 // A canary is a second Ingress with the same host and path, whose backend gets some of the requests. It has no routes of its
 // own: the pipeline of the stable Ingress chooses between the two backends, so its protections apply to both.
 
-import { literal, type Condition, type Step } from '#proxy/filters/schemas.ts';
+import { literal, type Condition, type Step, type PoolFields } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
 import type { Annotations, Keys } from '../keys.ts';
-import type { Fields, Route } from '../route.ts';
+import type { Route } from '../route.ts';
 import { cookieDeletion } from './balancing.ts';
 import { parseFlag, regexpProblem } from '../values.ts';
 
@@ -70,7 +70,7 @@ export function canaryChoice(
   ];
 }
 
-export function canaryPool(stable: Readonly<Route>, canary: Readonly<Route>): Fields {
+export function canaryPool(stable: Readonly<Route>, canary: Readonly<Route>): PoolFields {
   const { loadBalance } = canary.pool;
   return loadBalance === undefined ? stable.pool : { ...stable.pool, loadBalance };
 }

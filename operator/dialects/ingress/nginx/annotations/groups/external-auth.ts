@@ -1,11 +1,10 @@
 // `auth-url` and its companions as a ForwardAuth filter. An Ingress without `auth-url` takes all of them from the
 // `global-auth-*` options instead; the two sets are never mixed.
 
-import { splitAuthUrl } from '#proxy/filters/schemas.ts';
+import { splitAuthUrl, type FieldsOf, type FilterFields } from '#proxy/filters/schemas.ts';
 import { withServer } from '../auth-server.ts';
 import { certificateHeaders } from '../client-certificates.ts';
 import type { Keys } from '../keys.ts';
-import type { Fields, FilterFields } from '../route.ts';
 import { isHeaderName, parseList, parseTime, quoted } from '../values.ts';
 import { textWithVariables, unknownVariableIn } from '../variables.ts';
 
@@ -106,7 +105,7 @@ function parseNames(text: string): string[] | null {
   return names.length <= 64 && names.every(isHeaderName) ? names : null;
 }
 
-function signInOf(keys: Keys, prefix: Prefix): Fields {
+function signInOf(keys: Keys, prefix: Prefix): FieldsOf<'ForwardAuth'> {
   const url = textWithVariables(keys, `${prefix}-signin`);
   const key = `${prefix}-signin-redirect-param`;
   if (url === undefined) {
@@ -119,7 +118,7 @@ function signInOf(keys: Keys, prefix: Prefix): Fields {
   return { signIn: `${url}${query === undefined ? '?' : '&'}${name}=$scheme://$http_host$escaped_request_uri` };
 }
 
-function cacheOf(keys: Keys, prefix: Prefix): Fields {
+function cacheOf(keys: Keys, prefix: Prefix): FieldsOf<'ForwardAuth'> {
   const key = textWithVariables(keys, `${prefix}-cache-key`);
   const times = `${prefix}-cache-duration`;
   if (key === undefined) {

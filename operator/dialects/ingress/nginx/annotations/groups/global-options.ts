@@ -92,7 +92,7 @@ function readCompression(keys: Keys, route: Route): void {
     ({ encoding, prefix, highestLevel }) =>
       [encoding, Math.min(keys.count(`${prefix}-level`) || 1, highestLevel)] as const,
   );
-  route.proxy['compression'] = {
+  route.proxy.compression = {
     encodings: used.map(({ encoding }) => encoding),
     minLength: Math.min(...used.map(({ prefix }) => keys.size(`${prefix}-min-length`) ?? 0)),
     contentTypes: [...new Set(['text/html', ...types])],

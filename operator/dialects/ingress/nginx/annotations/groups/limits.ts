@@ -1,8 +1,9 @@
 // Limits for each client address. As in ingress-nginx, each proxy counts separately, across all paths of the Ingress.
 
+import type { FieldsOf, FilterFields } from '#proxy/filters/schemas.ts';
 import { type Feature, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
-import type { Fields, FilterFields, Route } from '../route.ts';
+import type { Route } from '../route.ts';
 
 const protects = { protects: true } as const;
 const bandwidth = works('only with `proxy-buffering: "on"`, as in ingress-nginx', { ...protects, global: true });
@@ -22,7 +23,7 @@ export const limits: Feature = {
   options: { 'limit-req-status-code': '503', 'limit-conn-status-code': '503', 'proxy-buffering': 'off' },
   read(keys, route) {
     const exemptIPs = keys.networks('limit-allowlist') ?? keys.networks('limit-whitelist') ?? [];
-    const add = (name: string, status: string, policy: Fields): void => {
+    const add = (name: string, status: string, policy: Omit<Policy, 'name'>): void => {
       route.limits.push({
         name,
         kind: 'RateLimiter',
@@ -47,6 +48,8 @@ export const limits: Feature = {
   },
 };
 
+type Policy = NonNullable<FieldsOf<'RateLimiter'>['policies']>[number];
+
 const highest = 1_000_000;
 
 function readBandwidth(keys: Keys, route: Route): void {
@@ -60,10 +63,10 @@ function readBandwidth(keys: Keys, route: Route): void {
 
 /** Makes all pipelines of the Ingress share the budget of a limit. */
 export function sharedBy(ingress: string | undefined, filter: FilterFields): FilterFields {
-  const { policies, name } = filter;
-  if (ingress === undefined || !Array.isArray(policies)) return filter;
+  if (ingress === undefined || filter.kind !== 'RateLimiter') return filter;
+  const { policies = [], name } = filter;
   return {
     ...filter,
-    policies: policies.map((policy: Fields) => ({ ...policy, group: `Ingress/${ingress}/${name}` })),
+    policies: policies.map((policy) => ({ ...policy, group: `Ingress/${ingress}/${name}` })),
   };
 }

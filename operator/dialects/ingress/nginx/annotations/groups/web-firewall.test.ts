@@ -77,8 +77,8 @@ it.each<[string, Annotations, Annotations, string]>([
     options: { ...noNginxClass, waf: true, config },
     isNginxClass: true,
   });
-  const filters = [...route.entrance, ...route.observers].map(
-    ({ mode, loadOwaspCrs }) => `${String(mode)}${loadOwaspCrs === true ? ' with core rules' : ''}`,
-  );
+  const filters = [...route.entrance, ...route.observers]
+    .filter((one) => one.kind === 'WAF')
+    .map(({ mode, loadOwaspCrs }) => `${String(mode)}${loadOwaspCrs === true ? ' with core rules' : ''}`);
   expect(closed ? 'closed' : filters.join()).toBe(expected);
 });

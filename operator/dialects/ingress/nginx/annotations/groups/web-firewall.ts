@@ -2,7 +2,7 @@
 // configuration of ingress-nginx is detection-only, so an Ingress is then served if its rules are certain to block nothing
 // there.
 
-import { canRefuse, readCustomRules, wafSchema } from '#proxy/filters/schemas.ts';
+import { canRefuse, readCustomRules } from '#proxy/filters/schemas.ts';
 import { type Feature, meaningless, works } from '../feature.ts';
 import type { Keys } from '../keys.ts';
 import type { Route } from '../route.ts';
@@ -76,7 +76,7 @@ function addFirewall(keys: Keys, route: Route, { hasCoreRules, key }: { hasCoreR
     );
   (blocks ? route.entrance : route.observers).push({
     name: 'modsecurity',
-    kind: wafSchema.kind,
+    kind: 'WAF',
     mode: blocks ? 'block' : 'detect',
     loadOwaspCrs: hasCoreRules,
     // Load all files of the Core Rule Set, even if the snippet includes only some.
