@@ -28,6 +28,7 @@ import { createQueues, disposeQueues, queueOf, type UpstreamDeps, type UpstreamQ
 import { effectiveSettings, haveSameProtocol } from './connections/connection-settings.ts';
 import { type Logins, logsIn } from './connections/logins.ts';
 import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { RetryOwner } from './resilience/retry.ts';
 import { Policies, type SharedCounters } from './resilience/policies.ts';
 import { RetryBudget } from './resilience/retry-budget.ts';
@@ -264,7 +265,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   private noUpgrade(): ProxyError {
-    const pool = this.name.slice(this.name.indexOf('/') + 1);
+    const pool = keyOfUnit(this.name);
     return new ProxyError(
       'UpgradeRefused',
       `HTTP/2 does not support upgrades, and ${pool} only uses HTTP/2; set its \`protocol\` to \`auto\` or \`http1\``,

@@ -7,6 +7,7 @@ import type { AnyUnit, Unit } from '#proxy/common/contract/units/units.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 import { callsOf, type FunctionCall } from './function-calls.ts';
 
 /** `listener` is the name of a unit. */
@@ -77,7 +78,7 @@ export function askListeners(
 
 /** A rule of the Gateway API without a valid backend still has a pipeline, which ends in an error. */
 function withoutBackend({ pipeline }: Explanation): Partial<Pick<Explanation, 'status' | 'answer'>> {
-  const [, kind] = pipeline?.name.split('/') ?? [];
+  const kind = scopeOfUnit(pipeline?.name ?? '');
   if ((kind !== 'HTTPRoute' && kind !== 'GRPCRoute') || pipeline?.flow.at(-1) !== 'no-backend (Mock)') return {};
   // A Pipeline among the filters may answer the request itself.
   if (pipeline.flow.some((step) => step.includes(' ['))) return {};

@@ -6,6 +6,7 @@ import type { CompiledUnit } from '#operator/compile/result.ts';
 import { causesFirst } from '#operator/resources/validation/finding.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type RawObject, parseKey } from '#operator/resources/object.ts';
+import { lastPartOfUnit } from '#proxy/common/contract/units/names.ts';
 import { claimingKinds } from './host-claims.ts';
 import { placeOf, type ListenerAnswer } from './request.ts';
 
@@ -73,7 +74,7 @@ function selectedRoute({ url, rule, path }: ListenerAnswer, units: Sources<never
   const place = placeOf(url);
   if (rule === null || content === undefined || place === null) return null;
   const matched = content.path || content.pathPrefix || '';
-  return { ...place, rule: rule.slice(rule.lastIndexOf('/') + 1), path: String(path), matched };
+  return { ...place, rule: lastPartOfUnit(rule), path: String(path), matched };
 }
 
 function isOfOtherRoute({ kind, spec }: RawObject, field: string, route: Route, kinds: Kinds): boolean {

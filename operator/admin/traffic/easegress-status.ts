@@ -11,6 +11,7 @@ import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/objec
 import { redactedObject } from '#operator/resources/redacted.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import type { Store } from '#operator/control/store.ts';
+import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 import { faultIn } from './fault.ts';
 import { pathPattern, unitOf, type Units } from './names.ts';
 
@@ -95,7 +96,7 @@ function idsOf(own: readonly AnyUnit[]): string[] {
 
 /** The owners of an HTTPServer also count requests that match no path. Other objects share their owners. */
 function trafficIds(own: readonly AnyUnit[]): string[] {
-  const owners = own.filter(({ kind, name }) => kind === 'owner' && !name.startsWith('owner/Ingress/'));
+  const owners = own.filter(({ kind, name }) => kind === 'owner' && scopeOfUnit(name) !== 'Ingress');
   if (owners.length > 0) return owners.map(({ name }) => name);
   return own.flatMap((unit) => (unit.kind === 'rule' ? unit.content.paths.map((_, at) => statsId(unit.name, at)) : []));
 }

@@ -13,6 +13,7 @@ import type {
   UnitKind,
   OwnerContent,
 } from '#proxy/common/contract/units/units.ts';
+import { keyOfUnit, parseEndpoints, portOfListener, unitName } from '#proxy/common/contract/units/names.ts';
 
 export type Units = ReadonlyMap<string, CompiledUnit>;
 
@@ -55,7 +56,7 @@ export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats
     return `${firstOf([...new Set(hosts)])}${port === undefined ? '' : ` on port ${port}`}`;
   }
   if (unit?.kind === 'rule') {
-    const stream = streamName(units, unitOf(units, name.replace('rule/', 'owner/'), 'owner')?.content);
+    const stream = streamName(units, unitOf(units, unitName('owner', keyOfUnit(name)), 'owner')?.content);
     if (stream !== null) return stream;
     const path = unit.content.paths[Number(part)];
     return path === undefined ? id : routeName(unit.content.hosts, path);
@@ -69,15 +70,17 @@ export function nameOf(units: Units, { id, unit: name, part }: Pick<TrafficStats
 export function streamName(units: Units, owner: OwnerContent | undefined): string | null {
   if (owner?.stream === undefined) return null;
   const hosts = unitOf(units, owner.rules[0] ?? '', 'rule')?.content.hosts ?? [];
-  const port = owner.listener.slice(owner.listener.lastIndexOf(':'));
+  const port = `:${portOfListener(owner.listener)}`;
   return `${streamProtocolOf(owner.stream)} ${hosts.length === 0 ? port : firstOf(hostsOf(hosts))}`;
 }
 
 /** `shop/postgres:5432`, for each backend. */
 export function streamTargets({ backends }: StreamContent): string {
-  const named = backends.map(
-    ({ endpoints }) => endpoints?.replace(/^endpoints\/([^/]+\/[^/]+)\/(\d+).*/, '$1:$2') ?? '(invalid)',
-  );
+  const named = backends.map(({ endpoints }) => {
+    if (endpoints === null) return '(invalid)';
+    const { namespace, name, port } = parseEndpoints(endpoints);
+    return /^\d/.test(port) ? `${namespace}/${name}:${Number.parseInt(port, 10)}` : endpoints;
+  });
   return named.join(', ') || '(no backend)';
 }
 

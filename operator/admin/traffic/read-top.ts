@@ -20,6 +20,7 @@ import { candidates, readListeners, readProblems } from './problems.ts';
 import type { ChangeHistory } from '#operator/control/changes/history.ts';
 import { verdictText } from '#operator/control/changes/verdict-text.ts';
 import type { RecentChanges } from '#operator/control/recent-changes.ts';
+import { lastPartOfUnit } from '#proxy/common/contract/units/names.ts';
 import { matcherOf, readRows, scopeOf } from './scope.ts';
 
 export interface TopSources {
@@ -126,7 +127,7 @@ async function readTopMesh(askFleet: AskFleet, units: Units, query: TopQuery): P
   const all = await readCalls(
     askFleet,
     mesh,
-    [...units.keys()].filter((name) => name.endsWith('/outgoing')),
+    [...units.keys()].filter((name) => lastPartOfUnit(name) === 'outgoing'),
   );
   const selected = new Set(services.map(({ name }) => name));
   const calls = all.calls.filter(({ from, to }) => selected.has(from) || selected.has(to));

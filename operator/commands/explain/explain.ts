@@ -42,6 +42,7 @@ import type { Terminal } from '../terminal.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { assumedNotes, withAssumedObjects } from '../input/repository/assumed.ts';
 import { assumedPods } from '#operator/features/mesh/explain-interception.ts';
+import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 import { controlPlaneTrouble, troubleLines } from '../input/control-plane.ts';
 
 export const explainFields = {
@@ -225,11 +226,12 @@ function settingLines({ settings, pipeline }: Answer): string[] {
 /** Filters do not run here. An Ingress has filters besides its Proxy only if annotations add them. */
 function targetText({ pipeline, target }: Answer): string | null {
   if (pipeline?.callsByStepsOnly === true) return null;
-  const filtered = pipeline !== null && pipeline.name.startsWith('pipeline/Ingress/') && pipeline.flow.length > 1;
-  if (pipeline?.name.startsWith('pipeline/FunctionSpec/') === true && pipeline.flow.length > 1) {
+  const filteredKind = pipeline !== null && pipeline.flow.length > 1 ? scopeOfUnit(pipeline.name) : '';
+  const filtered = filteredKind === 'Ingress';
+  if (filteredKind === 'FunctionSpec') {
     return `${target}, unless the filters before the function change or refuse the request`;
   }
-  if (/^pipeline\/(?:HTTP|GRPC)Route\//.test(pipeline?.name ?? '') && (pipeline?.flow.length ?? 0) > 1) {
+  if (filteredKind === 'HTTPRoute' || filteredKind === 'GRPCRoute') {
     return `${target}, unless the filters of the rule change or refuse the request`;
   }
   return filtered ? `${target}, unless its annotations rewrite, redirect or refuse the request` : target;

@@ -2,9 +2,9 @@
 
 import type { Control } from '#operator/control/control.ts';
 import { noMetadata, parseKey, titleOf } from '#operator/resources/object.ts';
-import { autoCertLabel } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { AnyUnit, EndpointsContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { createAuthority, issueServer, type KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
+import { isAutoCert, lastPartOfUnit, parseEndpoints } from '#proxy/common/contract/units/names.ts';
 import { loopback, type Network } from './network.ts';
 import type { StandIns } from './stand-ins.ts';
 import type { Tokens } from './tokens.ts';
@@ -64,8 +64,8 @@ export function replacedContent(unit: AnyUnit, parts: Parts): AnyUnit['content']
   }
   if (unit.kind === 'pipeline')
     return { ...unit.content, filters: unit.content.filters.map((filter) => parts.tokens.withTestKeys(filter)) };
-  if (unit.kind === 'certificate' && unit.name.includes(`/${autoCertLabel}/`)) {
-    const names = unit.name.split('/').slice(-1);
+  if (unit.kind === 'certificate' && isAutoCert(unit.name)) {
+    const names = [lastPartOfUnit(unit.name)];
     return { ...certificateFor(names), names, notBefore: 0, notAfter: Date.now() + yearMs };
   }
   return unit.kind === 'endpoints' ? endpointsOf(unit, parts) : unit.content;
@@ -82,7 +82,7 @@ function endpointsOf({ name, content }: Unit<'endpoints'>, { network, standIns }
     const addresses = discovery.map(({ service }, from) => ({ ...endpoint(`${service}:80`), from }));
     return { ...content, discovery, addresses };
   }
-  const [, namespace, service, port] = name.split('/');
+  const { namespace, name: service, port } = parseEndpoints(name);
   const server = `${service}.${namespace}.svc:${port}`;
   for (const each of content.addresses) standIns.add(network.serverAt(each.ip, each.port), server);
   return content.addresses.length > 0 ? content : { ...content, addresses: [endpoint(server)] };

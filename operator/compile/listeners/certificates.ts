@@ -6,6 +6,7 @@
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { CertificateContent } from '#proxy/common/contract/units/units.ts';
 import type { HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { digest, emitOver, type Source } from '../engine/emit.ts';
 import { refusal } from '../tenancy/grants.ts';
 import type { Reader } from '../engine/graph.ts';
@@ -86,5 +87,8 @@ const maxLabelLength = 253;
 function certificateName(label: string, { origin }: Source): string {
   // An HTTPServer may have the same name.
   const kind = origin.kind === 'MQTTProxy' ? 'MQTTProxy/' : '';
-  return `certificate/${kind}${origin.namespace}/${origin.name}/${label.length > maxLabelLength ? digest(label) : label}`;
+  return unitName(
+    'certificate',
+    `${kind}${origin.namespace}/${origin.name}/${label.length > maxLabelLength ? digest(label) : label}`,
+  );
 }

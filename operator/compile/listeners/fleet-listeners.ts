@@ -1,5 +1,6 @@
 // The listener units for the ports of a fleet (fleet.ts), and their default certificate.
 
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { emit, type Output, sameOutput } from '../engine/emit.ts';
 import { type FleetSettings, fleetInput, fleetPort, selfMadeSecret } from './fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
@@ -26,13 +27,13 @@ export const fleetListenerCell: CellKind<Output> = {
   },
 };
 
-const selfMadeName = 'certificate/Fleet/default/self-made';
+const selfMadeName = unitName('certificate', 'Fleet/default/self-made');
 
 function defaultCertificate(read: Reader, { defaultCertificate: secret, selfMade }: FleetSettings): string | null {
   if (secret !== null) {
     read.hold(certificateCell, secret);
     read.hold(absentCell, secret);
-    return `certificate/${secret}/tls`;
+    return unitName('certificate', `${secret}/tls`);
   }
   if (!selfMade) return null;
   read.hold(selfMadeCell, '');
@@ -48,7 +49,10 @@ const absentCell: CellKind<Output> = {
     // `certificateCell` has the unit of an unread Secret.
     if (!('code' in secretPair(read, secret)) || certificatePlaceholder(read, secret) !== null)
       return { units: [], diagnostics: [] };
-    return { units: [emit('certificate', `certificate/${secret}/tls`, noCertificate, [fleetSource])], diagnostics: [] };
+    return {
+      units: [emit('certificate', unitName('certificate', `${secret}/tls`), noCertificate, [fleetSource])],
+      diagnostics: [],
+    };
   },
 };
 

@@ -8,6 +8,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { defaultKeepAlive, type HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { emit, type Output, sameOutput } from '../engine/emit.ts';
 import { fleetInput, fleetPort } from './fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
@@ -102,7 +103,7 @@ export function namedDefault(read: Reader): string | null {
   const secret = read.get(defaultSecret, '');
   if (secret === null) return null;
   read.hold(certificateCell, secret);
-  return `certificate/${secret}/tls`;
+  return unitName('certificate', `${secret}/tls`);
 }
 
 /** All other settings restrict access. */

@@ -6,6 +6,7 @@ import type { CertificateContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { validateKeyPair } from '#operator/resources/http-server/read-certificates.ts';
 import type { SecretSpec } from '#operator/resources/builtin/secret.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { sameOutput, emit, type Output } from '../engine/emit.ts';
 import { type Reader, levels, type CellKind } from '../engine/graph.ts';
 import { certificateHosts } from '../hooks.ts';
@@ -93,7 +94,7 @@ export const certificateCell: CellKind<Output> = {
       const { raw, source } = read.get(objects, `Secret/${key}`) ?? {};
       if (raw?.unread !== true || source === undefined) return { units: [], diagnostics: [] };
       return {
-        units: [emit('certificate', `certificate/${key}/tls`, emptyCertificate(read, key), [source])],
+        units: [emit('certificate', unitName('certificate', `${key}/tls`), emptyCertificate(read, key), [source])],
         diagnostics: [],
       };
     }
@@ -102,6 +103,9 @@ export const certificateCell: CellKind<Output> = {
     const names = uses.flatMap((use) => use.names);
     const fallbackNames = uses.flatMap((use) => use.fallbackNames).filter((host) => coversHost(pair.names, host));
     const content: CertificateContent = { ...pair, names, ...(fallbackNames.length > 0 && { fallbackNames }) };
-    return { units: [emit('certificate', `certificate/${key}/tls`, content, [secret.source])], diagnostics: [] };
+    return {
+      units: [emit('certificate', unitName('certificate', `${key}/tls`), content, [secret.source])],
+      diagnostics: [],
+    };
   },
 };

@@ -3,6 +3,8 @@
 
 import type { Diagnostic, Statement } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import { parseKey } from '#operator/resources/object.ts';
+import { keyOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
 import { type Output, sameOutput } from '../engine/emit.ts';
 import { type CellKind, levels, type Reader } from '../engine/graph.ts';
 import { find, objects, type Place } from '../engine/inputs.ts';
@@ -31,7 +33,7 @@ const attachedCell: CellKind<Attached> = {
   compute(key, read) {
     const title = key.replace('/', ' ');
     if (read.get(objects, key) === null) return { fault: notFound(key) };
-    const filter = key.startsWith('Filter/') ? read.get(filterCell, `pipeline/${key}`) : null;
+    const filter = key.startsWith('Filter/') ? read.get(filterCell, unitName('pipeline', key)) : null;
     const {
       units: [made],
       diagnostics,
@@ -51,7 +53,7 @@ export const filterCell: CellKind<Output & { readonly findings: readonly Diagnos
   level: levels.pipelines,
   same: (before, after) => sameOutput(before, after) && sameValue(before.findings, after.findings),
   compute(unit, read) {
-    const [, , namespace = '', name = ''] = unit.split('/');
+    const { namespace, name } = parseKey(keyOfUnit(unit));
     const parsed = find(read, 'Filter', namespace, name);
     if (parsed === null || parsed.object === null)
       return { units: [], diagnostics: [], findings: parsed?.diagnostics ?? [] };

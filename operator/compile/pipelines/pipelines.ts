@@ -4,7 +4,6 @@
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
-import { directoryPrefix } from '#proxy/common/contract/units/consumers-unit.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { addAll } from '#proxy/common/primitives/collections.ts';
@@ -13,6 +12,7 @@ import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { withCanonicalPem } from './filter-tls.ts';
@@ -136,8 +136,8 @@ export const globalFilterStateCell: CellKind<GlobalFilterState> = {
     const { namespace, name } = parsed.source.origin;
     return {
       state: 'sound',
-      before: spec.beforePipeline === null ? null : `pipeline/${namespace}/${name}/before`,
-      after: spec.afterPipeline === null ? null : `pipeline/${namespace}/${name}/after`,
+      before: spec.beforePipeline === null ? null : unitName('pipeline', `${namespace}/${name}/before`),
+      after: spec.afterPipeline === null ? null : unitName('pipeline', `${namespace}/${name}/after`),
       fallthrough: spec.fallthrough,
     };
   },
@@ -174,7 +174,7 @@ export function poolPipeline(
   const diagnostics = compiled.diagnostics.map((found) =>
     found.path.startsWith(inside) ? { ...found, path: `${from.path}${found.path.slice(inside.length)}` } : found,
   );
-  return { ...compiled, diagnostics, name: `pipeline/${namespace}/${name}` };
+  return { ...compiled, diagnostics, name: unitName('pipeline', `${namespace}/${name}`) };
 }
 
 export function pipelineOf(entry: FilterEntry): PipelineSpec {
@@ -233,7 +233,7 @@ export function servicePipeline(
     path,
   });
   // Reuses the unit's own string, so that the rule keeps no second copy of it.
-  return { units, diagnostics, sound, name: units[0]?.unit.name ?? `pipeline/${key}` };
+  return { units, diagnostics, sound, name: units[0]?.unit.name ?? unitName('pipeline', key) };
 }
 
 /** A placeholder, so that thousands of Services can share a spec. The real Service is passed separately. */
@@ -344,7 +344,7 @@ function compileFiltersAndFlow(read: Reader, input: PipelineInput): PipelineOutp
     return { ...nothing, diagnostics };
   }
   const content: PipelineContent = { title: input.title, flow: flow.flow, filters, data: spec.data };
-  const made = [emit('pipeline', `pipeline/${input.key}`, content, sources), ...units];
+  const made = [emit('pipeline', unitName('pipeline', input.key), content, sources), ...units];
   const tooLarge = made.find(isTooLarge);
   if (tooLarge === undefined) return { units: made, diagnostics, sound: true };
   return { ...nothing, diagnostics: [...diagnostics, pipelineSizeFinding(tooLarge, content.filters, input)] };
@@ -388,7 +388,9 @@ function compileFilter(
   const { upstreams, units } = taken;
   const spec = withCanonicalPem(taken.spec);
   const { namespace } = (filter.from ?? source).origin;
-  const directory = filter.schema.usesConsumers?.(filter.spec) === true && { consumers: directoryPrefix + namespace };
+  const directory = filter.schema.usesConsumers?.(filter.spec) === true && {
+    consumers: unitName('consumers', namespace),
+  };
   if (directory) diagnostics.push(...read.provided(consumerDirectories).flatMap((use) => use(read, namespace, place)));
   const kept = valuesIn(read, filter.schema, spec, values);
   return {

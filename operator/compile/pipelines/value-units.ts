@@ -4,6 +4,7 @@
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { fileKind } from '#operator/resources/named-file.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { find, namedFiles } from '../engine/inputs.ts';
@@ -18,7 +19,7 @@ export const valueCell: CellKind<Output> = {
     if (found === null) return { units: [], diagnostics: [] };
     const { base64, source } = found;
     const place = key.length > maxLocationLength ? shortDigest(key) : key;
-    const unit = emit('value', `value/${place}/${shortDigest(base64)}`, { base64 }, [source]);
+    const unit = emit('value', unitName('value', `${place}/${shortDigest(base64)}`), { base64 }, [source]);
     return { units: [unit], diagnostics: [] };
   },
 };

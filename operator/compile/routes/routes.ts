@@ -8,6 +8,7 @@ import type { OwnerContent, PathContent, RuleContent } from '#proxy/common/contr
 import { accessLogOf } from '#operator/resources/http-server/access-log.ts';
 import { toDiagnostics } from '#operator/resources/validation/finding.ts';
 import type { HttpServerSpec, PathSpec, RuleSpec } from '#operator/resources/http-server/http-server.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { backendWarnings, doubledSlashes } from './backend-warnings.ts';
 import { groupWarnings } from './group-warnings.ts';
 import { certificateUnits, referredCertificates } from '../listeners/certificates.ts';
@@ -122,7 +123,7 @@ function compileServer(
     const content = { ...configured, paths, hosts: lost === null ? configured.hosts : [...lost.left(rule)] };
     // A rule without hosts would match all of them.
     if (lost !== null && content.hosts.length === 0) continue;
-    const name = `rule/${owner}/${rule.index}`;
+    const name = unitName('rule', `${owner}/${rule.index}`);
     const made = emitOver(former.get(name), 'rule', name, content, [source]);
     if (!isTooLarge(made)) {
       rules.push(made);
@@ -168,13 +169,13 @@ function compileServer(
     ownsAny(read, spec.port, unit.content.hosts, source);
   // A server without paths may exist only for its port or its certificates.
   const idle = server.closed || (spec.rules.some(({ paths }) => paths.length > 0) && !rules.some(serves));
-  return { units: [emit('owner', `owner/${owner}`, content, [source]), ...rules, ...units], diagnostics, idle };
+  return { units: [emit('owner', unitName('owner', owner), content, [source]), ...rules, ...units], diagnostics, idle };
 }
 
 function autoCertRequest(source: Source, rules: readonly CompiledUnit[]): AutoCertRequest {
   const matches = rules.flatMap(({ unit }) => (unit.kind === 'rule' ? unit.content.hosts : []));
   const hosts = matches.flatMap(({ kind, value }) => (kind === 'exact' ? value : kind === 'suffix' ? `*${value}` : []));
-  const prefix = `certificate/${source.origin.namespace}/${source.origin.name}`;
+  const prefix = unitName('certificate', `${source.origin.namespace}/${source.origin.name}`);
   return { source, path: 'spec.autoCert', manager: 'true', hosts, takesDomains: true, prefix };
 }
 
@@ -234,7 +235,7 @@ function pipelineState(read: Reader, namespace: string, name: string): PipelineS
 }
 
 function pipelineUnit(namespace: string, name: string): string {
-  return `pipeline/${namespace}/${name}`;
+  return unitName('pipeline', `${namespace}/${name}`);
 }
 
 interface Backend {

@@ -3,6 +3,7 @@
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { HostMatch, ListenerContent, Origin, OwnerContent } from '#proxy/common/contract/units/units.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { type Source, emit } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
 import type { PortSettings } from '../engine/inputs.ts';
@@ -22,11 +23,11 @@ export interface StreamPlan extends Pick<OwnerContent, 'listener' | 'precedence'
 
 export function streamUnits(plan: StreamPlan, source: Source): CompiledUnit[] {
   const { name, listener, precedence, ipFilter, stream, certificateNamespaces } = plan;
-  const rule = `rule/${name}`;
+  const rule = unitName('rule', name);
   const owner: OwnerContent = { ...ownerContent(listener, precedence, [rule]), ipFilter, stream };
   if (certificateNamespaces !== undefined) owner.certificateNamespaces = [...certificateNamespaces];
   return [
-    emit('owner', `owner/${name}`, owner, [source]),
+    emit('owner', unitName('owner', name), owner, [source]),
     emit('rule', rule, { hosts: [...plan.hosts], ipFilter: null, paths: [openPath] }, [source]),
   ];
 }
@@ -35,7 +36,7 @@ export function streamUnits(plan: StreamPlan, source: Source): CompiledUnit[] {
 export function holdEndpoints(read: Reader, service: Omit<Origin, 'kind'>, port: number, isUdp: boolean): string {
   const key = `${service.namespace}/${service.name}/${port}${isUdp ? '/udp' : ''}`;
   read.hold(endpointsCell, key);
-  return `endpoints/${key}`;
+  return unitName('endpoints', key);
 }
 
 /** The listener of a port without HTTP. `settings` must be those of a port without TLS. */

@@ -5,6 +5,7 @@ import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
 import type { EndpointSliceSpec } from '#operator/resources/builtin/endpoint-slice.ts';
 import { isTopologyAware, type ServiceSpec } from '#operator/resources/builtin/service.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { digest, emit, noFindings, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { type CellKind, type Hook, type Reader, levels } from '../engine/graph.ts';
 import { find, serviceSlices } from '../engine/inputs.ts';
@@ -38,7 +39,7 @@ export const endpointsCell: CellKind<Output> = {
   overtakes: true,
   compute(key, read) {
     const found = serviceEndpoints(read, key);
-    const units = found === null ? [] : [emit('endpoints', `endpoints/${key}`, found.content, [found.source])];
+    const units = found === null ? [] : [emit('endpoints', unitName('endpoints', key), found.content, [found.source])];
     return { units, diagnostics: noFindings };
   },
 };

@@ -13,6 +13,7 @@ import { canonicalOrOriginal } from '#proxy/common/primitives/crypto/pem.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import { isLoopbackHost } from '#proxy/common/primitives/net/proxy-variables.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import {
   type AppliedPolicies,
   applyPolicies,
@@ -125,7 +126,7 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
   const uses = schema.pools(spec);
   let rest = restOf(spec, uses);
   for (const use of uses) {
-    const name = `upstream/${filter.pipeline}/${filter.name}/${use.id ?? use.path}`;
+    const name = unitName('upstream', `${filter.pipeline}/${filter.name}/${use.id ?? use.path}`);
     const applied = backendPoliciesOf(read, filter, use);
     const { content, found, ineffective } = upstreamOf(read, filter, use, applied);
     diagnostics.push(...policyFindings(filter, use), ...found);
@@ -234,7 +235,7 @@ function upstreamOf(
   }
   if (endpoints === null && ofService !== null) {
     read.hold(endpointsCell, ofService);
-    endpoints = `endpoints/${ofService}`;
+    endpoints = unitName('endpoints', ofService);
   }
   const { verifies = !filter.imported } = use;
   const verify = pool.tlsVerify ?? (around.mtls === undefined ? verifies : !around.mtls.insecureSkipVerify);

@@ -13,6 +13,7 @@ import { addAll, getOrInsert, ManyMap } from '#proxy/common/primitives/collectio
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { CompileDelta, CompiledUnit } from '#operator/compile/result.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 
 export type UnitLookup = (name: string) => CompiledUnit | undefined;
 
@@ -117,14 +118,14 @@ export function servesHttp({ content }: Unit<'owner'>): boolean {
  */
 function affectedRules(units: UnitVersions, side: 'before' | 'after', reached: ReadonlySet<string>): HostRule[] {
   const found: HostRule[] = [];
-  for (const name of [...reached].filter((one) => one.startsWith('owner/')).toSorted()) {
+  for (const name of [...reached].filter((one) => kindOfUnit(one) === 'owner').toSorted()) {
     const owner = units[side](name)?.unit;
     if (owner?.kind !== 'owner' || !servesHttp(owner)) continue;
     const other = units[side === 'before' ? 'after' : 'before'](name)?.unit;
     const isWhole =
       other?.kind !== 'owner' ||
       !sameSettings(owner, other) ||
-      targetsOf(owner).some((target) => !target.startsWith('rule/') && reached.has(target));
+      targetsOf(owner).some((target) => kindOfUnit(target) !== 'rule' && reached.has(target));
     const kept = new Set(isWhole ? [] : other.content.rules);
     for (const ruleName of owner.content.rules) {
       const rule = reached.has(ruleName) || !kept.has(ruleName) ? units[side](ruleName)?.unit : undefined;

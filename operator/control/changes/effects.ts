@@ -9,6 +9,7 @@ import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Compiler } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import {
   type AffectedHosts,
   type EditedRoute,
@@ -107,8 +108,8 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
         routedBy,
         routes: editedOnes.length > maxRoutesPerHost ? [] : editedOnes,
         editedBy: new Map(own.map(([unit, { kind, namespace, name }]) => [unit, { kind, namespace, name }])),
-        endpoints: [...new Set(host.after.flatMap((route) => route.units))].filter((name) =>
-          name.startsWith('endpoints/'),
+        endpoints: [...new Set(host.after.flatMap((route) => route.units))].filter(
+          (name) => kindOfUnit(name) === 'endpoints',
         ),
       });
     }

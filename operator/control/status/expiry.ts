@@ -13,6 +13,7 @@ import type { CompileDelta } from '#operator/compile/result.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
+import { parseCertificate } from '#proxy/common/contract/units/names.ts';
 
 type Notice = Pick<Diagnostic, 'code' | 'path' | 'message'>;
 
@@ -165,6 +166,5 @@ function titleOf(unit: Unit<'certificate'>): string {
 
 /** The field that holds the certificate, taken from the end of its unit's name. */
 function pathOf({ name }: Unit<'certificate'>): string {
-  const [, , , field = '', ...label] = name.split('/');
-  return formatPath(label.length === 0 ? ['spec', field] : ['spec', field, label.join('/')]);
+  return formatPath(['spec', ...parseCertificate(name).path]);
 }

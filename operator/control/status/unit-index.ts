@@ -10,6 +10,7 @@ import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { type CompileDelta, type CompiledUnit, listenerOf } from '#operator/compile/result.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 
 /** Unit → its inputs, null = any inputs. */
 export type WantedUnits = ReadonlyMap<string, string | null>;
@@ -82,7 +83,8 @@ export class UnitIndex {
     if (units === undefined || this.isOrigin(object, unit)) return;
     // An Ingress has an owner unit for each of its hosts.
     const stillAttached =
-      unit.startsWith('listener/') && [...units.keys()].some((name) => listenerOf(this.units.get(name)?.unit) === unit);
+      kindOfUnit(unit) === 'listener' &&
+      [...units.keys()].some((name) => listenerOf(this.units.get(name)?.unit) === unit);
     if (stillAttached) return this.link(object, unit, dirty, null);
     this.attached.remove(unit, object);
     units.delete(unit);

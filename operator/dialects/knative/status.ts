@@ -16,6 +16,7 @@ import { aboutReferences, conditionReasons, conditionTypes } from '#operator/con
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import { type WriterDeps, later, type KindWriter, pendingMs } from '#operator/control/status/writing/kind-writer.ts';
 import { aboutProxies } from '#operator/control/status/writing/status-body.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 interface Verdict {
   readonly status: 'True' | 'False' | 'Unknown';
@@ -132,7 +133,7 @@ export function knativeWriter({ statuses, wallClock }: WriterDeps, gateway: Knat
     attempt(write) {
       const { key, object, status, present } = write;
       if (knativeClassOf(object.annotations) !== gateway.className) return write.withdraw();
-      const everywhere = statuses.everywhere(key, `endpoints/${gatewayEndpoints(gateway.privateHost)}`);
+      const everywhere = statuses.everywhere(key, unitName('endpoints', gatewayEndpoints(gateway.privateHost) ?? ''));
       const { ready, body, id } = knativeStatus(status, { gateway, everywhere, present, now: wallClock() });
       write.awaitProxies(ready === 'Unknown');
       if (body === null) return write.settled();

@@ -14,6 +14,7 @@ import { type Inventory, type Manager, type CertificateState, formatTime } from 
 import { failureAfter, hasStaleAttempt } from './schedule.ts';
 import type { CertificateRecord, Storage } from './storage/storage.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 export interface RenewerDeps extends Pick<StartContext, 'leadership' | 'log' | 'compiler' | 'proxy'> {
   readonly inventory: Inventory;
@@ -194,7 +195,7 @@ export class Renewer implements AsyncDisposable {
         await storage.write(wanted.id, JSON.stringify(next));
         [record, text] = [next, JSON.stringify(next)];
       },
-      waitForProxies: () => this.waitForProxies(`challenge/${wanted.id}`, record, signal),
+      waitForProxies: () => this.waitForProxies(unitName('challenge', wanted.id), record, signal),
     };
   }
 

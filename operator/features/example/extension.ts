@@ -17,6 +17,7 @@ import type { Extension } from '#operator/extension.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import type { ResourceKind } from '#operator/resources/kind.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 const websiteSchema = z.strictObject({
   className: z.string().default('easegress'),
@@ -67,7 +68,7 @@ const websiteCell: CellKind<Output> = {
       diagnostics.push(diagnostic('PipelineNotFound', source.origin, 'spec.pipeline', message));
     }
     // A path without a pipeline answers 503, so its requests never reach another route.
-    const path = { ...openPath, pathPrefix: '/', pipeline: isUsable ? `pipeline/${name}` : null };
+    const path = { ...openPath, pathPrefix: '/', pipeline: isUsable ? unitName('pipeline', name) : null };
     const member = memberOf(object);
     const units = member.hosts.flatMap((entry) => {
       const { share, diagnostics: found } = shareOf(read, member, entry);

@@ -8,6 +8,7 @@ import { type MeshServiceName, podMember, sidecarListener } from '#proxy/common/
 import type { MeshPart } from '#proxy/common/contract/units/mesh-unit.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
+import { lastPartOfUnit, parseMeshUnit, unitName } from '#proxy/common/contract/units/names.ts';
 import { portHost } from './compile/interception/service.ts';
 import { meshLabel } from './resources/pod.ts';
 import { readServiceMesh } from './resources/read-service-mesh.ts';
@@ -80,12 +81,14 @@ export function askIntercepting(
   const service = zone === 'svc' ? `${namespace}/${name}` : '';
   const host = [caller.namespace, '']
     .map((own) => portHost(service, port, own))
-    .find((one) => units.has(`rule/mesh/to/${one}`));
+    .find((one) => units.has(unitName('rule', `mesh/to/${one}`)));
   const sent =
     host === undefined || place.scheme === 'https'
       ? null
-      : ask(units, outgoing, `owner/mesh/to/${host}`, `rule/mesh/to/${host}`);
-  const backend = /^pipeline\/ServiceMesh\/([^/]+)\/[^/]+\/outgoing\/([^/]+)\/(\d+)$/.exec(sent?.pipeline?.name ?? '');
+      : ask(units, outgoing, unitName('owner', `mesh/to/${host}`), unitName('rule', `mesh/to/${host}`));
+  const via = parseMeshUnit('pipeline', sent?.pipeline?.name ?? '');
+  const isOfPort = via?.side === 'outgoing' && via.rest.length === 2 && /^\d+$/.test(via.rest[1] ?? '');
+  const backend = isOfPort ? { service: `${via.namespace}/${via.rest[0]}`, port: via.rest[1] } : null;
   if (sent !== null && backend === null) return [sent];
   // The DNS name of a StatefulSet's Pod is that of its Service, with the Pod's name in front.
   const ofPod = pods.find(
@@ -98,12 +101,7 @@ export function askIntercepting(
   const receiver =
     dialled !== undefined
       ? { pod: dialled, port }
-      : receiverOf(
-          pods,
-          objects,
-          backend === null ? service : `${backend[1]}/${backend[2]}`,
-          Number(backend?.[3] ?? port),
-        );
+      : receiverOf(pods, objects, backend?.service ?? service, Number(backend?.port ?? port));
   if (receiver === null || receiver.pod.spec.skippedPorts.includes(receiver.port)) {
     return [
       sent ??
@@ -112,7 +110,7 @@ export function askIntercepting(
   }
   const { pod } = receiver;
   const member = `${pod.namespace}/${podMember(pod.name)}`;
-  const rule = `rule/mesh/${member}/incoming/${receiver.port}`;
+  const rule = unitName('rule', `mesh/${member}/incoming/${receiver.port}`);
   const title = `port ${receiver.port} of ${pod.namespace}/${pod.workload}`;
   const before = sent === null ? [] : [sent];
   if (!units.has(rule) || place.scheme === 'https') {
@@ -126,18 +124,18 @@ export function askIntercepting(
   }
   const received = ask(
     asSeenBy(units, rule, id),
-    `listener/mesh/${member}/incoming`,
-    `owner/mesh/${member}/incoming`,
+    unitName('listener', `mesh/${member}/incoming`),
+    unitName('owner', `mesh/${member}/incoming`),
     rule,
   );
   if (received.pipeline === null) return [...before, { ...received, answer: `404: ${title} does not admit ${id}` }];
-  if (!received.pipeline.name.endsWith('/forbidden')) return [...before, received];
+  if (lastPartOfUnit(received.pipeline.name) !== 'forbidden') return [...before, received];
   return [...before, { ...received, status: 403, answer: `403: ${title} does not let ${id} use this method and path` }];
 }
 
 function podsIn(units: Units, objects: readonly RawObject[]): Pod[] {
   return objects.flatMap(({ kind, namespace, name, spec }) => {
-    const unit = kind === sidecarPodKind.kind ? units.get(`mesh/pod/${namespace}/${name}`) : undefined;
+    const unit = kind === sidecarPodKind.kind ? units.get(unitName('mesh', `pod/${namespace}/${name}`)) : undefined;
     if (unit?.kind !== 'mesh' || unit.content.type !== 'pod') return [];
     return { ...unit.content, namespace, name, spec: sidecarPodKind.schema.parse(spec) };
   });

@@ -6,6 +6,7 @@ import { SettingsError } from '#proxy/common/process/flags.ts';
 import { askIntercepting, asSeenBy, type Call, configuredService, type Units } from './explain-interception.ts';
 import { accountsOf, referredService } from './resources/service-mesh.ts';
 import { type Explain, hostOf, type ListenerAnswer } from '#operator/admin/explain/request.ts';
+import { parseMeshUnit, unitName } from '#proxy/common/contract/units/names.ts';
 
 export function askSidecars(units: Units, { from, request, objects }: Call, explain: Explain): ListenerAnswer[] {
   const intercepted = askIntercepting(units, { from, request, objects }, explain);
@@ -19,22 +20,27 @@ export function askSidecars(units: Units, { from, request, objects }: Call, expl
   const url = `http://${authority}${place.target}`;
   const sent = { url, ...explain(units, sidecarListener(caller, 'outgoing'), question) };
   if (sent.owner === null) return [{ ...sent, answer: `404: ${whyUnknown(units, caller, authority)}` }];
-  const [, namespace, name] =
-    /^pipeline\/ServiceMesh\/([^/]+)\/([^/]+)\/outgoing/.exec(sent.pipeline?.name ?? '') ?? [];
-  if (namespace === undefined || name === undefined) return [sent];
+  const called = parseMeshUnit('pipeline', sent.pipeline?.name ?? '');
+  if (called?.side !== 'outgoing') return [sent];
+  const { namespace, name } = called;
   const [account = ''] = accountsOf(configuredService(objects, caller) ?? { name: caller.name });
-  const seen = asSeenBy(units, `rule/mesh/${namespace}/${name}/incoming`, workloadId(caller.namespace, account));
+  const seen = asSeenBy(
+    units,
+    unitName('rule', `mesh/${namespace}/${name}/incoming`),
+    workloadId(caller.namespace, account),
+  );
   const received = { url, ...explain(seen, sidecarListener({ namespace, name }, 'incoming'), question) };
-  if (received.pipeline?.name.endsWith('/incoming/forbidden') !== true) return [sent, received];
+  if (parseMeshUnit('pipeline', received.pipeline?.name ?? '')?.rest[0] !== 'forbidden') return [sent, received];
   const answer = `403: \`allow\` of ${namespace}/${name} does not let ${caller.name} use this method and path`;
   return [sent, { ...received, status: 403, answer }];
 }
 
 /** The namespace may be left out if only one has a service of that name. */
 function callerOf(units: Units, from: string): MeshServiceName {
-  const all = [...units.keys()].flatMap(
-    (unit) => /^listener\/mesh\/(.+)\/outgoing$/.exec(unit)?.[1]?.replace('pod:', '') ?? [],
-  );
+  const all = [...units.keys()].flatMap((unit) => {
+    const sidecar = parseMeshUnit('listener', unit);
+    return sidecar?.side === 'outgoing' ? sidecar.service.replace('pod:', '') : [];
+  });
   const [only, ...others] = all.filter((service) => service === from || service.endsWith(`/${from}`));
   if (only !== undefined && others.length === 0) return referredService(only, '');
   const choices = (only === undefined ? all : [only, ...others]).toSorted().slice(0, 10).join(', ');

@@ -8,6 +8,7 @@ import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { Session } from '#operator/fleet/publish/sessions/session.ts';
 import type { Sessions } from '#operator/fleet/publish/sessions/sessions.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import { type Purge, purgeLimits, type Receipt } from './messages.ts';
 
 export interface PurgesDeps {
@@ -75,7 +76,7 @@ export class Purges implements Disposable {
       if (unit.kind !== 'pipeline' || origin?.name !== object.name || keyOf(origin) !== key) continue;
       const places = unit.content.filters.flatMap(({ spec }): unknown[] => [spec, spec['pools']].flat());
       const caches = places.some((place) => typeof place === 'object' && place !== null && 'memoryCache' in place);
-      if (caches) names.push(unit.name.slice('pipeline/'.length));
+      if (caches) names.push(keyOfUnit(unit.name));
     }
     return names;
   }

@@ -6,6 +6,7 @@
 //   a server with the host `application.invalid`     --application-host and --port
 
 import { z } from 'zod';
+import { parseMeshUnit, unitName } from './units/names.ts';
 
 export const sidecarPorts = { admin: 13_000, incoming: 13_001, outgoing: 13_002, registry: 13_009 } as const;
 
@@ -56,15 +57,16 @@ export function serviceOfSidecar(audiences: readonly string[]): MeshServiceName 
 }
 
 export function sidecarListener(service: MeshServiceName, side: SidecarSide): string {
-  return `listener/${sidecarAudience(service)}/${side}`;
+  return unitName('listener', `${sidecarAudience(service)}/${side}`);
 }
 
 export function isSidecarListener(unit: string): boolean {
-  return /^listener\/mesh\/[^/]+\/[^/]+\/(?:incoming|outgoing)$/.test(unit);
+  const side = parseMeshUnit('listener', unit)?.side;
+  return side === 'incoming' || side === 'outgoing';
 }
 
 /** Endpoints units whose names start with this list the incoming listeners of sidecars. */
-export const sidecarEndpointsPrefix = 'endpoints/ServiceMesh/';
+export const sidecarEndpointsPrefix = unitName('endpoints', 'ServiceMesh/');
 
 /** The topic on which a sidecar outside Kubernetes announces its instance. */
 export const instanceTopic = 'instance';

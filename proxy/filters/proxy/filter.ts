@@ -26,6 +26,7 @@ import {
   Pools,
 } from '#proxy/toolkit/pools/pool-call.ts';
 import { compileRequestMatcher } from '#proxy/toolkit/pools/request-matcher.ts';
+import { parseEndpoints } from '#proxy/common/contract/units/names.ts';
 import { proxySchema } from './schema.ts';
 
 interface ProxyPool extends CompiledPool {
@@ -102,8 +103,8 @@ class ProxyFilter implements FilterInstance<PoolResult> {
 
 /** `NAME.NAMESPACE.svc` for a pool with a Service, whose endpoints are `endpoints/NAMESPACE/NAME/PORT`; otherwise ``. */
 function serviceHostOf({ endpointsUnit }: ProxyPool['upstream']): string {
-  const [, namespace, name, port, ...more] = endpointsUnit?.split('/') ?? [];
-  return port === undefined || more.length > 0 ? '' : `${name}.${namespace}.svc`;
+  const { namespace, name, isPlain } = parseEndpoints(endpointsUnit ?? '');
+  return isPlain ? `${name}.${namespace}.svc` : '';
 }
 
 function withOfferedCache(pool: ProxyPool, { cacheOffer, namespace }: RequestContext): ProxyPool {

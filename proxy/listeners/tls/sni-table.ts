@@ -4,6 +4,8 @@
 // and clients would reject it where the default one may be valid. A lookup takes two map accesses and the owner of the host,
 // regardless of the number of certificates. The runtime updates the table with owners and certificates.
 
+import { scopeOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
+
 export interface HostOwner {
   /** Name of its unit. */
   readonly name: string;
@@ -72,7 +74,7 @@ export class SniTable {
     if (owner === null) return first.certificate;
     const isOfGateway = (use: Use): boolean => use.isGateway === true && owner.accepts?.(use.owner) !== false;
     const own = (use: Use): boolean => use.owner === owner.name && (use.isGateway !== true || isOfGateway(use));
-    const near = (use: Use): boolean => use.certificate.startsWith(`certificate/${owner.namespace}/`);
+    const near = (use: Use): boolean => use.certificate.startsWith(unitName('certificate', `${owner.namespace}/`));
     const found = exact?.find(own) ?? wildcard?.find(own) ?? exact?.find(near) ?? wildcard?.find(near);
     if (found !== undefined || owner.isGateway !== true) return found?.certificate ?? null;
     return (exact?.find(isOfGateway) ?? wildcard?.find(isOfGateway))?.certificate ?? null;
@@ -80,10 +82,10 @@ export class SniTable {
 
   /** The other certificates for the host in the namespace of the `selected` one, in order of preference. */
   alternatives(host: string, selected: string): string[] {
-    const namespace = namespaceOf(selected);
+    const namespace = scopeOfUnit(selected);
     return this.usesOf(host)
       .map(({ certificate }) => certificate)
-      .filter((certificate) => certificate !== selected && namespaceOf(certificate) === namespace);
+      .filter((certificate) => certificate !== selected && scopeOfUnit(certificate) === namespace);
   }
 
   /** Whether any name has certificates with different types of key. */
@@ -118,9 +120,4 @@ export class SniTable {
     for (const name of names) yield name.startsWith('*.') ? [this.wildcard, name.slice(1)] : [this.exact, name];
     for (const name of fallbackNames) yield [this.fallbacks, name];
   }
-}
-
-/** Certificate units are named `certificate/NAMESPACE/…`. */
-function namespaceOf(certificate: string): string | undefined {
-  return certificate.split('/', 2)[1];
 }

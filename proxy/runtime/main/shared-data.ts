@@ -19,6 +19,7 @@ import { DataFile } from '#proxy/toolkit/shared-data/data-file.ts';
 import type { StoreReplica } from '#proxy/toolkit/shared-data/replica.ts';
 import { DataStores, type Store } from '#proxy/toolkit/shared-data/stores.ts';
 import { changes, DataLimitError } from '#proxy/toolkit/shared-data/table.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { Runtime } from './runtime.ts';
 
 export interface SharedData {
@@ -128,7 +129,7 @@ function answer({ pipeline, filter, put, clear = false }: DataQuestion, used: re
 }
 
 function titleOf({ unit, filter }: DataOwner): string {
-  return `${unit.slice('pipeline/'.length)} ${filter}`;
+  return `${keyOfUnit(unit)} ${filter}`;
 }
 
 function registerMetrics(metrics: Metrics, stores: DataStores, used: () => Store[]): void {

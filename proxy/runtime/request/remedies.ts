@@ -2,6 +2,7 @@
 // fields of HTTPServers and Pipelines, and the codes of OpenSSL. A detail has the form `what happened; remedy`.
 
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 
 /** `own` is for HTTPServers and Pipelines, and `route` for the Gateway API. Without an entry, there is no such setting. */
 type Remedies = Readonly<Partial<Record<'own' | 'Ingress' | 'route' | 'FunctionSpec', string>>>;
@@ -86,9 +87,8 @@ export function withRemedy(
   return kind === 'own' || remedies === undefined ? detail : joined(detail.slice(0, end), remedies);
 }
 
-/** The second part of a unit's name is the kind of its object, or the namespace of a Pipeline. */
 function kindOf(unit: string): keyof Remedies | null {
-  const [, kind = ''] = unit.split('/', 2);
+  const kind = scopeOfUnit(unit);
   if (kind === 'Ingress' || kind === 'FunctionSpec') return kind;
   if (kind.endsWith('Route')) return 'route';
   return kind === 'HTTPServer' || kind === kind.toLowerCase() ? 'own' : null;

@@ -7,6 +7,7 @@ import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
 import { trimStartNow } from '#proxy/common/process/trim.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { WarmUpRequest, WarmUpResult } from './warm-up.ts';
 
 /** Readiness never waits longer, even for a thread that does not answer. */
@@ -51,7 +52,7 @@ async function warmUpThreads(runtime: Runtime, usesTls: boolean, log: Log): Prom
 
 function httpProtocols({ units: { accepted } }: Runtime): string[] {
   return [...accepted.names()].flatMap((name) => {
-    if (!name.startsWith('listener/')) return [];
+    if (kindOfUnit(name) !== 'listener') return [];
     const listener = unitKinds.listener.content.safeParse(accepted.get(name)?.content).data;
     const isHttp = listener?.mqtt === undefined && listener?.streams !== 'tcp' && listener?.streams !== 'udp';
     return listener !== undefined && isHttp ? listener.protocol : [];

@@ -27,7 +27,7 @@ const tls: TlsContent = {
   defaultCertificate: null,
 };
 
-export function unitName(kind: UnitKind, hop: WarmUpGateway): string {
+export function warmUpName(kind: UnitKind, hop: WarmUpGateway): string {
   return `${kind}/${hop.kind}/_warm-up/${warmUpHost}`;
 }
 
@@ -35,7 +35,7 @@ export function warmUpUnits(hop: WarmUpGateway): WireUnit[] {
   const { address, serverPort: port, usesTls } = hop;
   const isIngress = hop.kind === 'Ingress';
   const unit = <K extends UnitKind>(kind: K, content: UnitContent<K>): WireUnit => {
-    return { kind, name: unitName(kind, hop), hash: '', origins: [], content };
+    return { kind, name: warmUpName(kind, hop), hash: '', origins: [], content };
   };
   const server = { host: address, port, path: '', weight: -1, keepHost: false, tags: [] };
   return [
@@ -50,10 +50,10 @@ export function warmUpUnits(hop: WarmUpGateway): WireUnit[] {
       ...(isIngress && usesTls ? { protocol: 'https', tls } : { protocol: 'http' }),
     }),
     unit('owner', {
-      listener: unitName('listener', hop),
+      listener: warmUpName('listener', hop),
       precedence: { rank: 0, createdAt: '', key: '' },
       semantics: isIngress ? 'longest' : 'ordered',
-      rules: [unitName('rule', hop)],
+      rules: [warmUpName('rule', hop)],
       ipFilter: null,
       xForwardedFor: false,
       clientMaxBodySize: isIngress ? -1 : 0,
@@ -76,7 +76,7 @@ export function warmUpUnits(hop: WarmUpGateway): WireUnit[] {
         queries: [],
         matchAllQuery: false,
         rewriteTarget: '',
-        pipeline: unitName('pipeline', hop),
+        pipeline: warmUpName('pipeline', hop),
         clientMaxBodySize: 0,
         setHeaders: {},
       })),
@@ -89,7 +89,7 @@ export function warmUpUnits(hop: WarmUpGateway): WireUnit[] {
           name: 'proxy',
           kind: 'Proxy',
           spec: { pools: [{ serverTags: [], failureCodes: [] }], maxRedirection: 0 },
-          upstreams: { 'pools[0]': unitName('upstream', hop) },
+          upstreams: { 'pools[0]': warmUpName('upstream', hop) },
         },
       ],
       data: {},
@@ -99,7 +99,7 @@ export function warmUpUnits(hop: WarmUpGateway): WireUnit[] {
       title: 'proxy#main',
       servers: isIngress ? [] : [{ ...server, scheme: usesTls ? 'https' : 'http' }],
       ...(usesTls && !isIngress ? { protocol: 'http2' } : {}),
-      endpoints: isIngress ? unitName('endpoints', hop) : null,
+      endpoints: isIngress ? warmUpName('endpoints', hop) : null,
       balancer: 'roundRobin',
       timeout: isIngress ? 60_000 : 0,
       setUpstreamHost: false,

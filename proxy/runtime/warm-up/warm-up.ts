@@ -27,7 +27,7 @@ import type { ThreadStart } from '#proxy/runtime/worker/thread-settings.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { WarmUpPeers } from './peers.ts';
 import { rehearseRush } from './rehearsal.ts';
-import { type WarmUpGateway, unitName, warmUpUnits } from './units.ts';
+import { type WarmUpGateway, warmUpName, warmUpUnits } from './units.ts';
 
 export interface WarmUpRequest {
   readonly usesTls: boolean;
@@ -98,7 +98,7 @@ async function openHop(
     await plane.drain(0, 0);
   });
   const upserts = warmUpUnits(hop);
-  const listener = unitName('listener', hop);
+  const listener = warmUpName('listener', hop);
   const rejected = await plane.prepare({
     change: { version: '', upserts, removes: [] },
     resolved: {},

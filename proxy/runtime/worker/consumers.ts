@@ -1,9 +1,10 @@
 // A data thread's indexes of Consumers and Plans: one directory for each namespace whose Consumers a filter has used.
 
-import { type ConsumersContent, directoryPrefix } from '#proxy/common/contract/units/consumers-unit.ts';
+import type { ConsumersContent } from '#proxy/common/contract/units/consumers-unit.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
 import { ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import { withdrawnCallsMs } from './retired-upstreams.ts';
 import type { Staged } from './staged.ts';
 
@@ -24,7 +25,7 @@ export class Consumers {
 
   /** It is empty, and so admits nobody, while its units are missing. */
   directory(name: string): ConsumerDirectory {
-    return this.directories.getOrInsert(name, () => new ConsumerDirectory(name.slice(directoryPrefix.length)));
+    return this.directories.getOrInsert(name, () => new ConsumerDirectory(keyOfUnit(name)));
   }
 
   prepare({ name, content }: Unit<'consumers'>): Staged {

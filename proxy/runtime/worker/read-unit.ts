@@ -9,6 +9,7 @@ import { unitKinds, type AnyUnit, type Origin, type UnitKind } from '#proxy/comm
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { PipelineBuildError } from '#proxy/pipeline/build/build-error.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
+import { indexOfRule } from '#proxy/common/contract/units/names.ts';
 
 export function isUnitKind(kind: string): kind is UnitKind {
   return Object.hasOwn(unitKinds, kind);
@@ -57,9 +58,8 @@ export function rejectionOf(unit: Named, error: unknown): Rejection {
   return reject(unit, 'BuildFailed', '', messageOf(error));
 }
 
-/** The name of a rule unit ends with its index in `rules` of the object (common/contract/units/units.ts), but not for routes. */
 function pathInObject(unit: string, path: string): string {
-  const index = /^rule\/(?!(?:[A-Z]+Route|ConfigMap)\/).*\/(\d+)$/.exec(unit)?.[1];
+  const index = indexOfRule(unit);
   return index === undefined ? path : `spec.rules[${index}].${path}`;
 }
 

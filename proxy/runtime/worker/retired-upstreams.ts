@@ -12,6 +12,7 @@ import type { KeptUpstream } from '#proxy/pipeline/instance.ts';
 import type { ResolvedNames } from '#proxy/runtime/threads/thread-messages.ts';
 import type { UpstreamSlot } from '#proxy/upstream/slot.ts';
 import type { UpstreamInstance } from '#proxy/upstream/upstream-instance.ts';
+import { prefixOfEndpoints } from '#proxy/common/contract/units/names.ts';
 
 export const withdrawnCallsMs = 60_000;
 
@@ -96,8 +97,7 @@ export class RetiredUpstreams {
   private unitInUse({ endpointsUnit: unit, endpoints, instance }: Retired): string | null {
     if (unit === null || this.isUsed(unit, instance)) return unit;
     if (instance.callsUntil !== null || endpoints === null || endpoints.addresses.length === 0) return null;
-    // The units of one Service differ only in the last part of their names.
-    const service = unit.slice(0, unit.lastIndexOf('/') + 1);
+    const service = prefixOfEndpoints(unit);
     for (const [other, content] of this.current.endpoints) {
       if (other.startsWith(service) && sameValue(content, endpoints) && this.isUsed(other, instance)) return other;
     }

@@ -14,6 +14,7 @@ import {
 } from './access-log-fields.ts';
 import type { LogLine } from './access-log-line.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 
 export type Piece = (line: LogLine, record: RequestRecord) => void;
 
@@ -40,7 +41,7 @@ const pieces: Readonly<Record<PlainVariable, Piece>> = {
   RespSize: (line, record) => line.number(record.bytesOut),
   ReqHeaders: (line, record) => writeHeaders(line, record.requestHeaders),
   RespHeaders: (line, record) => writeHeaders(line, record.responseHeaders),
-  Owner: (line, { owner }) => line.value(owner.slice(owner.indexOf('/') + 1)),
+  Owner: (line, { owner }) => line.value(keyOfUnit(owner)),
   Pipeline: (line, record) => line.value(record.pipelineTitle),
   UpstreamAddr: (line, { upstreams }) => line.value(upstreams.at(-1)?.endpoint ?? ''),
   UpstreamStatus: (line, { upstreams }) => line.number(upstreams.at(-1)?.status ?? 0),

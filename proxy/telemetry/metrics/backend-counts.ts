@@ -6,14 +6,8 @@ import { observe } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { type ClaimedHandle, isReleased, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
-import {
-  backendOfCall,
-  backendOfPipeline,
-  methodLabel,
-  nginxLabelsOf,
-  routeOfRule,
-  statusLabel,
-} from './backend-labels.ts';
+import { routeOfRule } from '#proxy/common/contract/units/names.ts';
+import { backendOfCall, backendOfPipeline, methodLabel, nginxLabelsOf, statusLabel } from './backend-labels.ts';
 import { backendHistograms, type RouteLabels, seriesName } from './backend-series.ts';
 import type { RecordedPath, RequestObserver, RequestRecord } from './record.ts';
 

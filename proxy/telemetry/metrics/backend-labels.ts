@@ -4,17 +4,9 @@
 import { STATUS_CODES } from 'node:http';
 import { sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
+import { hostOfIngressRule, isUpstreamOf, parseEndpoints } from '#proxy/common/contract/units/names.ts';
 import type { BackendLabels, NginxLabels, RouteLabels } from './backend-series.ts';
 import type { RecordedPath, RequestRecord } from './record.ts';
-
-/**
- * Rules are named `rule/KIND/NAMESPACE/NAME/…`. Returns null for the rules of sidecars, which count their calls
- * elsewhere.
- */
-export function routeOfRule(rule: string): RouteLabels | null {
-  const [, kind = '', namespace = '', name = ''] = /^rule\/([A-Z]\w*)\/([^/]+)\/([^/]+)/.exec(rule) ?? [];
-  return kind === '' ? null : { kind, namespace, name };
-}
 
 /** The backend that a call went to. */
 export function backendOfCall(call: UpstreamNote, record: RequestRecord, route: RouteLabels): BackendLabels {
@@ -22,7 +14,7 @@ export function backendOfCall(call: UpstreamNote, record: RequestRecord, route: 
   const isCanary = /^canary#|#candidate#/.test(call.title);
   const named = backendOfPipeline(record, route);
   // The call may instead come from a pool of a pipeline that is attached to the route.
-  const isOfPipeline = call.upstream.startsWith(`upstream${record.pipeline.slice('pipeline'.length)}/`);
+  const isOfPipeline = isUpstreamOf(call.upstream, record.pipeline);
   // The pipeline's title is preferred, because it has the Service that the route names, even if that Service is an
   // ExternalName.
   if (isOfPipeline && named.port !== '' && call.title === 'proxy#main') return named;
@@ -42,10 +34,9 @@ export function backendOfPipeline({ pipelineTitle, path }: RequestRecord, route:
   return { name: relativeTo(route, name), port, isCanary: false };
 }
 
-/** The endpoints of a Service are named `endpoints/NAMESPACE/SERVICE/PORT`. Those of registries have longer names. */
 function serviceOfEndpoints(unit: string, route: RouteLabels): { name: string; port: string } | null {
-  const [, namespace, service, port, ...more] = unit.split('/');
-  if (port === undefined || more.length > 0 || unit.startsWith(sidecarEndpointsPrefix)) return null;
+  const { namespace, name: service, port, isPlain } = parseEndpoints(unit);
+  if (!isPlain || unit.startsWith(sidecarEndpointsPrefix)) return null;
   return { name: relativeTo(route, `${namespace}/${service}`), port };
 }
 
@@ -53,9 +44,8 @@ function relativeTo({ namespace }: RouteLabels, name: string): string {
   return name.startsWith(`${namespace}/`) ? name.slice(namespace.length + 1) : name;
 }
 
-/** The rule of an Ingress is named `rule/Ingress/NAMESPACE/NAME/HOST`, with `*` for any host. */
 export function nginxHostOf(rule: string): string {
-  const [, , , , host = ''] = rule.split('/');
+  const host = hostOfIngressRule(rule);
   return host === '*' ? '_' : host;
 }
 

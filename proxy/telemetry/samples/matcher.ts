@@ -9,6 +9,7 @@ import {
   type TextField,
 } from '#proxy/common/contract/reports/request-filter.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import { cut, layerOf, shownHeader, shownHost, shownPath } from './redact.ts';
 
 export type Matcher = (record: RequestRecord) => boolean;
@@ -19,7 +20,7 @@ const texts: Readonly<Record<TextField, (record: RequestRecord, header: string) 
   path: (record) => unescaped(shownPath(record)),
   scheme: ({ scheme }) => cut(scheme),
   version: ({ version }) => version,
-  pipeline: ({ pipeline }) => pipeline.slice('pipeline/'.length),
+  pipeline: ({ pipeline }) => keyOfUnit(pipeline),
   server: ({ upstreams }) => cut(upstreams.at(-1)?.endpoint ?? ''),
   error: ({ error }) => error ?? '',
   layer: layerOf,

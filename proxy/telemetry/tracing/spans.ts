@@ -14,6 +14,7 @@ import type { TraceStep } from '#proxy/pipeline/trace.ts';
 import { rawPathOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { lateError, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
+import { keyOfUnit, parseMeshUnit } from '#proxy/common/contract/units/names.ts';
 import { newSpanId } from './ids.ts';
 import type { Service } from './policy.ts';
 import type { TracedRequest } from './traced-request.ts';
@@ -41,9 +42,7 @@ const shortestFilterMs = 1;
 const maxTextLength = 1024;
 /** Collectors refuse a batch that is too large, which would lose the spans of all objects in it. */
 const maxNameLength = 256;
-/** In both patterns, the first group is the called mesh service. */
-const meshRule = /^rule\/mesh\/[^/]+\/([^/]+)\//;
-const meshPool = /^upstream\/ServiceMesh\/[^/]+\/([^/]+)\/(outgoing|incoming)\//;
+
 const knownMethods = new Set(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH', 'QUERY']);
 
 /** A client error or disconnect is not a gateway failure. */
@@ -62,7 +61,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
   const time = startOf(record);
   // Times in pipelines are on the monotonic clock.
   const epoch = time + record.durationMs - processNow();
-  const called = meshRule.exec(record.rule)?.[1] ?? '';
+  const called = parseMeshUnit('rule', record.rule)?.name ?? '';
   const route = routeOf(trace.path, called !== '').slice(0, maxNameLength);
   const title = `${methodName(record.method)} ${called}${called !== '' && /^[^/]/.test(route) ? ' ' : ''}${route}`;
   const spans: RequestSpans = [
@@ -113,7 +112,7 @@ export function spansOf(trace: TracedRequest, record: RequestRecord): RequestSpa
     const earlier = attempts.filter(
       (other, at) => at < index && other.call === call && other.steps === steps && other.step === step,
     );
-    const [, peer, side] = meshPool.exec(note.upstream) ?? [];
+    const { name: peer, side } = parseMeshUnit('upstream', note.upstream) ?? {};
     const attributes = attemptAttributes(attempt, earlier.length);
     if (peer !== undefined && side === 'outgoing') attributes['peer.service'] = peer;
     const server = side === 'incoming' ? 'application' : (peer ?? note.title);
@@ -171,7 +170,7 @@ function requestAttributes(record: RequestRecord, route: string, { isSampled, pa
   attributes['network.protocol.version'] = record.version;
   addText(attributes, 'user_agent.original', copied(headers.get('user-agent') ?? ''));
   addText(attributes, 'easegress.request_id', copied(record.requestId));
-  addText(attributes, 'easegress.rule', record.rule.slice('rule/'.length));
+  addText(attributes, 'easegress.rule', keyOfUnit(record.rule));
   addText(attributes, 'easegress.route', path?.tracing?.route ?? '');
   addText(attributes, 'easegress.consumer', record.consumer ?? '');
   addText(attributes, 'easegress.operation_id', record.operationId ?? '');

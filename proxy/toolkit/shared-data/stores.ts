@@ -11,6 +11,7 @@ import {
   type TableRequest,
 } from '#proxy/common/contract/reports/shared-data.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
+import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 import { StoreReplica, type ReplicaDeps } from './replica.ts';
 
 export interface SavedStore extends DataOwner {
@@ -163,5 +164,5 @@ export class DataStores {
 
 /** Units are named `pipeline/NAMESPACE/…`. */
 function tenantOf({ unit }: DataOwner): string {
-  return unit.split('/')[1] ?? '';
+  return scopeOfUnit(unit);
 }

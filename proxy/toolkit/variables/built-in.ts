@@ -5,6 +5,7 @@ import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { normalizedPathOf } from '#proxy/common/primitives/paths/path-readings.ts';
 import { escapePath, rawQueryOf } from '#proxy/common/primitives/paths/request-path.ts';
 import { forwardedHost } from '#proxy/router/clients/forwarded.ts';
+import { parseGatewayRule } from '#proxy/common/contract/units/names.ts';
 import { forParameter } from './bytes.ts';
 import { clientCertificateVariables } from './client-certificate.ts';
 import type { Variables } from './variables.ts';
@@ -15,9 +16,6 @@ const args: Getter = ({ request }) => rawQueryOf(request.target).slice(1);
 const protocol: Getter = ({ request }) => protocolName(request.version);
 const host: Getter = ({ authority }) => authority.replace(/\.?(:\d*)?$/, '').toLowerCase();
 
-/** The rule unit of an HTTPRoute or GRPCRoute is named after the route, and then after the Gateway and its listener. */
-const routeRule = /^rule\/((?:HTTP|GRPC)Route\/[^/]+\/[^/]+)\/(.+)$/;
-
 const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['uri document_uri', ({ path }) => path],
   ['request_uri', ({ target }) => target],
@@ -25,8 +23,8 @@ const fixed: readonly (readonly [names: string, get: Getter])[] = [
   ['easegress_normalized_path', ({ request }) => escapePath(normalizedPathOf(request.target))],
   ['easegress_sent_target', ({ ctx }) => ctx.sentTarget],
   ['easegress_forwarded_host', ({ request }) => forwardedHost(request.headers)],
-  ['easegress_route', ({ ctx }) => routeRule.exec(ctx.ruleUnit)?.[1] ?? ''],
-  ['easegress_listener', ({ ctx }) => routeRule.exec(ctx.ruleUnit)?.[2] ?? ''],
+  ['easegress_route', ({ ctx }) => parseGatewayRule(ctx.ruleUnit).route],
+  ['easegress_listener', ({ ctx }) => parseGatewayRule(ctx.ruleUnit).listener],
   ['args query_string', args],
   ['is_args', (variables) => (args(variables) === '' ? '' : '?')],
   ['request', (variables) => `${variables.method} ${variables.target} ${protocol(variables)}`],

@@ -9,6 +9,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { pressure, type Resource, resourceNames, type Shortage } from '#proxy/protocols/exchange/pressure.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { UpstreamCallbacks } from '../upstream.ts';
 
 export interface CallHolder {
@@ -112,7 +113,7 @@ function refuse({ name, title }: CallHolder, resource: Resource): ProxyError {
   if (refused === undefined) {
     const detail = `the proxy is short of ${resourceNames[resource]}, and the backend of ${title} has too many requests in progress`;
     refused = {
-      pool: name.slice(name.indexOf('/') + 1),
+      pool: keyOfUnit(name),
       resource,
       count: 0,
       error: new ProxyError('Overloaded', detail),

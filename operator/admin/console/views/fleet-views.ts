@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { z } from 'zod';
-import { expiresSoon, isAutoCert } from '#proxy/common/contract/units/challenge-unit.ts';
+import { expiresSoon } from '#proxy/common/contract/units/challenge-unit.ts';
 import type { CertificateContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import { build } from '#proxy/common/process/build.ts';
@@ -11,6 +11,7 @@ import { type FleetProxy, readAnswers } from '#operator/fleet/publish/ask-fleet.
 import { readGoneProxies } from '#operator/admin/traffic/gone-proxies.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import { keyOf } from '#operator/resources/object.ts';
+import { isAutoCert, lastPartOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { CertificateRow, Listing, ObjectRef, Overview, ProxyList, ProxyRow } from '../api.ts';
 import { visibleControllers } from './ai-view.ts';
 import { visibleApis } from './api-problems-view.ts';
@@ -136,7 +137,7 @@ export function listCertificates(context: ViewContext, query: z.infer<typeof lis
 
 function renewalOf({ control, now }: ViewContext, unit: Unit<'certificate'>): Pick<CertificateRow, 'renewal'> {
   if (!isAutoCert(unit.name)) return {};
-  const host = unit.name.slice(unit.name.lastIndexOf('/') + 1);
+  const host = lastPartOfUnit(unit.name);
   const findings = unit.origins.flatMap((origin) => control.compiler.diagnostics().get(keyOf(origin)) ?? []);
   const failure = findings.find(({ code, facts }) => code === 'CertificateNotIssued' && facts?.host === host);
   return {

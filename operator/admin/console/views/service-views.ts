@@ -8,6 +8,7 @@ import { readCalls } from '#operator/admin/traffic/mesh-calls.ts';
 import { brokerHistory, historyAnswer, type BrokerPoint } from '#proxy/common/contract/reports/mqtt-questions.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { BrokerHistory, BrokerRow, CallGraph, Listing, MeshListing } from '../api.ts';
 import { maySee, objectOf } from './catalogue.ts';
 import { consoleLimits } from '../limits.ts';
@@ -55,7 +56,7 @@ export async function listCalls(context: ViewContext, { q }: Query): Promise<Cal
 export async function showBroker(context: ViewContext, { id }: { readonly id: string }): Promise<BrokerHistory> {
   if (!visibleBrokers(context).some(({ name }) => name === id))
     throw new Refusal(404, 'This broker does not exist any more.');
-  const asked = await context.control.askFleet('mqttHistory', { object: id.slice('broker/'.length) });
+  const asked = await context.control.askFleet('mqttHistory', { object: keyOfUnit(id) });
   const { answers, missing } = readAnswers(asked, historyAnswer);
   const length = Math.max(0, ...answers.map(({ value }) => value.points.length));
   const isShared = answers.some(({ value }) => value.shared);

@@ -7,7 +7,6 @@ import { namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { fileReferences, referencesOf } from '#operator/resources/references.ts';
 import { isBundle, unpack } from '#proxy/common/contract/bundled-code.ts';
-import { directoryPrefix } from '#proxy/common/contract/units/consumers-unit.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import type { AnyUnit, UnitContent, UnitKind } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
@@ -15,6 +14,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { mappingsIn, textOf } from '#proxy/common/primitives/mapping.ts';
 import { contentOf } from '#proxy/runtime/explain/dry-run.ts';
+import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
 import { hasErrors } from '../../input/check-input.ts';
 import { asChanges } from '../../input/read-input.ts';
 import type { Directory } from './consumers.ts';
@@ -85,7 +85,7 @@ export class State {
       const { plans = [], shards = [] } = this.content(unit, 'consumers') ?? {};
       const consumers = shards.flatMap((shard) => this.content(shard, 'consumers')?.consumers ?? []);
       return {
-        namespace: unit.slice(directoryPrefix.length),
+        namespace: keyOfUnit(unit),
         // `rank` contains the creation time, which objects from files lack.
         consumers: new Map(consumers.map((one) => [one.name, { ...one, rank: '' }])),
         plans: new Map(plans.map((one) => [one.name, one])),

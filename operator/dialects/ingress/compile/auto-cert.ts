@@ -7,6 +7,7 @@ import { autoCertificates } from '#operator/compile/hooks.ts';
 import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { autoCertAnnotation } from '#operator/resources/auto-cert.ts';
 import { formatPath } from '#operator/resources/validation/finding.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { wwwCounterpart } from '../nginx/compile/claims.ts';
 import type { IngressSpec } from '../resources/ingress.ts';
 import { anyHost, hostsOfIngress } from './claims.ts';
@@ -27,7 +28,7 @@ export function autoCertUnits(read: Reader, { object, source }: Parsed<'Ingress'
   if (hosts.length + aliases.size === 0 && (configured.hosts.length > 0 || certifiedHosts(object.spec).size > 0))
     return { units: [], diagnostics: [] };
   const path = formatPath(['metadata', 'annotations', autoCertAnnotation]);
-  const prefix = `certificate/${namespace}/Ingress:${name}`;
+  const prefix = unitName('certificate', `${namespace}/Ingress:${name}`);
   const { certificates, diagnostics } = autoCertificates(read, {
     source,
     path,
@@ -41,7 +42,8 @@ export function autoCertUnits(read: Reader, { object, source }: Parsed<'Ingress'
     certificates: [...certificates],
   };
   return {
-    units: certificates.length === 0 ? [] : [emit('owner', `owner/Ingress/${id}/autoCert`, content, [source])],
+    units:
+      certificates.length === 0 ? [] : [emit('owner', unitName('owner', `Ingress/${id}/autoCert`), content, [source])],
     diagnostics,
   };
 }

@@ -27,6 +27,7 @@ import { attachedNamed } from '#operator/compile/pipelines/attached.ts';
 import { withoutResponse } from '#operator/compile/routes/backend-warnings.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { functionSchema, type PoolFields } from '#proxy/filters/schemas.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 interface ServedBackend {
   /** Null if the path responds with 503. */
@@ -100,7 +101,7 @@ export function ownBackend(
     };
   }
   const key = `Ingress/${origin.namespace}/${origin.name}/${kind}/${name}`;
-  if (keys.has(key)) return { pipeline: `pipeline/${key}`, units: [], diagnostics: [] };
+  if (keys.has(key)) return { pipeline: unitName('pipeline', key), units: [], diagnostics: [] };
   const spec = pipelineOf({ name: 'function', kind: functionSchema.kind, filterRef: null, spec: { function: name } });
   const { units, diagnostics, sound } = compilePipeline(read, {
     spec,
@@ -112,7 +113,7 @@ export function ownBackend(
   });
   if (sound) keys.add(key);
   return {
-    pipeline: sound ? `pipeline/${key}` : null,
+    pipeline: sound ? unitName('pipeline', key) : null,
     units,
     diagnostics: diagnostics.map((one) => ({ ...one, ...place })),
   };

@@ -22,6 +22,7 @@ import { hostRefusal, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { withTenantsFormat } from '#operator/compile/tenancy/log-formats.ts';
 import { autoCertUnits } from './auto-cert.ts';
 import { type Cover, covered } from '#operator/compile/pipelines/global-filters.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { attachmentsOf, pipelineChain } from './attached.ts';
 import { ingressBackend, isOwnBackend, ownBackend } from './backends.ts';
 import { anyHost, challengeKey, hostMatches, type HostPath, hostsOfIngress } from './claims.ts';
@@ -386,7 +387,7 @@ function closedOwners(read: Reader, { object, source }: Parsed<'Ingress'>): Comp
   const hosts = configured.filter((match) => mayHave(read, claimant, match));
   const rules = inGroups(hosts).map((group: HostMatch[], index) => {
     const content: RuleContent = { hosts: group, ipFilter: null, paths: [{ ...openPath, pipeline: null }] };
-    return emit('rule', `rule/Ingress/${ingress}/closed/${index}`, content, [source]);
+    return emit('rule', unitName('rule', `Ingress/${ingress}/closed/${index}`), content, [source]);
   });
   const names = rules.map(({ unit }) => unit.name);
   const precedence = { rank: 2, createdAt: object.createdAt, key: ingress };
@@ -394,7 +395,9 @@ function closedOwners(read: Reader, { object, source }: Parsed<'Ingress'>): Comp
     const listener = read.get(ingressPortCell, port);
     if (listener === null) return [];
     return [
-      emit('owner', `owner/Ingress/${port}/${ingress}/closed`, ownerContent(listener, precedence, names), [source]),
+      emit('owner', unitName('owner', `Ingress/${port}/${ingress}/closed`), ownerContent(listener, precedence, names), [
+        source,
+      ]),
     ];
   });
   return [...owners, ...rules];

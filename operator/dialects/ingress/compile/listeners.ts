@@ -13,6 +13,7 @@ import { portClaims, defaultSecret } from '#operator/compile/engine/inputs.ts';
 import { settingsOf } from '#operator/compile/listeners/listeners.ts';
 import { listenerOf } from '#operator/compile/listeners/port-settings.ts';
 import { certificateCell } from '#operator/compile/listeners/secret-pairs.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { ingresses } from './claims.ts';
 import { isServed } from './class.ts';
 import { ingressOptions } from './options.ts';
@@ -87,7 +88,7 @@ export const ingressListenerCell: CellKind<Output> = {
         clientAuth: 'none',
         ca: '',
         crl: '',
-        defaultCertificate: defaultCertificate === null ? null : `certificate/${defaultCertificate}/tls`,
+        defaultCertificate: defaultCertificate === null ? null : unitName('certificate', `${defaultCertificate}/tls`),
       };
     }
     // The IngressClass is the source, so that the unit does not change when Ingresses are deleted.

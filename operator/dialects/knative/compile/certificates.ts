@@ -9,6 +9,7 @@ import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { secretFindings } from '#operator/dialects/ingress/compile/tls.ts';
 import { emptyCertificate, secretPair } from '#operator/compile/listeners/secret-pairs.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 /** Matches the number of entries for which the source fetches Secrets. */
 const maxEntries = 1024;
@@ -55,7 +56,7 @@ export function knativeCertificates(
     names.set(secret, new Set([...(names.get(secret) ?? []), ...hosts]));
   }
   const units = Array.from(names, ([secret, hosts]) => {
-    const name = `certificate/${origin.namespace}/${origin.name}/tls/${secret}`;
+    const name = unitName('certificate', `${origin.namespace}/${origin.name}/tls/${secret}`);
     const reading = secretPair(read, secret);
     if ('code' in reading) return emit('certificate', name, emptyCertificate(read, secret), [source]);
     return emit('certificate', name, { ...reading.pair, names: [...hosts] }, [source, reading.secret.source]);

@@ -15,6 +15,7 @@ import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
 import { portNamed } from '#operator/compile/tenancy/references.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { parseGenerated } from '#operator/compile/pipelines/generated.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { revisionHeaders } from './revisions.ts';
 
 type Filters = Readonly<Record<string, GeneratedFilter>>;
@@ -106,7 +107,7 @@ export class KnativePipelines {
     const made = compilePipeline(this.read, { spec, key, title, source, imported: false, path });
     this.units.push(...made.units);
     this.diagnostics.push(...made.diagnostics.map((found) => ({ ...found, path })));
-    return made.sound ? `pipeline/${key}` : null;
+    return made.sound ? unitName('pipeline', key) : null;
   }
 }
 

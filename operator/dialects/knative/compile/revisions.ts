@@ -14,6 +14,7 @@ import { addressUses } from '#operator/compile/tenancy/addresses.ts';
 import { serviceEndpoints } from '#operator/compile/upstreams/endpoints.ts';
 import type { KnativeBackend } from '../routes.ts';
 import { backendService } from '#operator/compile/tenancy/references.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 /**
  * The headers that a pool must set for this backend. If one were missing, an activator would trust the client's value.
@@ -30,10 +31,10 @@ export const revisionEndpoints: DiscoveryLookup = (read, use, service, { from })
   const setsHeaders = from.kind === 'KnativeIngress' || use.knative === true;
   if (service === null || !setsHeaders || !isStrictRevision(read, namespace, name, port)) return null;
   read.hold(revisionCell, service);
-  return { endpoints: unitName(service), found: [] };
+  return { endpoints: endpointsName(service), found: [] };
 };
 
-const unitName = (key: string): string => `endpoints/${key}/knative`;
+const endpointsName = (key: string): string => unitName('endpoints', `${key}/knative`);
 
 function isStrictRevision(read: Reader, namespace: string, name: string, port: string): boolean {
   const spec = isStrict(read) ? backendService(read, namespace, { name, port }) : undefined;
@@ -58,7 +59,7 @@ const revisionCell: CellKind<Output> = {
       );
       return isKnown ? address : written;
     });
-    const unit = emit('endpoints', unitName(key), { ...found.content, addresses }, [found.source]);
+    const unit = emit('endpoints', endpointsName(key), { ...found.content, addresses }, [found.source]);
     return { units: [unit], diagnostics: [] };
   },
 };

@@ -2,7 +2,7 @@
 // unit, a `WantedCertificate` that the renewer orders, and a challenge unit while the CA validates it.
 
 import { type Diagnostic, diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { type ChallengeContent, autoCertLabel } from '#proxy/common/contract/units/challenge-unit.ts';
+import type { ChallengeContent } from '#proxy/common/contract/units/challenge-unit.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { type Output, type Source, digest, emit, sameOutput } from '#operator/compile/engine/emit.ts';
 import { type CellKind, type InputKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
@@ -13,6 +13,7 @@ import { keyOf, titleOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { about } from '#operator/compile/tenancy/references.ts';
+import { autoCertLabel, unitName } from '#proxy/common/contract/units/names.ts';
 import { type ManagerSpec, isCertifiable } from '../resources/manager.ts';
 import { managerCell, managerFor, sharedManager } from './managers.ts';
 
@@ -66,7 +67,7 @@ const wantedCell: CellKind<Output> = {
     const [kind = '', namespace = '', name = ''] = manager.split('/');
     const source = { origin: { kind, namespace, name }, inputs: digest(challenge) };
     return {
-      units: [emit('challenge', `challenge/${id}`, { ...challenge, host, gateway, audience }, [source])],
+      units: [emit('challenge', unitName('challenge', id), { ...challenge, host, gateway, audience }, [source])],
       diagnostics: [],
       facts,
     };

@@ -9,14 +9,11 @@ import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import type { CompileHooks } from '#operator/compile/options.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import {
-  type ConsumerContent,
-  directoryPrefix,
-  type PlanContent,
-} from '#proxy/common/contract/units/consumers-unit.ts';
+import type { ConsumerContent, PlanContent } from '#proxy/common/contract/units/consumers-unit.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { notFound, hasErrors } from '#operator/compile/tenancy/references.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { planContentOf, rankOf, recordCell } from './records.ts';
 
 /** The limit per namespace. A Consumer has up to three usage totals, so one namespace cannot fill the leader's ledger. */
@@ -80,8 +77,8 @@ const shardCell: CellKind<Output> = {
       consumers.push(content);
       sources.push(source);
     }
-    const content = { directory: directoryPrefix + namespace, plans: [], shards: [], consumers };
-    return { units: [emit('consumers', directoryPrefix + key, content, sources)], diagnostics: [] };
+    const content = { directory: unitName('consumers', namespace), plans: [], shards: [], consumers };
+    return { units: [emit('consumers', unitName('consumers', key), content, sources)], diagnostics: [] };
   },
 };
 
@@ -92,8 +89,8 @@ const directoryCell: CellKind<Output> = {
   same: sameOutput,
   compute(namespace, read) {
     const configured = Array.from(read.get(plans, namespace)?.entries() ?? [], ([, plan]) => plan);
-    const directory = directoryPrefix + namespace;
-    const shards = read.get(shardsCell, namespace).map((key) => directoryPrefix + key);
+    const directory = unitName('consumers', namespace);
+    const shards = read.get(shardsCell, namespace).map((key) => unitName('consumers', key));
     const content = { directory, plans: configured.map((plan) => plan.content), shards, consumers: [] };
     const sources = [namespaceSource(namespace), ...configured.map(({ source }) => source)] as const;
     return { units: [emit('consumers', directory, content, sources)], diagnostics: [] };

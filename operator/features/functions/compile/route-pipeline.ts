@@ -11,6 +11,7 @@ import { find } from '#operator/compile/engine/inputs.ts';
 import { compilePipeline, pipelineCell } from '#operator/compile/pipelines/pipelines.ts';
 import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
 import { hasErrors, notFound } from '#operator/compile/tenancy/references.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 export interface RoutePipeline extends Output {
   /** Null if the route answers 503. */
@@ -29,7 +30,7 @@ export function routePipeline(read: Reader, route: FunctionRoute, source: Source
   const before = route.pipelineRef === undefined ? null : pipelineBefore(read, route.pipelineRef.name, source);
   if (before !== null && 'code' in before) return closed([before]);
   const key = `FunctionSpec/${origin.namespace}/${origin.name}`;
-  const name = `pipeline/${key}`;
+  const name = unitName('pipeline', key);
   const filters = filtersOf(route, origin.name, before?.content);
   const spec = { flow: [], filters, resilience: [], data: {}, refused: false };
   const made = compilePipeline(read, { spec, key, title: key, source, imported: false, path: 'spec' });

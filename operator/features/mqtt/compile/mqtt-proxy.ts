@@ -20,6 +20,7 @@ import { hasErrors, notFound } from '#operator/compile/tenancy/references.ts';
 import { shortNameWarning } from '#operator/compile/upstreams/short-names.ts';
 import { reachOf } from '#operator/compile/tenancy/servers.ts';
 import { optionalText } from '#operator/compile/pipelines/values.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 /** Whether the cluster has one proxy, with a persistent volume for SQLite stores. Key: ``. */
 export const mqttVolumeInput: InputKind<boolean> = { name: 'mqtt-volume', level: 0, absent: false };
@@ -106,7 +107,7 @@ function serviceOf(read: Reader, spec: MqttProxySpec, origin: Origin, found: Dia
   }
   for (const [index, { when, pipeline }] of spec.rules.entries()) {
     const key = `${origin.namespace}/${pipeline}`;
-    service.pipelines[when.packetType] = `pipeline/${key}`;
+    service.pipelines[when.packetType] = unitName('pipeline', key);
     const state = read.get(pipelineStateCell, `Pipeline/${key}`);
     if (state === 'sound') continue;
     const effect = `, so ${when.packetType} packets are refused`;

@@ -13,6 +13,7 @@ import { type CellKind, type InputKind, type Reader, levels } from '#operator/co
 import type { Discovery } from '#operator/compile/hooks.ts';
 import { find, type Place } from '#operator/compile/engine/inputs.ts';
 import { notFound } from '#operator/compile/tenancy/references.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { isTenantRegistry } from './registry.ts';
 
 /** By the key of the DiscoveredService. Null if this replica has no data for the service yet. */
@@ -61,7 +62,7 @@ export function discoveryOf(read: Reader, pool: Pool, service: string | null, pl
   if (lookups.length === 0) return { endpoints: null, found };
   const feeds: Feeds = [service, lookups];
   read.hold(discoveryCell, JSON.stringify(feeds));
-  return { endpoints: unitName(feeds), found };
+  return { endpoints: endpointsName(feeds), found };
 }
 
 /** A registry with errors still counts, so that a bad edit of the registry changes no pool. */
@@ -82,10 +83,10 @@ function registryNamed(read: Reader, written: string, { object, path, from }: Re
   return isOurs ? target : missing(`${title} belongs to another gateway; correct its \`className\``);
 }
 
-function unitName(feeds: Feeds): string {
+function endpointsName(feeds: Feeds): string {
   const [namespace, registry, service = ''] = feeds[1][0] ?? [];
   const readable = service.replace(/[^\w.-]+/g, '_').slice(0, 63);
-  return `endpoints/${namespace}/${registry}/${readable}/${digest(feeds).slice(0, 16)}`;
+  return unitName('endpoints', `${namespace}/${registry}/${readable}/${digest(feeds).slice(0, 16)}`);
 }
 
 function isTagged(instance: DiscoveredAddress, tags: readonly string[]): boolean {
@@ -132,7 +133,7 @@ const discoveryCell: CellKind<Output> = {
     const [first, ...others] = sources.values();
     if (first === undefined) return { units: [], diagnostics: [] };
     const content: EndpointsContent = { scheme: 'http', ...ofService?.content, discovery, addresses: weighted(shares) };
-    return { units: [emit('endpoints', unitName(feeds), content, [first, ...others])], diagnostics: [] };
+    return { units: [emit('endpoints', endpointsName(feeds), content, [first, ...others])], diagnostics: [] };
   },
 };
 

@@ -7,6 +7,7 @@ import { contentFor, withoutNewer } from '#proxy/common/contract/units/older-uni
 import { unitKinds, type AnyUnit, type UnitKind } from '#proxy/common/contract/units/units.ts';
 import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { serviceOfSidecar } from '#proxy/common/contract/sidecar.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 
 /** A change to one unit: its previous and its current state. */
 export interface UnitStep {
@@ -64,7 +65,7 @@ function withOlderFilters(content: AnyUnit['content'], minor: number): AnyUnit['
 
 /** Decides by the kind in the name, because a proxy's table may list units that no longer exist. */
 export function namesLiveUnit(name: string): boolean {
-  const kind = name.slice(0, Math.max(0, name.indexOf('/')));
+  const kind = kindOfUnit(name);
   return Object.hasOwn(unitKinds, kind) && unitKinds[kind as UnitKind].live;
 }
 

@@ -13,6 +13,7 @@ import {
   type UnreadPolicies,
 } from '#proxy/common/contract/units/unread.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { scopeOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
 
 export type UnitChanges = Pick<CompileDelta, 'upserts' | 'removes'>;
 
@@ -90,7 +91,7 @@ export class UnreadMarks {
     for (const [id, reference] of changes) {
       const [key = '', target = ''] = id.split(' ');
       // Up to 16 units per namespace, so that one edit among thousands of Consumers sends few stamps.
-      const name = `stamps/${key.split('/')[1]}/${digest(key).slice(0, 1)}`;
+      const name = unitName('stamps', `${key.split('/')[1]}/${digest(key).slice(0, 1)}`);
       const shard = getOrInsert(this.shards, name, () => new Map<string, Referrer>());
       const referrer = getOrInsert(shard, key, (): Referrer => ({ references: new Map(), stamp: '' }));
       if (reference === null) referrer.references.delete(target);
@@ -116,7 +117,7 @@ export class UnreadMarks {
 function stampsUnit(name: string, shard: ReadonlyMap<string, Referrer>): CompiledUnit {
   const unreadOrigins = [...shard].filter(([key, { references }]) => references.get(key)?.isUnread === true);
   const content: StampsContent = {
-    namespace: name.split('/')[1] ?? '',
+    namespace: scopeOfUnit(name),
     stamps: Array.from(shard.values(), ({ stamp }) => stamp).toSorted(),
     unreadOrigins: Object.fromEntries(unreadOrigins.map(([key, { stamp }]) => [key, stamp])),
   };

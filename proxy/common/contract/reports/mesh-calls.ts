@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { latencyOf } from './latency.ts';
 import { rateOf } from './traffic-merge.ts';
 import { column, type TrafficRow } from './traffic.ts';
+import { parseMeshUnit } from '../units/names.ts';
 
 export const callsTopic = 'calls';
 export const maxCallees = 64;
@@ -27,7 +28,8 @@ export const callsReport = z.array(call).max(maxCallees);
 
 /** Undefined unless the pipeline calls a service of the mesh. */
 export function calledService(pipeline: string): string | undefined {
-  return /^pipeline\/ServiceMesh\/([^/]+\/[^/]+)\/outgoing(?:\/|$)/.exec(pipeline)?.[1];
+  const called = parseMeshUnit('pipeline', pipeline);
+  return called?.side === 'outgoing' ? called.service : undefined;
 }
 
 export function callsOf(pipelines: readonly TrafficRow[]): Call[] {

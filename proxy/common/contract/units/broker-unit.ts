@@ -2,10 +2,11 @@
 // without a port. A listener names it in `mqtt.broker`, and a route for WebSocket clients names it as its pipeline.
 
 import { z } from 'zod';
+import { unitName } from './names.ts';
 
 export const packetTypes = ['Connect', 'Disconnect', 'Publish', 'Subscribe', 'Unsubscribe'] as const;
 
-const unitName = z.string().min(1).max(1024);
+const unitReference = z.string().min(1).max(1024);
 const count = z.number().int().min(0);
 
 /** At most `requests` packets and `bytes` bytes in each period. 0 disables a limit. */
@@ -61,7 +62,7 @@ const brokerService = z.strictObject({
   retryIntervalMs: count,
   limits: storeLimits,
   /** Packets of a type are refused while its pipeline is missing. */
-  pipelines: z.partialRecord(z.enum(packetTypes), unitName),
+  pipelines: z.partialRecord(z.enum(packetTypes), unitReference),
   /** Without this and `sqlite`, each proxy uses its own memory. */
   redis: redisStore.optional(),
   /** The proxy keeps a file in its state folder. An older one must not acknowledge messages that it does not store. */
@@ -76,8 +77,8 @@ export const brokerContent = z.strictObject({
 });
 
 /** The listener passes its connections to a broker. Its `protocol` then only says whether it uses TLS. */
-export const listenerMqtt = z.strictObject({ broker: unitName, certificates: z.array(unitName) });
+export const listenerMqtt = z.strictObject({ broker: unitReference, certificates: z.array(unitReference) });
 
 export function brokerUnitName(namespace: string, name: string): string {
-  return `broker/${namespace}/${name}`;
+  return unitName('broker', `${namespace}/${name}`);
 }

@@ -3,6 +3,7 @@
 
 import { z } from 'zod';
 import type { Period } from '../../primitives/crypto/validity.ts';
+import { isAutoCert } from './names.ts';
 
 export const challengeContent = z.strictObject({
   audience: z.string(),
@@ -14,13 +15,6 @@ export const challengeContent = z.strictObject({
   keyAuthorization: z.string(),
 });
 export type ChallengeContent = z.infer<typeof challengeContent>;
-
-/** The segment in a certificate unit's name that says that the operator renews the certificate. */
-export const autoCertLabel = 'autoCert';
-
-export function isAutoCert(unit: string): boolean {
-  return unit.split('/').at(-2) === autoCertLabel;
-}
 
 const warningMs = 21 * 86_400_000;
 

@@ -44,8 +44,6 @@ export type ConsumerContent = z.infer<typeof consumerContent>;
 export type PlanContent = z.infer<typeof planContent>;
 export type ConsumersContent = z.infer<typeof consumersContent>;
 
-export const directoryPrefix = 'consumers/';
-
 /** The digest by which proxies find a key. They hash a header as it arrives, with one character for each byte. */
 export function keyDigest(key: string): string {
   return hash('sha256', headerBytes(key));

@@ -2,6 +2,7 @@
 // a runner's session has an audience of its own, whose view holds the function units of one namespace and nothing else.
 
 import { z } from 'zod';
+import { unitName } from './names.ts';
 
 const ms = z.number().int().min(0);
 const count = z.number().int().min(0);
@@ -60,7 +61,7 @@ export type FunctionContent = z.infer<typeof functionContent>;
 export const usualMaxWorkers = 8;
 
 export function functionUnitName(namespace: string, revision: string): string {
-  return `function/${namespace}/${revision}`;
+  return unitName('function', `${namespace}/${revision}`);
 }
 
 /** Open `net` and `tls` connections of one worker. */

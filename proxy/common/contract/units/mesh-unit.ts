@@ -6,6 +6,7 @@
 //                                                  └─▶ endpoints (live)
 
 import { z } from 'zod';
+import { unitName } from './names.ts';
 
 /** With `detect`, a client that sends nothing for a moment counts as `tcp`. */
 const portProtocol = z.enum(['http', 'tcp', 'detect']);
@@ -78,8 +79,8 @@ export const meshContent = z.discriminatedUnion('type', [
 export type MeshContent = z.infer<typeof meshContent>;
 export type MeshPart<T extends MeshContent['type']> = Extract<MeshContent, { type: T }>;
 
-export const networksUnit = 'mesh/networks';
-export const destinationPrefix = 'mesh/to/';
+export const networksUnit = unitName('mesh', 'networks');
+export const destinationPrefix = unitName('mesh', 'to/');
 
 /** With `callers`: the unit that replaces the general one for the sidecars of that namespace, if it exists. */
 export function destinationUnit(address: string, callers = ''): string {
@@ -87,7 +88,7 @@ export function destinationUnit(address: string, callers = ''): string {
 }
 
 /** The listener in the owners of destinations. Each sidecar replaces it with its own. */
-export const anyOutgoingListener = 'listener/mesh/*/*/outgoing';
+export const anyOutgoingListener = unitName('listener', 'mesh/*/*/outgoing');
 
 /** The topic on which a sidecar lists all addresses whose units it needs. Its hello has the same list. */
 export const destinationsTopic = 'destinations';

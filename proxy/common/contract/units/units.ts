@@ -34,6 +34,7 @@ import { pathTracing, tracingContent } from './tracing.ts';
 import { persistenceContent, shareSessions } from './session-persistence.ts';
 import { meshContent } from './mesh-unit.ts';
 import { stampsContent } from './unread.ts';
+import type { NamedKind } from './names.ts';
 
 const unitName = z.string().min(1).max(1024);
 const ms = z.number().int().min(0);
@@ -459,7 +460,7 @@ export const unitKinds = {
   challenge: { content: challengeContent, live: false },
   mesh: { content: meshContent, live: false },
   stamps: { content: stampsContent, live: false },
-} as const;
+} as const satisfies Record<NamedKind, unknown>;
 
 export type UnitKind = keyof typeof unitKinds;
 export type UnitContent<K extends UnitKind> = z.infer<(typeof unitKinds)[K]['content']>;

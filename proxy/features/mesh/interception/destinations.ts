@@ -3,7 +3,6 @@
 // outage of the operator and a restart of the sidecar.
 
 import {
-  destinationPrefix,
   destinationUnit,
   maxDestinations,
   type MeshContent,
@@ -14,6 +13,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { Staged } from '#proxy/runtime/worker/staged.ts';
 import type { ThreadPart } from '#proxy/runtime/worker/thread-feature.ts';
+import { addressOfDestination } from '#proxy/common/contract/units/names.ts';
 
 export type Destination = MeshPart<'serviceAddress' | 'podAddress' | 'outside'>;
 
@@ -139,5 +139,5 @@ export class Destinations implements ThreadPart {
 }
 
 function addressIn(unit: string): string {
-  return unit.slice(destinationPrefix.length).split('/')[0] ?? '';
+  return addressOfDestination(unit);
 }

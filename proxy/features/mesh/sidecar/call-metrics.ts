@@ -6,6 +6,7 @@ import { sidecarListener, type MeshServiceName, type SidecarSide } from '#proxy/
 import { familyHead, labelText, type Format } from '#proxy/common/process/metrics/exposition.ts';
 import { durationBuckets } from '#proxy/common/process/metrics/series.ts';
 import type { RequestObserver, RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { parseMeshUnit } from '#proxy/common/contract/units/names.ts';
 
 const requestsMetric = { name: 'easegress_mesh_requests_total', help: 'Calls between services of the mesh.' };
 const durationMetric = {
@@ -116,7 +117,8 @@ export class CallMetrics implements RequestObserver {
 }
 
 function calleeOf(pipeline: string): MeshServiceName {
-  return named(/^pipeline\/ServiceMesh\/([^/]+)\/([^/]+)/.exec(pipeline));
+  const { namespace, name } = parseMeshUnit('pipeline', pipeline) ?? unknown;
+  return { namespace, name };
 }
 
 function canaryOf(poolTitle: string): string {

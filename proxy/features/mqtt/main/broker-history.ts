@@ -1,6 +1,7 @@
 // Samples the stats of the brokers, so that the console can show the 15 minutes before it was opened.
 
 import { brokerHistory, locateQuestion, type BrokerPoint } from '#proxy/common/contract/reports/mqtt-questions.ts';
+import { kindOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
 import type { BrokerStats } from '../worker/broker-stats.ts';
 import type { Parts } from './broker-questions.ts';
 
@@ -18,7 +19,8 @@ export function keepBrokerHistory({ fleet, threads, units }: Parts): Disposable 
     return { shared, points: histories.get(object)?.points ?? [] };
   });
   const sample = async (): Promise<void> => {
-    for (const object of histories.keys()) if (!units.accepted.has(`broker/${object}`)) histories.delete(object);
+    for (const object of histories.keys())
+      if (!units.accepted.has(unitName('broker', object))) histories.delete(object);
     if (!hasBroker(units.accepted.names())) return;
     for (const stats of (await threads.ask<BrokerStats[]>('mqttFigures', null)).flat())
       histories.set(stats.object, extended(histories.get(stats.object), stats));
@@ -27,7 +29,7 @@ export function keepBrokerHistory({ fleet, threads, units }: Parts): Disposable 
 }
 
 function hasBroker(units: Iterable<string>): boolean {
-  for (const name of units) if (name.startsWith('broker/')) return true;
+  for (const name of units) if (kindOfUnit(name) === 'broker') return true;
   return false;
 }
 

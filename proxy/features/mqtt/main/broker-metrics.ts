@@ -4,6 +4,7 @@ import type { BrokerStats } from '../worker/broker-stats.ts';
 import { familyHead, labelText, numberText, type Format } from '#proxy/common/process/metrics/exposition.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 
 type Family = readonly [
   name: string,
@@ -47,7 +48,7 @@ const families: readonly Family[] = [
 
 export function registerBrokerMetrics(metrics: Metrics, { threads, units }: Pick<Runtime, 'threads' | 'units'>): void {
   metrics.collect(async (format) => {
-    if (![...units.accepted.names()].some((name) => name.startsWith('broker/'))) return [];
+    if (![...units.accepted.names()].some((name) => kindOfUnit(name) === 'broker')) return [];
     return familiesText((await threads.ask<BrokerStats[]>('mqttFigures', null)).flat(), format);
   });
 }

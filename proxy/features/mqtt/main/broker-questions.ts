@@ -11,6 +11,7 @@ import {
 } from '#proxy/common/contract/reports/mqtt-questions.ts';
 import type { Fleet } from '#proxy/runtime/main/fleet/fleet.ts';
 import type { TrafficThreads } from '#proxy/runtime/main/fleet/traffic.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 export interface Parts {
   readonly fleet: Pick<Fleet, 'answersTo'>;
@@ -25,7 +26,7 @@ const silent = 'its broker did not answer in time';
 export function answerAboutBrokers({ fleet, threads, units }: Parts): void {
   const instance = randomUUID();
   const writes = new Map<string, Promise<MqttOutcome>>();
-  const runs = (object: string): boolean => units.accepted.has(`broker/${object}`);
+  const runs = (object: string): boolean => units.accepted.has(unitName('broker', object));
   const act = async (question: MqttQuestion): Promise<MqttOutcome> => {
     if (!runs(question.object)) return { type: 'unavailable', reason: 'it no longer runs this MQTTProxy' };
     const [outcome] = await threads.ask<MqttOutcome>('mqtt', question);

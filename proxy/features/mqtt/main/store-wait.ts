@@ -6,6 +6,7 @@ import type { BrokerStats } from '../worker/broker-stats.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { UnitTable } from '#proxy/runtime/main/unit-table.ts';
 import { type Runtime } from '#proxy/runtime/main/runtime.ts';
+import { keyOfUnit, kindOfUnit } from '#proxy/common/contract/units/names.ts';
 
 interface StoreWaitDeps {
   readonly log: Log;
@@ -62,8 +63,8 @@ class StoreWait {
 
 function brokersWithStore(units: UnitTable['accepted']): string[] {
   return [...units.names()].flatMap((name) => {
-    if (!name.startsWith('broker/')) return [];
+    if (kindOfUnit(name) !== 'broker') return [];
     const service = brokerContent.safeParse(units.get(name)?.content).data?.service;
-    return service?.redis || service?.sqlite ? name.slice('broker/'.length) : [];
+    return service?.redis || service?.sqlite ? keyOfUnit(name) : [];
   });
 }

@@ -2,6 +2,7 @@
 
 import { hostname } from 'node:os';
 import type { LiveState, UnitState } from '#proxy/common/contract/reports/live-state.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { Broker, BrokerCounters } from '../broker-types.ts';
 import type { Store, StoreStats } from '../store/store.ts';
 
@@ -43,7 +44,7 @@ export class BrokerReader {
   *states(): Generator<UnitState> {
     for (const [object, one] of this.running) {
       // Equal subjects from several proxies are merged into one line, which would show only the first proxy's stats.
-      const about = { unit: `broker/${object}`, kind: 'broker', subject: `broker at ${hostname()}` };
+      const about = { unit: unitName('broker', object), kind: 'broker', subject: `broker at ${hostname()}` };
       for (const state of this.statesOf(statsOf(object, one), one.broker)) yield { ...about, ...state };
     }
   }

@@ -7,7 +7,7 @@ import { labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { CustomFamily, SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import type { Row } from '#proxy/common/process/metrics/series-text.ts';
 import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
-import { nginxHostOf, routeOfRule } from '#proxy/telemetry/metrics/backend-labels.ts';
+import { nginxHostOf } from '#proxy/telemetry/metrics/backend-labels.ts';
 import {
   backendHistograms,
   labelsOfSeries,
@@ -15,6 +15,7 @@ import {
   type SeriesLabels,
   seriesName,
 } from '#proxy/telemetry/metrics/backend-series.ts';
+import { routeOfRule } from '#proxy/common/contract/units/names.ts';
 
 interface BackendSlotDeps {
   readonly table: SeriesTable;
@@ -194,9 +195,9 @@ export class BackendSlots {
 }
 
 /** The keys of the route and of the host that a rule unit belongs to. Other kinds of units have no keys. */
-function keysOfRule(unitName: string): string[] {
-  const route = routeOfRule(unitName);
-  return route === null ? [] : [keyOf(route), keyOf(route, nginxHostOf(unitName))];
+function keysOfRule(rule: string): string[] {
+  const route = routeOfRule(rule);
+  return route === null ? [] : [keyOf(route), keyOf(route, nginxHostOf(rule))];
 }
 
 function keyOf({ kind, namespace, name }: RouteLabels, host = ''): string {

@@ -8,6 +8,7 @@ import { countedText, countOf } from '#proxy/common/process/metrics/cell-histogr
 import { familyHead, type Format, labelText } from '#proxy/common/process/metrics/exposition.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { backendHistograms } from '#proxy/telemetry/metrics/backend-series.ts';
+import { parseCertificate } from '#proxy/common/contract/units/names.ts';
 import type { Runtime } from '../runtime.ts';
 import type { Serving } from '../serving.ts';
 import { type BackendSlots, type Series, summed } from './backend-slots.ts';
@@ -89,7 +90,7 @@ function* requestsText(backends: BackendSlots, controller: string, format: Forma
 function expiries(runtime: Runtime): Iterable<Sample> {
   const samples = new Map<string, Sample>();
   for (const [unit, notAfter] of nextToExpire(runtime)) {
-    const [, namespace = '', secret = ''] = unit.split('/');
+    const { namespace, name: secret } = parseCertificate(unit);
     for (const host of runtime.units.certificateNames.get(unit) ?? []) {
       const labels = { namespace, class: controllerClass, host, secret_name: secret };
       getOrInsert(samples, labelText(labels), (): Sample => [labels, Math.floor(notAfter / 1000)]);

@@ -10,6 +10,7 @@ import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { markOf, type StampsContent, stampsContent, type UnreadMark } from '#proxy/common/contract/units/unread.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import { resolveInputs } from './resolve-inputs.ts';
 import { resolvePolicies } from './resolve-policies.ts';
 import type { UnitTable } from '../source.ts';
@@ -161,9 +162,9 @@ export class UnreadUnits {
     };
     // Only a pipeline can refer to units that the operator does not know, namely its long values.
     for (const [name, { isLacking }] of this.resolved) {
-      const unit = !isLacking && name.startsWith('pipeline/') ? find(name) : undefined;
+      const unit = !isLacking && kindOfUnit(name) === 'pipeline' ? find(name) : undefined;
       const references = unit === undefined ? [] : unitReferences(asUnit(unit));
-      for (const reference of references) if (reference.startsWith('value/')) needed.add(reference);
+      for (const reference of references) if (kindOfUnit(reference) === 'value') needed.add(reference);
     }
     // The loop also visits the names that it adds.
     for (const name of needed) addReferences(name);

@@ -3,6 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { PurgeRequest } from '#proxy/common/contract/reports/purge.ts';
 import { headerBytes } from '#proxy/common/primitives/paths/request-path.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { PendingFetches } from './flights.ts';
 import { type CacheMemory, createCacheMemory, segmentCount } from './memory.ts';
 import type { StoredResponse } from './records.ts';
@@ -47,7 +48,7 @@ export class CacheManager {
 
   /** Returns the number of responses that it has removed. */
   async purge(request: PurgeRequest): Promise<number> {
-    const unit = `pipeline/${request.pipeline}`;
+    const unit = unitName('pipeline', request.pipeline);
     const wanted = ownerOf(unit);
     const matches = matcherOf(request);
     this.flights.noteChange(unit);

@@ -1,6 +1,7 @@
 // One object: what is wrong with it, what it does, and what it is connected to.
 
 import type { Flow, ObjectDetail, ObjectRef } from '#operator/admin/console/api.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { count, qualifiedName } from '../format.ts';
 import { FlowGraph } from '../graph/flow-graph.tsx';
 import { Card, Facts, Heading, HealthBadge, Loaded, ObjectLink, Prose, Scroller } from '../parts/basics.tsx';
@@ -21,7 +22,7 @@ export function ObjectView() {
       <a href={linkTo('objects')}>← All objects</a>
       {value !== null && <HealthBadge {...value} />}
       {object.kind === 'MQTTProxy' && (
-        <a href={linkTo('mqtt', { broker: `broker/${qualifiedName(object)}` })}>Clients and messages</a>
+        <a href={linkTo('mqtt', { broker: unitName('broker', qualifiedName(object)) })}>Clients and messages</a>
       )}
       {value !== null && value.location !== '' && <code>{value.location}</code>}
     </span>

@@ -1,6 +1,7 @@
 // The start page: how much traffic there is, where it goes, and where it fails. With `focus`, the same for one node.
 
 import type { ChangeRow, GraphNode, Overview, WindowName } from '#operator/admin/console/api.ts';
+import { keyOfUnit, kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import { plural } from '../format.ts';
 import { StatsLegend } from '../graph/edge-stats.tsx';
 import { kindNames, TrafficGraphView } from '../graph/traffic-graph.tsx';
@@ -120,7 +121,7 @@ function sampleFilter({ id, kind, label, isAttached }: GraphNode): string {
   if (kind === 'endpoint') return `server == ${JSON.stringify(label)}`;
   // The label lacks the namespace, which the expression needs.
   return kind === 'pipeline' && isAttached !== true
-    ? `pipeline == ${JSON.stringify(id.replace(/^pipeline\//, ''))}`
+    ? `pipeline == ${JSON.stringify(kindOfUnit(id) === 'pipeline' ? keyOfUnit(id) : id)}`
     : '';
 }
 

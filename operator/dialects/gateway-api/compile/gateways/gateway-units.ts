@@ -18,6 +18,7 @@ import { namedDefault } from '#operator/compile/listeners/listeners.ts';
 import { listenerContent, listenerOf, peerSettingsOf } from '#operator/compile/listeners/port-settings.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { notFound } from '#operator/compile/tenancy/references.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { allGateways } from '../claims.ts';
 import { classOf, missingClassRemedy, isChartClass } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
@@ -171,7 +172,7 @@ export function certificateUnits(read: Reader, holder: Parsed, states: readonly 
     };
     return [
       ...listeners.flatMap(({ stored }) => stored),
-      emit('owner', `owner/${keyOf(source.origin)}/${listeners[0]?.served.port}`, content, [source]),
+      emit('owner', unitName('owner', `${keyOf(source.origin)}/${listeners[0]?.served.port}`), content, [source]),
     ];
   });
 }

@@ -10,6 +10,7 @@ import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { emptyCertificate, secretPair } from '#operator/compile/listeners/secret-pairs.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { ServedListener } from '../routes/attachment.ts';
 import type { Unresolved } from './client-validation.ts';
 import { covers } from '../hostnames.ts';
@@ -55,7 +56,7 @@ export function secretsOf(read: Reader, object: Origin, listener: GatewayListene
 }
 
 export function certificateName({ gateway, name }: ServedListener, secret: string): string {
-  return `certificate/${gateway}/listeners/${name}/${secret}`;
+  return unitName('certificate', `${gateway}/listeners/${name}/${secret}`);
 }
 
 /** `index`: the position of the listener in the spec. */
@@ -69,7 +70,7 @@ export function orderedCertificates(
   if (manager === null || served === null) return { certificates: [], diagnostics: [] };
   const { placement, gateway: name, hostname } = served;
   const gateway = placement.kind === 'separate' ? { name, audience: placement.fleet } : undefined;
-  const prefix = `certificate/${name}/listeners/${served.name}`;
+  const prefix = unitName('certificate', `${name}/listeners/${served.name}`);
   return autoCertificates(read, {
     source,
     path: `spec.listeners[${index}].hostname`,

@@ -16,6 +16,7 @@ import { isStrict } from '#operator/compile/tenancy/hosts.ts';
 import { operatorNamespace } from '#operator/compile/tenancy/options.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { ListenerFilter } from '../../resources/listener-filters.ts';
 import type { ExternalAuthFilter } from '../../resources/route-filters.ts';
 import type { GatewayFacts, ListenerFacts, ListenerSetFacts } from '../facts.ts';
@@ -44,7 +45,7 @@ type Compiled = { readonly pipeline: string } | Pick<ListenerFacts, 'refused' | 
 
 /** The name of the owner unit that lists the pipelines of the listener's filters. */
 export function listenerFiltersOwner({ gateway, name }: ServedListener): string {
-  return `owner/Gateway/${gateway}/filters/${name}`;
+  return unitName('owner', `Gateway/${gateway}/filters/${name}`);
 }
 
 /**

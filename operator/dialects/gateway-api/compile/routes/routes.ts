@@ -19,6 +19,7 @@ import { attachmentCell } from './attach.ts';
 import type { AttachedListener, RouteAttachment, ServedListener } from './attachment.ts';
 import { covered, coverFindings } from '#operator/compile/pipelines/global-filters.ts';
 import { targetsWithPolicies } from '#operator/compile/backend-policies/merge.ts';
+import { portOfListener, scopeOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
 import { listenerCover, listenerTargets } from '../gateways/filter-targets.ts';
 import { backendIdentity } from '../gateways/client-certificate.ts';
 import { listenerFiltersOwner } from '../gateways/listener-filters.ts';
@@ -159,12 +160,12 @@ function ownerOf({ kind, namespace, name, createdAt }: RouteObject, unit: string
 }
 
 function ownerName({ kind, namespace, name }: RouteObject, unit: string): string {
-  const audience = unit.split('/')[1];
-  return `owner/${kind}/${namespace}/${name}/${audience}/${unit.slice(unit.lastIndexOf(':') + 1)}`;
+  const audience = scopeOfUnit(unit);
+  return unitName('owner', `${kind}/${namespace}/${name}/${audience}/${portOfListener(unit)}`);
 }
 
 function ruleName({ kind, namespace, name }: RouteObject, listener: ServedListener): string {
-  return `rule/${kind}/${namespace}/${name}/${listener.gateway}/${listener.name}`;
+  return unitName('rule', `${kind}/${namespace}/${name}/${listener.gateway}/${listener.name}`);
 }
 
 /** Call it after pathsOf(), which finds the problems of the rules. */

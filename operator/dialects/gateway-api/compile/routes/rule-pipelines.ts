@@ -13,6 +13,7 @@ import { compilePipeline, placeholderService, sharedProxySpec } from '#operator/
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { ServiceReference } from '#operator/compile/tenancy/references.ts';
 import { parseGenerated } from '#operator/compile/pipelines/generated.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import type { FilterFault, FilterStep } from './filter-steps.ts';
 
 export interface PipelinePlan {
@@ -96,7 +97,7 @@ export class RulePipelines {
     this.units.push(...made.units);
     // Findings about the policies would name fields that a route does not have.
     this.diagnostics.push(...findings.filter((_, index) => made.diagnostics[index]?.path.startsWith('.filters')));
-    return { name: `pipeline/${key}` };
+    return { name: unitName('pipeline', key) };
   }
 }
 

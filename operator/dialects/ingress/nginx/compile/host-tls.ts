@@ -22,6 +22,7 @@ import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { memberOrigin } from '#operator/dialects/ingress/compile/member-id.ts';
 import { attachedTitles } from '#operator/dialects/ingress/compile/attached.ts';
 import { withForeignProtections } from '#operator/dialects/ingress/compile/foreign.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 interface Member {
   readonly origin: Origin;
@@ -67,7 +68,7 @@ export function hostTlsOf(read: Reader, host: string, ingresses: readonly string
       diagnostics.push(diagnostic('AnnotationNotApplied', passing.origin, pathOf('ssl-passthrough'), message));
     } else {
       read.hold(endpointsCell, target.endpoints);
-      tls.passthrough = `endpoints/${target.endpoints}`;
+      tls.passthrough = unitName('endpoints', target.endpoints);
       const message = `TLS for ${host} is passed through to the backend of \`/\`, so the other paths and the restrictions of this Ingress do not apply to HTTPS`;
       for (const { origin } of [...own.filter((member) => restricts(member, target.root)), ...others]) {
         diagnostics.push(diagnostic('AnnotationOverruled', origin, 'spec.rules', message));

@@ -27,6 +27,7 @@ import {
 import { ingressScope } from '#operator/dialects/ingress/compile/policy-targets.ts';
 import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import { readGeneratedPipeline } from '#operator/compile/pipelines/generated.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 import { snippetTarget } from './snippets.ts';
 import { withPlainBackend } from './substitutes.ts';
 
@@ -175,7 +176,7 @@ export class NginxPipelines {
         path: one.path.includes('.service') ? `${at}.service` : 'metadata.annotations',
       })),
     );
-    return sound ? `pipeline/${key}` : null;
+    return sound ? unitName('pipeline', key) : null;
   }
 
   private scopeOf({ route, canary }: Wanted, filter: string, target: Target): BackendScope {

@@ -13,6 +13,7 @@ import { meshService } from '../claims.ts';
 import { targetCell, targetVariant } from '../target.ts';
 import { filterCell } from '#operator/compile/pipelines/attached.ts';
 import { pipelineCell } from '#operator/compile/pipelines/pipelines.ts';
+import { unitName } from '#proxy/common/contract/units/names.ts';
 
 interface BackendUse {
   readonly route: Origin;
@@ -90,8 +91,9 @@ const portableKinds = new Set([
  * make calls with their identity.
  */
 export function isPortable(read: Reader, key: string): boolean {
-  const [made] = (key.startsWith('Filter/') ? read.get(filterCell, `pipeline/${key}`) : read.get(pipelineCell, key))
-    .units;
+  const [made] = (
+    key.startsWith('Filter/') ? read.get(filterCell, unitName('pipeline', key)) : read.get(pipelineCell, key)
+  ).units;
   if (made?.unit.kind !== 'pipeline') return false;
   const { filters, data } = made.unit.content;
   return (

@@ -1,12 +1,11 @@
 import { join } from 'node:path';
 import { sidecarListener } from '#proxy/common/contract/sidecar.ts';
 import type { Proxy } from '#proxy/runtime/start-proxy.ts';
+import { parseMeshUnit } from '#proxy/common/contract/units/names.ts';
 import type { SidecarSettings } from '../settings.ts';
 import type { CatalogDeps } from './catalog.ts';
 import { RegistryPorts } from './ports.ts';
 
-/** A sidecar has one such rule for each service that it may call (operator/features/mesh/compile/rules.ts). */
-const outgoingRule = /^rule\/mesh\/([^/]+)\/([^/]+)\/(?:local|remote)$/;
 const loopbackOf: Readonly<Record<string, string>> = { '': '127.0.0.1', '0.0.0.0': '127.0.0.1', '::': '::1' };
 
 /** Starts the sidecar's emulated registry. Null if no port is configured for it. */
@@ -30,8 +29,9 @@ export async function openRegistry(
     visible() {
       if (runtime.addressOf(listener) === null) return null;
       return [...runtime.units.accepted.names()].flatMap((unit) => {
-        const [, itsNamespace, name] = outgoingRule.exec(unit) ?? [];
-        if (name === undefined) return [];
+        // A sidecar has one such rule for each service that it may call.
+        const { namespace: itsNamespace, name = '', side } = parseMeshUnit('rule', unit) ?? {};
+        if (side !== 'local' && side !== 'remote') return [];
         return itsNamespace === namespace ? name : `${name}.${itsNamespace}`;
       });
     },
