@@ -6,7 +6,6 @@ import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type CallEnd, grpcCode, grpcStatusIn } from '#proxy/protocols/exchange/outcome.ts';
-import { mayBeClientsFault } from './call-failover.ts';
 import type { Deadline, DeadlineQueue } from './resilience/deadlines.ts';
 import type { UpstreamCall, UpstreamRequest } from './upstream.ts';
 
@@ -18,6 +17,9 @@ export const establishedStreamMs = 10_000;
 
 /** Servers round the client's deadline, and reserve part of it for their own calls. */
 const deadlineMarginMs = 250;
+
+/** Methods whose calls may be repeated however they have ended (RFC 9110 9.2.2). */
+export const idempotent: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 
 const notServersFault: CallEnd = { status: 0 };
 
@@ -32,6 +34,11 @@ export function serverGrpcStatus(fields: HeaderList, request: UpstreamRequest, c
 export function endByError(call: UpstreamCall | null, request: UpstreamRequest, error: ProxyError): CallEnd {
   const isExcused = isGrpcCancellation(request, error) || mayBeClientsFault(call, error);
   return isExcused ? notServersFault : { status: 0, error: error.code };
+}
+
+/** A client that stalls its upload must not be able to eject servers or open a circuit breaker. */
+function mayBeClientsFault(call: UpstreamCall | null, error: ProxyError): boolean {
+  return call?.uploadedAt === Number.POSITIVE_INFINITY && error.retry !== 'unsent';
 }
 
 /** A reset with CANCEL means CANCELLED. gRPC servers send it when the client's deadline passes. */

@@ -8,6 +8,9 @@ import type { SilentEndpoints } from './health/silent.ts';
 import type { Clock, DeadlineQueue } from './resilience/deadlines.ts';
 import type { UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 
+/** A response has stalled after this many checks without progress. */
+export const checksUntilStalled = 4;
+
 /** What calls need from their upstream. */
 export interface CallOwner {
   readonly name: string;

@@ -1,7 +1,7 @@
 // One send() of an upstream: chooses a target, gets a connection, retries at most once on a fresh connection if a
 // reused connection was dead, and enforces the timeout until the response head. Further attempts are up to the
-// pipeline. call-failover.ts and response-timeouts.ts are functions over this object's fields, so that a call allocates
-// nothing for them.
+// pipeline. All state is in one object, so that a call allocates little. The file is therefore exempt from the limit of
+// lines: splitting the class would make its fields public.
 //
 //   choose ─▶ idle connection ─▶ exchange ─▶ head ─▶ (body) ─▶ over
 //     │            │ dead, nothing lost        ▲
@@ -17,30 +17,23 @@ import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 import { takeUndelivered } from '#proxy/protocols/exchange/undelivered.ts';
 import { asksUpgrade, type Destination, type ExchangeObserver } from '#proxy/protocols/http/client-exchange.ts';
 import type { ParserLimits } from '#proxy/protocols/http/limits.ts';
+import { maxTimerMs } from '#proxy/common/process/timers.ts';
 import type { AwaitingCall, Withdrawal } from './health/awaited.ts';
 import type { Deadline, DeadlineQueue } from './resilience/deadlines.ts';
-import { AwaitedTrailers, endByError, serverGrpcStatus } from './call-end.ts';
-import type { CallOwner } from './call-owner.ts';
+import { AwaitedTrailers, endByError, serverGrpcStatus, idempotent } from './call-end.ts';
+import { type CallOwner, checksUntilStalled } from './call-owner.ts';
 import type { ConnectionWaiter, OriginConnection, OriginExchange, Pool } from './connections/pool.ts';
 import { isUnanswered } from './health/silent.ts';
 import type { Target } from './balancing/target.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
-import {
-  mayRepeat,
-  maySwitch,
-  canResendBody,
-  switchEndpoint,
-  changesFamily,
-  markSilent,
-  noteAbortedConnect,
-  safeMethods,
-} from './call-failover.ts';
-import { checkProgress, startBodyTimeout } from './response-timeouts.ts';
 
 /** Maximum number of addresses that a call tries to connect to. */
 const maxConnects = 4;
 /** How long a connection, with its TLS handshake, may take over an unproven address family before the other one is tried. */
 const otherFamilyAfterMs = 1000;
+/** A connection attempt that is still unanswered after this time suggests another address, as in RFC 8305 5. */
+const slowConnectMs = 250;
+const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
 export class Call implements UpstreamCall, ExchangeObserver, Destination, ConnectionWaiter, Deadline, AwaitingCall {
   due = 0;
@@ -51,45 +44,45 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   withdrawal: Withdrawal | null = null;
   endpoint = '';
   uploadedAt: number | null = null;
-  target: Target;
-  readonly owner: CallOwner;
-  readonly request: UpstreamRequest;
-  readonly callbacks: UpstreamCallbacks;
+  private target: Target;
+  private readonly owner: CallOwner;
+  private readonly request: UpstreamRequest;
+  private readonly callbacks: UpstreamCallbacks;
   /** Null = no timeout. */
   private readonly deadlines: DeadlineQueue | null;
-  exchange: OriginExchange | null = null;
+  private exchange: OriginExchange | null = null;
   private cancelConnect: (() => void) | null = null;
   /** Null, and not a number, because V8 would otherwise allocate the field for calls that never connect. */
-  connectingSince: number | null = null;
-  cancelBodyTimer: (() => void) | null = null;
+  private connectingSince: number | null = null;
+  private cancelBodyTimer: (() => void) | null = null;
   /** The request's body, or a repeatable wrapper created here so that it can be resent. */
-  body: RepeatableBody | null = null;
+  private body: RepeatableBody | null = null;
   /** The index of the current address in `target.pools`. */
-  address = 0;
+  private address = 0;
   /** A bit for each address of the target that has failed. */
-  tried = 0;
+  private tried = 0;
   /** Endpoints that could not be connected to. */
-  refused: Set<string> | null = null;
+  private refused: Set<string> | null = null;
   private connects = 0;
   /** The current connection is reused, and no fresh connection has been tried yet. */
-  reused = false;
+  private reused = false;
   /** A new connection was opened although idle ones exist, because their server may be about to close them. */
-  spared = false;
-  repeated = false;
+  private spared = false;
+  private repeated = false;
   /** The endpoint was withdrawn and has sent nothing since. */
-  abandoned = false;
+  private abandoned = false;
   private informed = 0;
   /** The whole request has been sent to the origin. */
   private taken = false;
   private sends = 0;
-  headSeen = false;
+  private headSeen = false;
   private awaitedTrailers: AwaitedTrailers | null = null;
   /** The number of discarded responses whose exchanges have not called done() yet. */
   private discarded = 0;
   private over = false;
   /** The response's progress at the last check, and the number of checks without progress. */
-  lastProgress = 0;
-  idleChecks = 0;
+  private lastProgress = 0;
+  private idleChecks = 0;
 
   constructor(owner: CallOwner, target: Target, request: UpstreamRequest, callbacks: UpstreamCallbacks) {
     this.owner = owner;
@@ -183,9 +176,9 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     target.refused(this.address, now);
     const isUnproven = target.isUnproven(this.address);
     if (!isUnproven) this.countFailure(error);
-    if (isUnanswered(error)) markSilent(this, now);
-    const continues = this.connects < maxConnects && switchEndpoint(this);
-    const triesOtherFamily = continues && this.target === target && changesFamily(this);
+    if (isUnanswered(error)) this.markSilent(now);
+    const continues = this.connects < maxConnects && this.switchEndpoint();
+    const triesOtherFamily = continues && this.target === target && this.changesFamily();
     if (isUnproven && !triesOtherFamily) this.countFailure(error);
     if (!continues) return this.fail(error);
     if (!triesOtherFamily) this.noteAttempt(error);
@@ -233,7 +226,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     if (takeUndelivered(head, this.endpoint) && this.redelivers()) return;
     this.headSeen = true;
     if (!this.over) this.owner.established++;
-    if (this.owner.timesBody && body !== null && head.status !== 101) startBodyTimeout(this);
+    if (this.owner.timesBody && body !== null && head.status !== 101) this.startBodyTimeout();
     this.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     if (this.owner.silent.some) this.owner.silent.answered(this.endpoint);
@@ -267,8 +260,8 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   /** Returns true if the endpoint is a sidecar whose application is down, and another endpoint now gets the request. */
   private redelivers(): boolean {
     const { exchange, request } = this;
-    if (!this.owner.callsSidecars || !canResendBody(this)) return false;
-    if ((this.refused?.size ?? 0) + 1 >= maxConnects || !switchEndpoint(this)) return false;
+    if (!this.owner.callsSidecars || !this.canResendBody()) return false;
+    if ((this.refused?.size ?? 0) + 1 >= maxConnects || !this.switchEndpoint()) return false;
     this.countFailure(undelivered);
     this.discarded++;
     this.exchange = null;
@@ -280,11 +273,11 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
 
   failed(error: ProxyError): void {
     if (this.over) return;
-    const again = mayRepeat(this, error);
+    const again = this.mayRepeat(error);
     // Healthy servers close idle connections too.
     if (!again) this.countFailure(error);
     // Prefer another endpoint even if the same one may be retried, because its Pod may be gone.
-    if ((again || maySwitch(this, error)) && (switchEndpoint(this) || again)) {
+    if ((again || this.maySwitch(error)) && (this.switchEndpoint() || again)) {
       if (!again) this.noteAttempt(error);
       this.repeated = true;
       this.exchange = null;
@@ -319,7 +312,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   /** Either the response head has timed out, which upload progress postpones, or a body check is due. */
   expire(): void {
     if (this.headSeen) {
-      checkProgress(this);
+      this.checkProgress();
       return;
     }
     const { progress } = this;
@@ -385,7 +378,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.owner.selector?.ended(this.endpoint, end);
   }
 
-  addLoad(change: number): void {
+  private addLoad(change: number): void {
     this.owner.selector?.addLoad(this.target, change);
   }
 
@@ -397,7 +390,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.callbacks.released?.();
   }
 
-  poolAt(index: number): Pool | undefined {
+  private poolAt(index: number): Pool | undefined {
     const pool = this.target.pools[index];
     return pool?.of === undefined ? pool : pool.of(this.callbacks.client ?? null);
   }
@@ -459,10 +452,117 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.deadlines?.remove(this);
     this.owner.awaited?.remove(this);
     this.exchange?.cancel(cause);
-    if (this.connecting) noteAbortedConnect(this, cause);
+    if (this.connecting) this.noteAbortedConnect(cause);
     this.cancelConnect?.();
     this.cancelConnect = null;
     this.releaseBody(cause);
+  }
+
+  // ── a failed endpoint; retries that users configure are in resilience/retry.ts ──
+
+  /**
+   * RFC 9110 9.2.2, RFC 9112 9.3.1, RFC 9113 8.7: retry only once, and only if the origin reports that it did not
+   * process the request, or a reused connection was dead and nothing can have been acted upon. A connection opened to
+   * avoid that failure gets the same retry as the connections it replaces.
+   */
+  private mayRepeat(error: ProxyError): boolean {
+    if (this.repeated || this.abandoned || error.retry === 'never') return false;
+    if (!this.reused && !this.spared && error.retry !== 'unsent') return false;
+    if (error.retry === 'idempotent' && !idempotent.has(this.request.method) && this.request.isSafe !== true)
+      return false;
+    return this.canResendBody();
+  }
+
+  /**
+   * If a fresh connection dies before the head, the request may have crashed the server, so that server is not retried.
+   * A safe request (RFC 9110 9.2.1) is retried once on another, since terminating Pods drop such requests. After a
+   * withdrawn endpoint that stays silent, any idempotent method may be retried.
+   */
+  private maySwitch(error: ProxyError): boolean {
+    if (this.repeated || this.headSeen || error.retry !== 'idempotent') return false;
+    const { method, body, isSafe } = this.request;
+    if (isSafe === true) return this.canResendBody();
+    if (this.abandoned) return idempotent.has(method) && this.canResendBody();
+    return body === null && safeMethods.has(method);
+  }
+
+  private canResendBody(): boolean {
+    return this.request.body === null || this.body?.repeatable !== false;
+  }
+
+  /** Rules out the current endpoint for this call. Returns false if there is no other endpoint. */
+  private switchEndpoint(): boolean {
+    this.tried |= 1 << this.address;
+    (this.refused ??= new Set()).add(this.endpoint);
+    return this.chooseNext(this.refused, this.owner.now());
+  }
+
+  /** Tries the target's next address, then another target. Endpoint updates lag behind Pod termination. */
+  private chooseNext(refused: ReadonlySet<string>, now: number): boolean {
+    const next = this.target.next(this.tried, now, this.owner.silent, this.address);
+    if (next !== -1) {
+      this.address = next;
+      return true;
+    }
+    const other = this.owner.another(this.request, this.callbacks, refused);
+    if (other === null) return false;
+    this.addLoad(-1);
+    this.target = other;
+    this.addLoad(1);
+    this.tried = 0;
+    this.address = other.next(0, now, this.owner.silent);
+    return true;
+  }
+
+  /** A server that listens on only one address family of its name, as is usual for localhost, has not failed. */
+  private changesFamily(): boolean {
+    return this.endpoint.startsWith('[') !== this.target.pools[this.address]?.endpoint.startsWith('[');
+  }
+
+  private markSilent(now: number): void {
+    // Idle connections to this endpoint are probably dead too.
+    this.poolAt(this.address)?.doubt?.(now);
+    this.owner.silent.avoid(this.endpoint, now);
+    this.owner.timedOut(this.endpoint);
+  }
+
+  /** If all timeouts, ours or the clients', are shorter than the connect timeout, only this reveals a silent endpoint. */
+  private noteAbortedConnect(cause: ProxyError): void {
+    const now = this.owner.now();
+    const isSlow = now - (this.connectingSince ?? now) >= slowConnectMs;
+    const isTimeout = cause.code === 'UpstreamTimeout';
+    if (isSlow && isTimeout) this.markSilent(now);
+    else if (isSlow || isTimeout) this.owner.silent.avoid(this.endpoint, now);
+  }
+
+  // ── the timeouts of the response body ──
+
+  /** The body gets the time remaining for this attempt, or for all attempts if that is less. */
+  private startBodyTimeout(): void {
+    const due = Math.min(this.due || Infinity, this.callbacks.dueAt || Infinity);
+    const left = Math.ceil(due - this.owner.now());
+    if (left > maxTimerMs) return;
+    this.cancelBodyTimer = this.owner.clock.timer(Math.max(1, left), () => {
+      this.exchange?.breakOff(new ProxyError('UpstreamTimeout', 'the response was not complete within its timeout'));
+    });
+  }
+
+  /** Polling is cheaper than a deadline per chunk. It detects a stall at most a quarter of the timeout late. */
+  private checkProgress(): void {
+    const { exchange, owner } = this;
+    const { stalls } = owner;
+    if (exchange === null || stalls === null) return;
+    const { progress } = exchange;
+    if (progress !== this.lastProgress || !exchange.awaited) this.idleChecks = 0;
+    this.lastProgress = progress;
+    if (this.idleChecks++ < checksUntilStalled) {
+      stalls.add(this);
+      return;
+    }
+    owner.stalled();
+    exchange.breakOff(
+      new ProxyError('UpstreamTimeout', `no data of the response body for ${stalls.ms * checksUntilStalled} ms`),
+    );
   }
 }
 

@@ -4,7 +4,6 @@ import { type IsAlive, withdrawalMs, type WithdrawalPolicy } from './health/awai
 import type { Locality } from './balancing/endpoint-servers.ts';
 import type { BodySpace } from './buffering/body-space.ts';
 import { establishedStreamMs } from './call-end.ts';
-import { checksUntilStalled } from './response-timeouts.ts';
 import { type ConnectDeps, connectTimeoutMs } from './connections/connect.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { type Clock, DeadlineQueue } from './resilience/deadlines.ts';
@@ -18,6 +17,7 @@ import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { ClientTargets } from './connections/relayed-pool.ts';
 import type { Ejection, Outliers } from './health/outliers.ts';
 import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
+import { checksUntilStalled } from './call-owner.ts';
 
 /** How the upstreams of a sidecar differ from those of the gateway. */
 export interface SidecarUpstreams {

@@ -17,7 +17,7 @@ import { Outliers } from './health/outliers.ts';
 import { AwaitedCalls } from './health/awaited.ts';
 import { type Balancer, createBalancer } from './balancing/balancer.ts';
 import { Call } from './call.ts';
-import type { CallOwner } from './call-owner.ts';
+import { type CallOwner, checksUntilStalled } from './call-owner.ts';
 import { createClientAffinity } from './balancing/client-affinity.ts';
 import { noMeshCertificate } from './connections/connect.ts';
 import { Concurrency } from './resilience/concurrency.ts';
@@ -39,7 +39,6 @@ import { noCall, type Upstream, type UpstreamCall, type UpstreamCallbacks, type 
 import { sharedPoolsOf } from './connections/shared-pools.ts';
 import { PoolSet } from './connections/pool-set.ts';
 import { pickAnother, pickForLogin, pickForUpgrade, pickTarget } from './balancing/pick-target.ts';
-import { checksUntilStalled } from './response-timeouts.ts';
 import { adviceFor } from './connections/http-proxy.ts';
 
 export interface UpstreamStats {

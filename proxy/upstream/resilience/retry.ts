@@ -11,8 +11,7 @@ import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-even
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { grpcCode, httpStatusOf, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
-import { idempotent } from '../call-failover.ts';
-import { isGrpcCancellation } from '../call-end.ts';
+import { isGrpcCancellation, idempotent } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
 import type { Clock } from './deadlines.ts';
 import { discardAnswer } from '../discard.ts';
