@@ -2,6 +2,7 @@
 // not count as a change.
 
 import type { CompileDelta } from '#operator/compile/result.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 
 /** Above this limit, the least recently changed units are evicted. */
 export const maxUnits = 2_000;
@@ -32,10 +33,7 @@ export class RecentChanges {
       this.times.delete(unit.name);
       this.times.set(unit.name, [...earlier.slice(1 - maxPerUnit), now]);
     }
-    for (const name of this.times.keys()) {
-      if (this.times.size <= maxUnits) break;
-      this.times.delete(name);
-    }
+    evictOldest(this.times, maxUnits);
   }
 
   /** Oldest first. */

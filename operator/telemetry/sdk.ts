@@ -18,6 +18,7 @@ import { systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 import { ChangeTraces } from './change-traces.ts';
 import { otlpReader, withProducer } from './metric-export.ts';
 
@@ -74,12 +75,11 @@ export function startSdk(signals: Readonly<Record<'traces' | 'metrics', boolean>
 /** Logs the SDK's errors at a limited rate. Returns a function that reads how many there were. */
 function logErrors(log: Log): () => number {
   let count = 0;
-  let quietUntil = 0;
+  const logThrottle = new Throttle(warningIntervalMs);
   const ignore = (): void => undefined;
   const warn = (reason: string): void => {
     count++;
-    if (systemClock.now() < quietUntil) return;
-    quietUntil = systemClock.now() + warningIntervalMs;
+    if (!logThrottle.allows(systemClock.now())) return;
     log.warn({ reason: truncated(reason, 300) }, 'OpenTelemetry reports a problem');
   };
   diag.setLogger({ error: warn, warn, info: ignore, debug: ignore, verbose: ignore }, DiagLogLevel.WARN);

@@ -5,6 +5,7 @@
 //     └──failed, or 10 s without a result──▶ 1 s, 2 s, 4 s … 60 s ──▶ fetch      the value stays
 
 import { backOff, jittered } from '#proxy/common/primitives/back-off.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 import { RareWarning, type Warn } from './rare-warning.ts';
 
 export interface Background<T> {
@@ -18,7 +19,7 @@ export interface Background<T> {
 export interface BackgroundDeps {
   readonly random: () => number;
   readonly now: () => number;
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
   readonly warn?: Warn | undefined;
 }
 

@@ -3,6 +3,7 @@
 
 import type { FleetValues, TopicName } from '#proxy/common/contract/reports/fleet-topics.ts';
 import type { OpenCounters } from '#proxy/common/process/counter-lease.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 import type { Warn } from './rare-warning.ts';
 
 export interface ThreadDeps {
@@ -11,7 +12,7 @@ export interface ThreadDeps {
   readonly count: number;
   /** See FilterScope. */
   readonly now: () => number;
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
   readonly shared: OpenCounters;
   readonly warn: Warn;
   /** Replaces this thread's part of a fleet topic. An empty part withdraws it. */

@@ -2,15 +2,14 @@
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 export type Warn = (fields: Readonly<Record<string, unknown>>, message: string) => void;
-
-const minuteMs = 60_000;
 
 export class RareWarning {
   private readonly warn: Warn | undefined;
   private readonly fields: Readonly<Record<string, unknown>>;
-  private loggedAt = Number.NEGATIVE_INFINITY;
+  private readonly logThrottle = new Throttle();
 
   /** `fields` identify the filter and what it depends on. */
   constructor(fields: Readonly<Record<string, unknown>>, warn: Warn | undefined) {
@@ -19,8 +18,7 @@ export class RareWarning {
   }
 
   report(message: string, error: unknown, now: number): void {
-    if (now - this.loggedAt < minuteMs) return;
-    this.loggedAt = now;
+    if (!this.logThrottle.allows(now)) return;
     const reason = withoutSecrets(messageOf(error));
     this.warn?.({ ...this.fields, reason }, message);
   }

@@ -65,10 +65,6 @@ export class OwnerRouter<T = unknown> {
     if (content.merged !== true) for (const [index, rule] of rules.entries()) this.groups.add(index, rule);
   }
 
-  get ruleCount(): number {
-    return this.rules.length;
-  }
-
   /** The hosts that its rules claim, possibly with duplicates. */
   hosts(): CompiledHost[] {
     return this.groups.hosts();

@@ -6,7 +6,7 @@ import type { BodySpace } from './buffering/body-space.ts';
 import { establishedStreamMs } from './call-end.ts';
 import { type ConnectDeps, connectTimeoutMs } from './connections/connect.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
-import { type Clock, DeadlineQueue } from './resilience/deadlines.ts';
+import { DeadlineQueue } from './resilience/deadlines.ts';
 import { FailureTally, type ServerFailures } from './health/failure-tally.ts';
 import type { IdleConnections } from './connections/idle.ts';
 import type { MeshClient } from './connections/mesh-client.ts';
@@ -17,6 +17,7 @@ import type { Http2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { ClientTargets } from './connections/relayed-pool.ts';
 import type { Ejection, Outliers } from './health/outliers.ts';
 import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
 import { checksUntilStalled } from './call-owner.ts';
 
 /** How the upstreams of a sidecar differ from those of the gateway. */

@@ -6,7 +6,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { PoolUse } from '#proxy/common/contract/filter-schema.ts';
 import type { PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
-import { addAll } from '#proxy/common/primitives/collections.ts';
+import { addAll, evictOldest } from '#proxy/common/primitives/collections.ts';
 import { backendPoolFilter, filterSchemas, type Pool } from '#proxy/filters/schemas.ts';
 import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import { ownValue } from '#proxy/common/primitives/mapping.ts';
@@ -198,9 +198,8 @@ export function sharedProxySpec(fields: Readonly<Record<string, unknown>>): Filt
   if (known !== undefined) return known;
   const { data: spec } = backendPoolFilter.spec.safeParse(fields);
   if (spec === undefined) return null;
-  const [oldest] = poolSpecs.keys();
-  if (poolSpecs.size >= maxPoolSpecs && oldest !== undefined) poolSpecs.delete(oldest);
   poolSpecs.set(id, spec);
+  evictOldest(poolSpecs, maxPoolSpecs);
   return spec;
 }
 

@@ -7,6 +7,7 @@ import { causesFirst } from '#operator/resources/validation/finding.ts';
 import { keyOf } from '#operator/resources/object.ts';
 import { locationOf } from '#operator/control/sources/field-lines.ts';
 import type { Store } from '#operator/control/store.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 import { type Condition, conditionReasons, conditionTypes } from './conditions.ts';
 import { printChanges } from './print.ts';
 import type { ObjectStatus, StatusChange, StatusTable } from './status.ts';
@@ -17,7 +18,7 @@ export interface ReporterParts {
   readonly print: (line: string) => void;
   /** Also called with the statuses that an update changed. */
   readonly changed?: (changed: ReadonlyMap<string, ObjectStatus | null>, change: StatusChange) => void;
-  readonly timer: (ms: number, run: () => void) => () => void;
+  readonly timer: Timer;
   /** Whether this replica knows all proxies. If not, as on a non-leader, none is reported as missing. */
   readonly whole?: () => boolean;
 }

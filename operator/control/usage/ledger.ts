@@ -22,6 +22,7 @@ import {
   useAt,
 } from '#proxy/common/contract/reports/budgets.ts';
 import { tryJson } from '#proxy/common/primitives/mapping.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { closedDayMs, ClosedDays } from './closed-days.ts';
 
 /** The ledger remembers the proxies that have reported most recently. */
@@ -116,7 +117,7 @@ export class Ledger {
     const sender = this.senders.get(name) ?? newSender();
     this.senders.delete(name);
     this.senders.set(name, sender);
-    if (this.senders.size > maxSenders) this.senders.delete(this.senders.keys().next().value ?? '');
+    evictOldest(this.senders, maxSenders);
     sender.lastReportAt = this.deps.now();
     sender.round = term === this.term ? round : 0;
     sender.page = term === this.term ? page : 0;

@@ -2,6 +2,8 @@
 // forges tokens exhausts only its own budget, and proxies with valid tokens use none. The table is bounded and evicts
 // the least recently seen addresses.
 
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
+
 export const reviewBounds = { running: 4, refused: 10, refusedEveryMs: 2_000, addresses: 4096 };
 export type ReviewBounds = typeof reviewBounds;
 
@@ -35,10 +37,7 @@ export class ReviewShares {
     share.running++;
     this.shares.delete(address);
     this.shares.set(address, share);
-    for (const [oldest] of this.shares) {
-      if (this.shares.size <= addresses) break;
-      this.shares.delete(oldest);
-    }
+    evictOldest(this.shares, addresses);
     return true;
   }
 

@@ -12,6 +12,7 @@ import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { IdentityVerifier, TokenPeer, VerifiedIdentity } from '#operator/fleet/publish/verifier.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { ReviewShares } from './review-shares.ts';
 import { claimsOf } from './token-claims.ts';
 import type { TokenCheck, TokenOwner } from './token-owner.ts';
@@ -208,10 +209,7 @@ class Verifier implements ServiceAccountVerifier {
   private refused(key: string): void {
     this.refusals.delete(key);
     this.refusals.set(key, this.options.clock.now() + refusedMs);
-    for (const [oldest] of this.refusals) {
-      if (this.refusals.size <= maxCachedRefusals) break;
-      this.refusals.delete(oldest);
-    }
+    evictOldest(this.refusals, maxCachedRefusals);
     this.counts.refusals = this.refusals.size;
   }
 
@@ -224,9 +222,6 @@ class Verifier implements ServiceAccountVerifier {
   private forget(): void {
     const now = this.options.now();
     for (const [key, { expires }] of this.reviews) if (expires <= now) this.reviews.delete(key);
-    for (const [key] of this.reviews) {
-      if (this.reviews.size <= maxCachedRefusals) return;
-      this.reviews.delete(key);
-    }
+    evictOldest(this.reviews, maxCachedRefusals);
   }
 }

@@ -2,6 +2,8 @@
 // so a few such proxies could keep changes from ever becoming Programmed. After three consecutive sessions without an
 // ack, spanning more than the ack timeout, a proxy's next session counts only once it acknowledges.
 
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
+
 /** Consecutive sessions without an ack. */
 const enough = 3;
 /** Milliseconds of absence after which a proxy's record is forgotten. */
@@ -29,9 +31,8 @@ export class FlappingProxies {
     const known = this.recent(proxy, from);
     this.records.delete(proxy);
     if (acknowledged) return;
-    const [oldest] = this.records.keys();
-    if (this.records.size >= this.maxConnections && oldest !== undefined) this.records.delete(oldest);
     this.records.set(proxy, { since: known?.since ?? from, seen: now, sessions: (known?.sessions ?? 0) + 1 });
+    evictOldest(this.records, this.maxConnections);
   }
 
   /** Whether a new session of the proxy counts only once it acknowledges. */

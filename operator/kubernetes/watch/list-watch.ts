@@ -12,6 +12,7 @@
 import { isBefore, latest } from '#proxy/common/primitives/resource-versions.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain, containBug, containEach } from '#proxy/common/process/contain.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { askedDelayMs, backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
 import { FailingTime, steadyMs, type WatchFailure } from './failing-time.ts';
@@ -425,9 +426,7 @@ export class ListWatch<T> implements Disposable {
     this.known.delete(key);
     this.gone.delete(key);
     this.gone.set(key, version);
-    if (this.gone.size <= tombstones) return;
-    const [oldest] = this.gone.keys();
-    if (oldest !== undefined) this.gone.delete(oldest);
+    evictOldest(this.gone, tombstones);
   }
 
   private markReceived(): void {

@@ -15,6 +15,7 @@ import {
 } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { canonicalOrOriginal, fromBase64, isPem } from '#proxy/common/primitives/crypto/pem.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { type FieldPath, type Finding, invalidField } from '../validation/finding.ts';
 import type { HttpServerFields } from './http-server.ts';
 import type { TlsFields, UsableCertificate } from './tls.ts';
@@ -166,9 +167,8 @@ export function validateKeyPair(certificateText: string, keyText: string): KeyPa
 }
 
 function remember(id: string, read: ReadCertificate | KeyPairFault): void {
-  const [oldest] = validatedPairs.keys();
-  if (validatedPairs.size >= maxValidatedPairs && oldest !== undefined) validatedPairs.delete(oldest);
   validatedPairs.set(id, read);
+  evictOldest(validatedPairs, maxValidatedPairs);
 }
 
 export function readClientPolicy(

@@ -25,6 +25,15 @@ export function getOrInsert<K, V>(
   return value;
 }
 
+/** Deletes the entries that were inserted first, until at most `max` are left. */
+export function evictOldest<K>(entries: Map<K, unknown> | Set<K>, max: number): void {
+  if (entries.size <= max) return;
+  for (const key of entries.keys()) {
+    entries.delete(key);
+    if (entries.size <= max) return;
+  }
+}
+
 /** Computes the result once for each object, and keeps it for as long as the object lives. */
 export function memoized<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const results = new WeakMap<K, V>();

@@ -4,6 +4,7 @@
 import { systemClock, type Clock } from './clock.ts';
 import type { Log } from './log.ts';
 import type { Metrics } from './metrics/metrics.ts';
+import { Throttle } from '../primitives/throttle.ts';
 
 interface ClockJumpDeps {
   readonly clock?: Clock;
@@ -22,7 +23,7 @@ export function watchClockJumps(deps: ClockJumpDeps): Disposable {
   const { clock = systemClock, wallClock = Date.now, metrics, log } = deps;
   const jumps = { forward: 0, backward: 0 };
   let offset = wallClock() - clock.now();
-  let loggedAt = -Infinity;
+  const logThrottle = new Throttle(logMs);
   const check = (): void => {
     const [before, wall, now] = [clock.now(), wallClock(), clock.now()];
     // A pause of the process between the readings would look like a jump.
@@ -31,8 +32,7 @@ export function watchClockJumps(deps: ClockJumpDeps): Disposable {
     offset += step;
     if (Math.abs(step) < jumpMs) return;
     jumps[step > 0 ? 'forward' : 'backward']++;
-    if (now - loggedAt < logMs) return;
-    loggedAt = now;
+    if (!logThrottle.allows(now)) return;
     log.warn({ seconds: Math.round(step / 1000) }, 'the system clock has jumped');
   };
   const tick = (): void => {

@@ -3,11 +3,13 @@
 import { contain } from './contain.ts';
 import { startTimer } from './timers.ts';
 
+/** Runs `run` once after `ms`; the returned function cancels it. */
+export type Timer = (ms: number, run: () => void) => () => void;
+
 export interface Clock {
-  /** Monotonic milliseconds. */
-  now(): number;
-  /** Runs `run` once after `ms`; the returned function cancels it. */
-  timer(ms: number, run: () => void): () => void;
+  /** Milliseconds. They are monotonic, unless the user of the clock asks for the time of day. */
+  readonly now: () => number;
+  readonly timer: Timer;
 }
 
 export const systemClock: Clock = {

@@ -2,6 +2,8 @@
 // admission webhook each namespace is a caller, and unauthenticated peers together are one. On the push port each proxy
 // is one. The table is bounded; a caller without an entry has its full budget.
 
+import { evictOldest } from '../primitives/collections.ts';
+
 interface Spent {
   leftMs: number;
   at: number;
@@ -48,10 +50,7 @@ export class TimeShares {
     const leftMs = this.leftOf(asker) - Math.max(ms, this.bound.leastMs);
     this.spent.delete(asker);
     this.spent.set(asker, { leftMs, at: this.now() });
-    for (const [oldest] of this.spent) {
-      if (this.spent.size <= this.maxEntries) return;
-      this.spent.delete(oldest);
-    }
+    evictOldest(this.spent, this.maxEntries);
   }
 
   private leftOf(asker: string): number {

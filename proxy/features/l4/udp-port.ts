@@ -8,6 +8,7 @@ import { type UdpOwner, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 import { type Endpoint, Session, type SessionDeps } from './session.ts';
 import { UdpFlow } from './udp-flow.ts';
 
@@ -34,7 +35,7 @@ export class UdpPort implements Transport, UdpOwner, Swept {
   private stopped = false;
   private bindError: Error | null = null;
   private refreshAt = 0;
-  private refusalLoggedAt = Number.NEGATIVE_INFINITY;
+  private readonly logThrottle = new Throttle(1000);
 
   constructor(deps: SessionDeps, owner: TransportOwner, name: string) {
     this.deps = deps;
@@ -133,8 +134,7 @@ export class UdpPort implements Transport, UdpOwner, Swept {
   /** Each dropped datagram is counted, but a flood must not fill the access log. */
   private refuse(session: Session, peer: Peer, error: ProxyError): null {
     const now = performance.now();
-    const isLogged = now - this.refusalLoggedAt >= 1000;
-    if (isLogged) this.refusalLoggedAt = now;
+    const isLogged = this.logThrottle.allows(now);
     session.finish(peer, { error, bytesIn: 0, bytesOut: 0, isLogged });
     return null;
   }

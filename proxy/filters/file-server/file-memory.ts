@@ -4,6 +4,7 @@
 
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import type { FolderSpelling } from './folder-redirect.ts';
 import type { OpenFile } from './root-folder.ts';
 
@@ -97,7 +98,7 @@ export class FileMemory {
     if (path.length > maxPathLength) return;
     this.paths.delete(path);
     this.paths.set(path, { file, checkedAt: now, checking: false });
-    if (this.paths.size > maxPaths) for (const oldest of this.paths.keys()) return void this.paths.delete(oldest);
+    evictOldest(this.paths, maxPaths);
   }
 
   clear(): void {

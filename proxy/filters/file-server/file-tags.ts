@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import type { OpenFile } from './root-folder.ts';
 
 /** The first request for a file waits for its hash. For larger files, only the first and the last piece are hashed. */
@@ -25,7 +26,7 @@ export class FileTags {
     const tag = tags.get(file.version) ?? read(file);
     tags.delete(file.version);
     tags.set(file.version, tag);
-    if (tags.size > maxTags) tags.delete(tags.keys().next().value as string);
+    evictOldest(tags, maxTags);
     try {
       return await tag;
     } catch (error) {

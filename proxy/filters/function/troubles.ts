@@ -2,6 +2,7 @@
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 const minuteMs = 60_000;
 
@@ -17,7 +18,7 @@ export type FunctionTrouble =
 interface Seen {
   reason: string;
   at: number;
-  loggedAt: number;
+  readonly logThrottle: Throttle;
 }
 
 export class FailureReporter {
@@ -32,10 +33,9 @@ export class FailureReporter {
 
   note(trouble: FunctionTrouble, reason: string): void {
     const at = this.deps.now();
-    const seen = this.seen.get(trouble) ?? { reason, at, loggedAt: Number.NEGATIVE_INFINITY };
+    const seen = this.seen.get(trouble) ?? { reason, at, logThrottle: new Throttle(minuteMs) };
     this.seen.set(trouble, Object.assign(seen, { reason, at }));
-    if (at - seen.loggedAt < minuteMs) return;
-    seen.loggedAt = at;
+    if (!seen.logThrottle.allows(at)) return;
     this.deps.warn({ function: this.title, reason }, `function is ${trouble}`);
   }
 

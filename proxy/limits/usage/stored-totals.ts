@@ -7,6 +7,7 @@ import { ledgerSilenceMs, type LedgerTopic } from '#proxy/common/contract/report
 import { codeOf, messageOf } from '#proxy/common/primitives/errors.ts';
 import { replaceFile } from '#proxy/common/process/atomic-file.ts';
 import type { Log } from '#proxy/common/process/log.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 import { BudgetExchange } from './budget-exchange.ts';
 import type { BudgetTable } from './budget-table.ts';
 import { storedExchange } from './stored-format.ts';
@@ -15,7 +16,7 @@ export interface StoredTotalsDeps {
   readonly log: Log;
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  readonly timer: (ms: number, run: () => void) => () => void;
+  readonly timer: Timer;
 }
 
 /** Without a leader, the file has the only other copy of the counts, so it is written more often. */

@@ -5,6 +5,7 @@ import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import { maxFailingServers, type ServerFailures } from '#proxy/upstream/health/failure-tally.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 const windowMs = 60_000;
 const bucketMs = 10_000;
@@ -18,7 +19,7 @@ interface History {
   buckets: { readonly since: number; failed: number; requests: number }[];
   reason: string;
   failedAt: number;
-  loggedAt: number;
+  readonly logThrottle: Throttle;
 }
 
 export class FailingServers {
@@ -36,7 +37,7 @@ export class FailingServers {
       let history = this.histories.get(key);
       if (history === undefined) {
         if (failed === 0 || this.histories.size === maxFailingServers) continue;
-        history = { upstream, endpoint, buckets: [], reason, failedAt: now, loggedAt: Number.NEGATIVE_INFINITY };
+        history = { upstream, endpoint, buckets: [], reason, failedAt: now, logThrottle: new Throttle(windowMs) };
         this.histories.set(key, history);
       }
       const bucket = history.buckets.at(-1);
@@ -67,11 +68,10 @@ export class FailingServers {
 
   /** At most once a minute for each server. */
   private warn(history: History, now: number): void {
-    const counts = now - history.loggedAt < windowMs ? null : countsIfFailing(history);
-    if (counts === null) return;
+    const counts = countsIfFailing(history);
+    if (counts === null || !history.logThrottle.allows(now)) return;
     const { upstream: name, endpoint, reason } = history;
     const upstream = labelOf({ kind: 'upstream', name });
-    history.loggedAt = now;
     if (endpoint === '') this.log.warn({ upstream, reason, failed: counts.failed }, 'pool is failing');
     else this.log.warn({ upstream, endpoint, reason, ...counts }, 'server is failing');
   }

@@ -13,6 +13,7 @@ import { familyOf, labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
 import type { BindAddress, PrepareStep, ResolvedNames, SharedBlock } from '#proxy/runtime/threads/thread-messages.ts';
 import { isRejection, readUnit, reject } from '#proxy/runtime/worker/read-unit.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 import { acceptedOf } from './unit-table.ts';
 
 export interface PlanDeps {
@@ -22,7 +23,7 @@ export interface PlanDeps {
   readonly series: SeriesTable;
   readonly events: FilterEvents;
   readonly memory: SharedMemory;
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
 }
 
 export interface UpdatePlan {

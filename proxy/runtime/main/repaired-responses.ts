@@ -6,6 +6,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import { maxFailingServers, type ServerFailures } from '#proxy/upstream/health/failure-tally.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 const hourMs = 3_600_000;
 
@@ -13,7 +14,7 @@ interface Server {
   readonly labels: { readonly upstream: string; readonly endpoint: string };
   count: number;
   repairedAt: number;
-  loggedAt: number;
+  readonly logThrottle: Throttle;
 }
 
 export class RepairedResponses {
@@ -29,12 +30,11 @@ export class RepairedResponses {
       if (repaired === undefined) continue;
       const labels = { upstream: labelOf({ kind: 'upstream', name: upstream }), endpoint };
       const key = `${labels.upstream} ${endpoint}`;
-      const server = this.servers.get(key) ?? { labels, count: 0, repairedAt: now, loggedAt: Number.NEGATIVE_INFINITY };
+      const server = this.servers.get(key) ?? { labels, count: 0, repairedAt: now, logThrottle: new Throttle(hourMs) };
       this.servers.set(key, server);
       server.count += repaired.count;
       server.repairedAt = now;
-      if (now - server.loggedAt < hourMs) continue;
-      server.loggedAt = now;
+      if (!server.logThrottle.allows(now)) continue;
       this.log.warn(
         { ...labels, reason: repaired.flaw },
         'server sends malformed responses; they are repaired, and their connections are not reused',

@@ -47,6 +47,7 @@ import { isRejection, readUnit } from '#proxy/runtime/worker/read-unit.ts';
 import { acceptedOf, UnitTable } from './unit-table.ts';
 import { UnreadUnits } from '#proxy/runtime/sources/unread/unread-units.ts';
 import { StoredTotals } from '#proxy/limits/usage/stored-totals.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 
 export interface RuntimeSettings {
   /** `` = nothing is kept on disk. */
@@ -65,7 +66,7 @@ export interface RuntimeDeps {
   readonly log: Log;
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
   readonly resolver: (changed: (names: Readonly<Record<string, readonly string[]>>) => void) => Resolver;
   readonly series: SeriesTable;
   /** For health checks. */

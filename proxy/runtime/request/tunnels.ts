@@ -1,6 +1,8 @@
 // The tunnels of a data thread. Tunnels survive configuration changes, because they only hold their two sockets. If a
 // route is removed, its tunnels are closed after a while. They are checked after route changes, at most once a second.
 
+import type { Timer } from '#proxy/common/process/clock.ts';
+
 /** An open tunnel. Only Tunnels reads and writes `unroutedAt`. */
 export interface OpenTunnel {
   /** When its route was removed, or 0. */
@@ -13,7 +15,7 @@ export interface OpenTunnel {
 export interface TunnelsDeps {
   /** Milliseconds until a tunnel without a route is closed. */
   readonly drainMs: number;
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
   now(): number;
 }
 

@@ -6,13 +6,14 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Log } from '#proxy/common/process/log.ts';
 import { replaceFile } from '#proxy/common/process/atomic-file.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 
 export interface FreshnessOptions {
   /** State folder; `` = nothing is kept. */
   readonly dir: string;
   /** Milliseconds since 1970. */
   readonly wallClock: () => number;
-  readonly timer: (ms: number, run: () => void) => () => void;
+  readonly timer: Timer;
   readonly log: Log;
 }
 

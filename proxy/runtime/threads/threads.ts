@@ -15,6 +15,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import { contain, endThread } from '#proxy/common/process/contain.ts';
 import type { ServerFailures } from '#proxy/upstream/health/failure-tally.ts';
 import type { Ejection } from '#proxy/upstream/health/outliers.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 import type { FromThread, PrepareStep, ToThread } from './thread-messages.ts';
 import type { ThreadPort } from './thread-port.ts';
 
@@ -33,7 +34,7 @@ export interface ThreadGroupOptions {
   readonly log: Log;
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
   /** Called for every thread that exits unexpectedly. */
   readonly lost: (index: number) => void;
   /** Called with the name of a filter event that its schema does not list. */

@@ -5,6 +5,7 @@ import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { WeakValueMap } from '#proxy/common/primitives/collections.ts';
 import { ConsumerDirectory } from '#proxy/pipeline/consumer-directory.ts';
 import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 import { withdrawnCallsMs } from './retired-upstreams.ts';
 import type { Staged } from './staged.ts';
 
@@ -17,9 +18,9 @@ export class Consumers {
   private readonly directories = new WeakValueMap<ConsumerDirectory>();
   /** For each directory that only running requests still need: a function that removes its units at once. */
   private readonly retired = new Map<string, () => void>();
-  private readonly timer: (ms: number, run: () => void) => () => void;
+  private readonly timer: Timer;
 
-  constructor(timer: (ms: number, run: () => void) => () => void) {
+  constructor(timer: Timer) {
     this.timer = timer;
   }
 

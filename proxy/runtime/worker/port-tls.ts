@@ -9,6 +9,7 @@ import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certifica
 import { TicketSecrets, type TicketSecret } from '#proxy/common/primitives/crypto/ticket-keys.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { SeriesHandle } from '#proxy/common/process/metrics/series.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 import { tlsCell } from './tls-cells.ts';
 
 export interface PortTlsOptions {
@@ -31,7 +32,7 @@ export class PortTls {
   private readonly tickets: TicketSecrets;
   private readonly selfMade: ServedCertificate;
   private readonly missing: MissingHosts;
-  private loggedAt = Number.NEGATIVE_INFINITY;
+  private readonly logThrottle = new Throttle(quietMs);
   private suppressed = 0;
 
   constructor(options: PortTlsOptions) {
@@ -76,12 +77,11 @@ export class PortTls {
     // Load balancers check a port by connecting and closing.
     if (reason === 'closed' && host === '') return;
     const now = this.options.wallClock();
-    if (now - this.loggedAt < quietMs) {
+    if (!this.logThrottle.allows(now)) {
       this.suppressed++;
       return;
     }
     const others = this.suppressed;
-    this.loggedAt = now;
     this.suppressed = 0;
     this.options.log.warn(
       { listener, reason, detail, ...(host === '' ? {} : { host }), client, others },

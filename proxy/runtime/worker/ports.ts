@@ -42,6 +42,7 @@ import type { PortTls } from './port-tls.ts';
 import type { Hosts } from './routes.ts';
 import type { Staged } from './staged.ts';
 import type { ListenerOptions } from '#proxy/listeners/listener-options.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 
 /** Returns a handler that sees the requests of a listener before the router does. */
 export type AroundHandler = (listener: string, next: ExchangeHandler, hosts: Hosts) => ExchangeHandler;
@@ -79,7 +80,7 @@ export interface PortDeps {
   readonly limits?: Partial<ConnectionLimits>;
   readonly tls: PortTls;
   readonly log: Log;
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
 }
 
 /** The parts of the data plane that ports use. */

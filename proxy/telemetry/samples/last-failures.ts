@@ -4,6 +4,7 @@
 
 import { shownFailures } from '#proxy/common/contract/reports/seen-requests.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { RecentSamples, type KeptSample } from './recent.ts';
 
 const maxRoutes = 50;
@@ -42,7 +43,7 @@ export class LastFailures {
     const route = `${rule || owner || listener} ${pathIndex}`;
     this.earlier.delete(route);
     this.earlier.set(route, replaced);
-    if (this.earlier.size > maxRoutes) this.earlier.delete(this.earlier.keys().next().value ?? '');
+    evictOldest(this.earlier, maxRoutes);
   }
 
   entries(): KeptSample[] {

@@ -2,12 +2,13 @@
 // a few milliseconds, because a request costs as much for a hundred messages as for one. A stalled partition does not
 // block the others.
 
+import type { Timer } from '#proxy/common/process/clock.ts';
 import type { Message, ProduceRequest } from './brokers.ts';
 import { Idempotence, type IdempotenceDeps } from './idempotence.ts';
 import { backoffMs, type Batch, type Done, Partition, type TopicState, type QueuedMessage } from './partition.ts';
 
 export interface BatchDeps extends IdempotenceDeps {
-  readonly timer: (ms: number, fn: () => void) => () => void;
+  readonly timer: Timer;
   readonly isIdempotent: boolean;
 }
 

@@ -4,7 +4,8 @@
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import type { Clock } from '../resilience/deadlines.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 export const bodyBufferLimits = {
   /** A body of up to this size stays in memory. A larger one is written in pieces of about this size. */
@@ -37,11 +38,9 @@ export interface BodySpaceDeps extends Clock {
   readonly log: Pick<Log, 'warn'>;
 }
 
-const minuteMs = 60_000;
-
 export class BodySpace {
   readonly deps: BodySpaceDeps;
-  private warnedAt = Number.NEGATIVE_INFINITY;
+  private readonly logThrottle = new Throttle();
 
   constructor(deps: BodySpaceDeps) {
     this.deps = deps;
@@ -51,8 +50,7 @@ export class BodySpace {
   warnUnwritable(error: Error): void {
     const { folder, log } = this.deps;
     const now = this.deps.now();
-    if (now - this.warnedAt < minuteMs) return;
-    this.warnedAt = now;
+    if (!this.logThrottle.allows(now)) return;
     log.warn(
       { folder, reason: messageOf(error), remedy: 'set --body-buffer-dir to a writable folder with free space' },
       'cannot write a request body to a temporary file, so large bodies are not buffered',

@@ -1,6 +1,6 @@
 // Selects the kind of pool for the connections to one endpoint.
 
-import type { Clock } from '../resilience/deadlines.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
 import { AutoPool } from './auto-pool.ts';
 import type { ConnectDeps, ConnectTarget } from './connect.ts';
 import { Http2Pool } from './http2-pool.ts';

@@ -4,15 +4,10 @@
 import type { TLSSocket, TlsOptions } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
-import {
-  createAuthority,
-  issueClient,
-  issueServer,
-  linkAuthorities,
-} from '#proxy/common/primitives/crypto/certificate.ts';
+import { createAuthority, issueServer, linkAuthorities } from '#proxy/common/primitives/crypto/certificate.ts';
 import { answer, startRawOrigin, type RawConnection, type RawOrigin } from '#test/support/servers/raw-origin.ts';
 import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
-import { validFor } from '#test/support/fixtures/tls.ts';
+import { validFor, issueClient } from '#test/support/fixtures/tls.ts';
 import { ask } from '#test/support/harness/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 import type { UpstreamInstance } from '../upstream-instance.ts';

@@ -4,7 +4,7 @@
 
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { type CallEnd, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
-import type { Clock } from '../resilience/deadlines.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
 
 /** Failures of servers beyond this number are not counted. */
 export const maxFailingServers = 1000;

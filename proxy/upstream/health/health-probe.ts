@@ -7,7 +7,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { beginEffort, compile, EffortError, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
-import type { Clock } from '../resilience/deadlines.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Upstream, UpstreamRequest } from '../upstream.ts';
 
 /** Bytes of a response body that a check reads. */

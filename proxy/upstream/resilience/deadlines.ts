@@ -2,6 +2,8 @@
 // timeouts. Insertion order is expiry order, so adding and removing are O(1) and one timer serves all entries. Removing
 // an entry never cancels the timer, which finds nothing due and rearms. Use one queue per duration.
 
+import type { Clock } from '#proxy/common/process/clock.ts';
+
 /** Something with a deadline. The fields belong to the queue; an entry is in at most one queue at a time. */
 export interface Deadline {
   due: number;
@@ -9,13 +11,6 @@ export interface Deadline {
   next: Deadline | null;
   /** Called when the deadline has passed. The entry has already left the queue. */
   expire(): void;
-}
-
-export interface Clock {
-  /** Monotonic milliseconds. */
-  now(): number;
-  /** Runs `fn` after `ms`; the returned function cancels it. */
-  timer(ms: number, fn: () => void): () => void;
 }
 
 export class DeadlineQueue {

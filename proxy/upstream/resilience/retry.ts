@@ -11,9 +11,9 @@ import type { UpstreamEvent } from '#proxy/common/contract/reports/upstream-even
 import type { Body, RepeatableBody, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import { grpcCode, httpStatusOf, outcomeOf } from '#proxy/protocols/exchange/outcome.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
 import { isGrpcCancellation, idempotent } from '../call-end.ts';
 import { CallbackRelay } from '../callback-relay.ts';
-import type { Clock } from './deadlines.ts';
 import { discardAnswer } from '../discard.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { UpstreamCall, UpstreamCallbacks, UpstreamRequest } from '../upstream.ts';

@@ -3,11 +3,11 @@
 
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
-import { createAuthority, issueClient, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
+import { createAuthority, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
 import { manifest, mock, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
-import { validFor } from '#test/support/fixtures/tls.ts';
+import { validFor, issueClient } from '#test/support/fixtures/tls.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 
 const authority = createAuthority('origins', validFor(365));

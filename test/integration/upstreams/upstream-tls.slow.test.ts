@@ -4,11 +4,11 @@
 
 import type { TLSSocket, TlsOptions } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createAuthority, issueClient, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
+import { createAuthority, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { answer, startRawOrigin, type RawOrigin } from '#test/support/servers/raw-origin.ts';
-import { validFor } from '#test/support/fixtures/tls.ts';
+import { validFor, issueClient } from '#test/support/fixtures/tls.ts';
 import { base64 } from '#test/support/fixtures/tls-manifests.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 

@@ -17,6 +17,7 @@ import {
   type EventDraft,
 } from '#operator/kubernetes/writes/event-body.ts';
 import { type Attempt, nothing } from '#operator/kubernetes/writes/write-queue.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 
 export interface ProxyEventOptions {
   readonly client: Pick<ApiClient, 'request'>;
@@ -85,8 +86,7 @@ export class ProxyEvents {
     const silence = this.silences.get(key) ?? { event, times: 0, written: 0, at: null, count: 0 };
     silence.times++;
     this.silences.set(key, silence);
-    const [oldest] = this.silences.keys();
-    if (this.silences.size > maxPods && oldest !== undefined) this.silences.delete(oldest);
+    evictOldest(this.silences, maxPods);
     this.options.mark(key);
   }
 

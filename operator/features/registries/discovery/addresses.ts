@@ -6,6 +6,7 @@ import { resolveName } from '#proxy/common/process/dns/lookup.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createResolver, type Resolver } from '#proxy/common/primitives/net/resolver.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 import type { DiscoveredAddress } from '../resources/discovered-service.ts';
 import type { Instance } from './driver.ts';
 import { maxInstances } from './instances.ts';
@@ -29,7 +30,7 @@ export class AddressBook implements Disposable {
   private readonly resolved = new Map<string, readonly string[]>();
   /** Services for which `addressesOf` has had a result, with the number of their unusable instances. */
   private readonly unusable = new Map<string, number>();
-  private warnedAt = Number.NEGATIVE_INFINITY;
+  private readonly logThrottle = new Throttle();
   private namesChanged = false;
 
   constructor(options: AddressBookOptions) {
@@ -104,8 +105,7 @@ export class AddressBook implements Disposable {
       }
     }
     const now = this.options.clock.now();
-    if (unusable > (this.unusable.get(service) ?? 0) && now - this.warnedAt >= 60_000) {
-      this.warnedAt = now;
+    if (unusable > (this.unusable.get(service) ?? 0) && this.logThrottle.allows(now)) {
       const fields = { service, instances: unusable };
       this.options.log.warn(fields, 'ignoring instances whose name does not resolve or whose address is not allowed');
     }

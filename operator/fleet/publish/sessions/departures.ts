@@ -2,6 +2,7 @@
 // leave no trace. Each replica answers from its own list, which may include proxies that have since reconnected.
 
 import { z } from 'zod';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 
 export const departuresQuestion = 'departures';
 
@@ -28,8 +29,7 @@ export class Departures {
     const proxy = name.slice(0, maxNameLength);
     this.times.delete(proxy);
     this.times.set(proxy, this.now());
-    const [oldest = ''] = this.times.keys();
-    if (this.times.size > maxKept) this.times.delete(oldest);
+    evictOldest(this.times, maxKept);
   }
 
   list(): Departure[] {

@@ -108,15 +108,6 @@ export function issueServer(
   return issue(authority, authorityName, { subject, validity, usages: [oid.serverAuth], names });
 }
 
-export function issueClient(
-  authority: KeyedCertificate,
-  authorityName: string,
-  subject: string,
-  validity: Validity,
-): KeyedCertificate {
-  return issue(authority, authorityName, { subject, validity, usages: [oid.clientAuth], names: [] });
-}
-
 const defaultHost = 'default.easegress.invalid';
 /** Milliseconds. */
 const selfMadeLife = 3650 * 86_400_000;
@@ -161,7 +152,7 @@ interface Leaf {
   readonly names: readonly string[];
 }
 
-function issue(authority: KeyedCertificate, authorityName: string, leaf: Leaf): KeyedCertificate {
+export function issue(authority: KeyedCertificate, authorityName: string, leaf: Leaf): KeyedCertificate {
   const { privateKey, publicKey } = newKeys();
   return keyed(privateKey, certify(authority, authorityName, { ...leaf, publicKey }));
 }
@@ -230,7 +221,7 @@ function keyId(publicKey: Buffer): Buffer {
 // ── DER (X.690) ─────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Identifiers, already encoded. */
-const oid = {
+export const oid = {
   commonName: '550403',
   ecdsaWithSha256: '2a8648ce3d040302',
   subjectKeyId: '551d0e',

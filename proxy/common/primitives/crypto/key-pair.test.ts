@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { intermediate, root, shop } from '#test/support/fixtures/long-chain.ts';
 import { revocationList } from '#test/support/fixtures/revoked.ts';
 import { weakCertificate, weakKey } from '#test/support/fixtures/weak-pair.ts';
-import { createAuthority, issueClient, issueServer } from './certificate.ts';
+import { issueClient } from '#test/support/fixtures/tls.ts';
+import { createAuthority, issueServer } from './certificate.ts';
 import { readCaBundle, readKeyPair, readRevocationLists, unknownCiphers, unknownCurves } from './key-pair.ts';
 
 const validity = { from: new Date('2026-01-02T03:04:05Z'), to: new Date('2027-06-07T08:09:10Z') };

@@ -3,6 +3,7 @@
 // names, so they are only refreshed when a call needs them.
 
 import type { LookupFunction } from 'node:net';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { goneAfterMs, isNameGone, LookupError, refreshMs } from '../../primitives/net/resolver.ts';
 import { type Resolved, resolveName, within } from './lookup.ts';
 import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
@@ -57,7 +58,7 @@ export class NameCache {
     };
     entries.delete(name);
     entries.set(name, entry);
-    if (entries.size > maxNames) entries.delete(entries.keys().next().value ?? '');
+    evictOldest(entries, maxNames);
     return entry;
   }
 

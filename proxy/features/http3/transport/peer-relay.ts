@@ -8,7 +8,7 @@
 
 import { createSocket, type Socket } from 'node:dgram';
 import { createHmac } from 'node:crypto';
-import { getOrInsert } from '#proxy/common/primitives/collections.ts';
+import { getOrInsert, evictOldest } from '#proxy/common/primitives/collections.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { maxQueuedBytes, noLookup } from '#proxy/listeners/udp/udp-sockets.ts';
 import type { AddStat } from '../stats.ts';
@@ -55,7 +55,7 @@ export class PeerRelay {
     const host = aliasPrefix + [0, 2, 4, 6].map((at) => (digest.readUInt16BE(at) | 0x8000).toString(16)).join(':');
     this.paths.delete(host);
     this.paths.set(host, { path, relay });
-    if (this.paths.size > maxRelayedPaths) this.paths.delete(this.paths.keys().next().value ?? '');
+    evictOldest(this.paths, maxRelayedPaths);
     return { host, port: path.client.port };
   }
 

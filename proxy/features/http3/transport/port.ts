@@ -13,6 +13,7 @@ import { type UdpOwner, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { type Swept, unwatchClock, watchClock } from '#proxy/protocols/http/clock.ts';
 import type { Module } from '#proxy/toolkit/wasm/engine.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 import { DatagramSender } from './datagram-sender.ts';
 import { Dispatcher, type DispatcherDeps } from './dispatcher.ts';
 import { Endpoint } from './endpoint.ts';
@@ -43,7 +44,7 @@ export class Http3Port implements Transport, UdpOwner, Swept {
   private endpoint: Endpoint | null = null;
   private stopped = false;
   private refreshAt = 0;
-  private trapLoggedAt = Number.NEGATIVE_INFINITY;
+  private readonly logThrottle = new Throttle(refreshMs);
   private readonly warned = new Set<string>();
   private announced = { authority: '', value: altSvc('') };
 
@@ -131,8 +132,7 @@ export class Http3Port implements Transport, UdpOwner, Swept {
 
   private onTrap(reason: string): void {
     this.deps.add('traps_total', 1);
-    if (performance.now() - this.trapLoggedAt > refreshMs) {
-      this.trapLoggedAt = performance.now();
+    if (this.logThrottle.allows(performance.now())) {
       this.deps.log.error(
         { port: this.name, reason },
         'the QUIC module failed and lost its connections; restarting it',

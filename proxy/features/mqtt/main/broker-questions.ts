@@ -12,6 +12,7 @@ import {
 import type { Fleet } from '#proxy/runtime/main/fleet/fleet.ts';
 import type { TrafficThreads } from '#proxy/runtime/main/fleet/traffic.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 
 export interface Parts {
   readonly fleet: Pick<Fleet, 'answersTo'>;
@@ -46,8 +47,7 @@ export function answerAboutBrokers({ fleet, threads, units }: Parts): void {
     if (!question.instances.includes(instance)) return null;
     const outcome = writes.get(question.id) ?? act(question);
     if (question.action.type !== 'list') writes.set(question.id, outcome);
-    const [oldest = ''] = writes.keys();
-    if (writes.size > rememberedWrites) writes.delete(oldest);
+    evictOldest(writes, rememberedWrites);
     return { instance, outcome: await outcome };
   });
 }

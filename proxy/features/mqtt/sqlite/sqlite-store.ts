@@ -8,7 +8,8 @@
 import path from 'node:path';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { type Clock, MemoryStore } from '../store/memory-store.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
+import { MemoryStore } from '../store/memory-store.ts';
 import type {
   Answer,
   Message,

@@ -3,6 +3,7 @@
 // The SQLite store (../sqlite) observes a memory store to save it, and fills a new one through the `restore` methods.
 
 import { maxTimerMs } from '#proxy/common/process/timers.ts';
+import type { Clock } from '#proxy/common/process/clock.ts';
 import { MemoryAccount, bytesOf, copyOf, type SharedMessage } from './kept.ts';
 import {
   MemorySession,
@@ -32,16 +33,10 @@ import type {
 
 export type SavedSession = Pick<SessionState, 'client' | 'will' | 'expirySeconds' | 'leftAt'>;
 
-export interface Clock {
-  /** Milliseconds since 1970. */
-  readonly now: () => number;
-  /** The returned function cancels the timer. */
-  readonly timer: (ms: number, run: () => void) => () => void;
-}
-
 /** Expired messages are never delivered. Their memory is freed at this interval. */
 const SWEEP_MS = 1000;
 
+/** Stores need milliseconds since 1970, because their sessions outlive the process. */
 const wallClock: Clock = {
   now: () => Date.now(),
   timer(ms, run) {

@@ -18,6 +18,7 @@ import { reportBug } from '#proxy/common/process/contain.ts';
 import { isBug } from '#proxy/common/process/stacks.ts';
 import type { PipelineSlot } from '#proxy/router/pipeline-slot.ts';
 import type { RequestObserver } from '#proxy/telemetry/metrics/record.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 import { BrokerLog } from './broker-log.ts';
 
 export interface RunningDeps {
@@ -89,7 +90,7 @@ export class RunningBroker {
   private readonly sqlite: BrokerService['sqlite'];
   /** The ACL also applies while the broker is suspended. */
   private acl: Acl | undefined;
-  private loggedAt = Number.NEGATIVE_INFINITY;
+  private readonly logThrottle = new Throttle(quietMs);
 
   constructor(object: string, service: PreparedService, deps: RunningDeps, openStore: OpenStore) {
     this.object = `MQTTProxy ${object}`;
@@ -159,8 +160,7 @@ export class RunningBroker {
   private failed(err: unknown): void {
     if (isBug(err)) return reportBug({ work: 'connection', object: this.object }, err);
     const now = performance.now();
-    if (now - this.loggedAt < quietMs) return;
-    this.loggedAt = now;
+    if (!this.logThrottle.allows(now)) return;
     this.deps.log.warn({ object: this.object, err }, 'an operation of the MQTT broker failed');
   }
 }

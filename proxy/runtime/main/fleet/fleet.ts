@@ -16,11 +16,12 @@ import {
 } from '#proxy/common/contract/reports/fleet-topics.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import type { FleetMember } from '#proxy/runtime/sources/source.ts';
+import type { Timer } from '#proxy/common/process/clock.ts';
 
 export interface FleetDeps {
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  readonly timer: (ms: number, run: () => void) => () => void;
+  readonly timer: Timer;
 }
 
 interface ReceivedState extends FleetState {

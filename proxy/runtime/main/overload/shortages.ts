@@ -8,6 +8,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import { unroutedHost } from '#proxy/listeners/overload/host-queue.ts';
 import { type Resource, resourceNames } from '#proxy/protocols/exchange/pressure.ts';
 import { type OverloadReport, shortMemoryShare } from '#proxy/runtime/worker/pressure-watch.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 export interface PortLoad {
   readonly port: number;
@@ -47,7 +48,7 @@ const remedies: Readonly<Record<Resource | 'cpu', string>> = {
 
 export class Shortages {
   private readonly log: Pick<Log, 'warn'>;
-  private readonly seen = new Map<string, { state: UnitState; at: number; loggedAt: number }>();
+  private readonly seen = new Map<string, { state: UnitState; at: number; logThrottle: Throttle }>();
   private readonly reports: OverloadReport[] = [];
   private busyFor = 0;
 
@@ -118,13 +119,12 @@ export class Shortages {
     const state = `short of ${resource === 'cpu' ? 'CPU' : resourceNames[resource]}`;
     const reason = `${facts.join(', and ')}; ${remedies[resource]}`;
     const shortage = `${subject} is ${state}`;
-    let loggedAt = this.seen.get(shortage)?.loggedAt ?? Number.NEGATIVE_INFINITY;
-    if (now - loggedAt >= logEveryMs) {
-      loggedAt = now;
+    const logThrottle = this.seen.get(shortage)?.logThrottle ?? new Throttle(logEveryMs);
+    if (logThrottle.allows(now)) {
       this.log.warn({ shortage, reason }, 'proxy is overloaded');
     }
     const live = { unit: '', kind: overloadKind, subject, state, degraded: true, reason };
-    this.seen.set(shortage, { state: live, at: now, loggedAt });
+    this.seen.set(shortage, { state: live, at: now, logThrottle });
   }
 }
 
