@@ -1,7 +1,7 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
+import { listen } from '#test/support/ports.ts';
 import { auditNode } from './node-releases.ts';
 
 const releases = JSON.stringify([
@@ -25,8 +25,8 @@ it.each([
   await using mirror = createServer((request, response) => {
     if (status === 0) request.socket.destroy();
     else response.writeHead(request.url === '/dist/index.json' ? status : 404, { connection: 'close' }).end(body);
-  }).listen(0, '127.0.0.1');
-  await once(mirror, 'listening');
+  });
+  await listen(mirror);
   const url = `http://127.0.0.1:${(mirror.address() as AddressInfo).port}/dist/`;
   expect(await auditNode(pinned, url)).toEqual({ outcome, text: expect.stringContaining(text) });
 });

@@ -9,6 +9,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { errorCode, frameType } from '#proxy/protocols/http2/frames.ts';
 import { answer, startHttp1 } from '#test/support/harness/http1-harness.ts';
 import { type Fields, get as getFields, number, post as postFields } from '#test/support/clients/http2-peer.ts';
+import { until } from '#test/support/until.ts';
 
 const mebibyte = 1024 * 1024;
 const hostile = '127.0.0.2';
@@ -16,17 +17,16 @@ const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 const largeHead: Fields = [...getFields, ['x-a', 'x'.repeat(15_000)]];
 const silent = (): void => {};
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10));
-}
-
 const isOver = ({ peer }: Exchange): boolean => peer.memory?.over === true;
 
 afterEach(async () => {
   pressure.memory = null;
   memoryBudget.limit = Number.POSITIVE_INFINITY;
   memoryBudget.share = Number.POSITIVE_INFINITY;
-  await until(() => clientsWithMemory() === 0 && memoryBudget.connections === 0);
+  await until(
+    'the listener has reached the expected state',
+    () => clientsWithMemory() === 0 && memoryBudget.connections === 0,
+  );
 });
 
 describe('the memory share of an address', () => {
@@ -72,7 +72,10 @@ describe('the memory share of an address', () => {
     harness.client(hostile).send(named + request);
     harness.client(hostile).send(`PROXY UNKNOWN\r\n${request}`);
     harness.client('127.0.0.3').send(request);
-    await until(() => harness.exchanges.length === 3 && memoryBudget.connections > 45_000);
+    await until(
+      'the listener has reached the expected state',
+      () => harness.exchanges.length === 3 && memoryBudget.connections > 45_000,
+    );
     const byAddress = Object.fromEntries(
       harness.exchanges.map((exchange) => [exchange.peer.address, isOver(exchange)]),
     );
@@ -107,7 +110,7 @@ describe('the memory share of an address', () => {
         .client(hostile)
         .send(`POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: 999999\r\n\r\n${'x'.repeat(200_000)}`);
     }
-    await until(() => harness.bodies.length > 0);
+    await until('the listener has reached the expected state', () => harness.bodies.length > 0);
     expect(harness.bodies).toEqual(['error Overloaded']);
     expect(memoryBudget.bodies).toBe(0);
   });
@@ -118,9 +121,9 @@ describe('the memory share of an address', () => {
     const partial = `GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(40_000)}`;
     const other = harness.client().send(partial);
     const clients = Array.from({ length: 10 }, () => harness.client(hostile).send(partial));
-    await until(() => memoryBudget.connections === 11 * 65_536);
+    await until('the listener has reached the expected state', () => memoryBudget.connections === 11 * 65_536);
     memoryBudget.share = 300_000;
-    await until(() => dropped > 0);
+    await until('the listener has reached the expected state', () => dropped > 0);
     expect(await clients[0]?.untilEnd()).toContain('HTTP/1.1 503');
     // Each head holds 64 KiB.
     expect(dropped).toBe(6);
@@ -143,10 +146,10 @@ describe('when the memory budget is exceeded', () => {
     // One address has the largest single connection, but the other address holds more in total.
     const fair = asks(40);
     const greedy = [asks(10, hostile), asks(36, hostile), asks(10, hostile)];
-    await until(() => memoryBudget.connections > 74 * mebibyte);
+    await until('the listener has reached the expected state', () => memoryBudget.connections > 74 * mebibyte);
     memoryBudget.limit = 74 * mebibyte;
-    await until(() => ended > 0);
-    await until(() => memoryBudget.connections <= memoryBudget.limit);
+    await until('the listener has reached the expected state', () => ended > 0);
+    await until('the listener has reached the expected state', () => memoryBudget.connections <= memoryBudget.limit);
     expect(ended).toBe(1);
     expect(harness.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded']);
     for (const client of [fair, ...greedy]) client.socket.resume();
@@ -162,7 +165,7 @@ describe('when the memory budget is exceeded', () => {
     for (let i = 0; i < 25; i++) client.data(1, 'x'.repeat(10_000));
     for (let i = 0; i < 15; i++) kept.data(1, 'x'.repeat(10_000));
     for (const stream of [3, 5]) client.headers(stream, largeHead);
-    await until(() => memoryBudget.connections > 420_000);
+    await until('the listener has reached the expected state', () => memoryBudget.connections > 420_000);
     memoryBudget.limit = 400_000;
     await client.untilOver();
     expect(client.goaway).toBe(errorCode.enhanceYourCalm);
@@ -175,11 +178,14 @@ describe('when the memory budget is exceeded', () => {
     await using harness = await startHttp1({ handler: silent });
     const request = `GET / HTTP/1.1\r\nHost: a.test\r\nX-A: ${'x'.repeat(48_000)}\r\n\r\n`;
     const clients = Array.from({ length: 10 }, () => harness.client(hostile).send(request));
-    await until(() => memoryBudget.connections > 500_000);
+    await until('the listener has reached the expected state', () => memoryBudget.connections > 500_000);
     memoryBudget.limit = 420_000;
-    await until(() => harness.outcomes.length > 0);
-    await until(() => clients.filter(({ received }) => received.startsWith('HTTP/1.1 503')).length === 2);
-    await until(() => clients.filter(({ ended }) => ended).length === 2);
+    await until('the listener has reached the expected state', () => harness.outcomes.length > 0);
+    await until(
+      'the listener has reached the expected state',
+      () => clients.filter(({ received }) => received.startsWith('HTTP/1.1 503')).length === 2,
+    );
+    await until('the listener has reached the expected state', () => clients.filter(({ ended }) => ended).length === 2);
     expect(harness.outcomes.map(({ error }) => error?.code)).toEqual(['Overloaded', 'Overloaded']);
   });
 
@@ -188,7 +194,7 @@ describe('when the memory budget is exceeded', () => {
     await using harness = await startHttp1({ listener: { onGreedyEnded: () => ended++ }, handler: silent });
     const client = harness.http2().hello().headers(1, postFields, 0);
     for (let i = 0; i < 20; i++) client.data(1, 'x'.repeat(10_000));
-    await until(() => memoryBudget.connections > 200_000);
+    await until('the listener has reached the expected state', () => memoryBudget.connections > 200_000);
     memoryBudget.limit = 1;
     await new Promise((resolve) => setTimeout(resolve, 600));
     expect([ended, client.goaway]).toEqual([0, -1]);

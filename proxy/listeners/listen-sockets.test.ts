@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
+import { listen } from '#test/support/ports.ts';
 import { ListenSockets } from './listen-sockets.ts';
 
 const ignore = (): void => undefined;
@@ -77,7 +78,7 @@ describe.runIf(process.platform === 'linux')('the sockets of a listener', () => 
 
   it('are all closed when the port is in use', async () => {
     const other = createServer();
-    await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
+    await listen(other);
     const { port } = other.address() as { port: number };
     const sockets = new ListenSockets(ignore, ignore);
     await expect(sockets.listen({ host: '127.0.0.1', port, reusePort: true })).rejects.toMatchObject({

@@ -8,15 +8,12 @@ import { flag, frameType } from '#proxy/protocols/http2/frames.ts';
 import { answer, type Http1Options, startHttp1 } from '#test/support/harness/http1-harness.ts';
 import { get as getFields, post as postFields } from '#test/support/clients/http2-peer.ts';
 import { listenerContent } from '#test/support/fixtures/listener-content.ts';
+import { until } from '#test/support/until.ts';
 import { AddressSlots } from './address-slots.ts';
 
 const get = 'GET / HTTP/1.1\r\nHost: a.test\r\n\r\n';
 const post = (length: number): string => `POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: ${length}\r\n\r\n`;
 const quick: Http1Options = { limits: { rateWindow: 300 } };
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10));
-}
 
 /** Sends a byte at intervals until `over` returns true. */
 async function drip(send: () => void, over: () => boolean): Promise<void> {
@@ -47,7 +44,7 @@ describe('a port', () => {
     await using harness = await startHttp1({ content: { limits: { connectionsPerAddress: 1 } } });
     const first = await harness.client().send(get).untilReceived('200 OK');
     const next = harness.client().send(get);
-    await until(() => harness.listener.counters.open === 2);
+    await until('the port has reached the expected state', () => harness.listener.counters.open === 2);
     first.reset();
     await next.untilReceived('200 OK');
     expect(harness.turnedAway()).toEqual([]);
@@ -81,9 +78,9 @@ describe('a port', () => {
     await using harness = await startHttp1({ content: { maxConnections: 1 } });
     const first = await harness.client().send(get).untilReceived('200 OK');
     harness.client().send(get);
-    await until(() => harness.stats[0] === 1);
+    await until('the port has reached the expected state', () => harness.stats[0] === 1);
     first.reset();
-    await until(() => harness.stats[0] === 0);
+    await until('the port has reached the expected state', () => harness.stats[0] === 0);
   });
 });
 
@@ -223,7 +220,7 @@ describe('a request body', () => {
     });
     const client = harness.client().send(post(6)).send('abc');
     const streaming = harness.http2().hello().headers(1, postFields, 0).data(1, 'abc');
-    await until(() => held.length === 2);
+    await until('the port has reached the expected state', () => held.length === 2);
     // This request has the same timeout, so its 408 shows that the timeout has passed for the paused bodies too.
     await harness.client().send(post(6)).untilReceived(' 408 ');
     for (const body of held) body.resume();
@@ -251,23 +248,23 @@ describe('the memory budget of a thread, with HTTP/2', () => {
     await using harness = await startHttp1({ handler: () => {} });
     const client = harness.http2().hello().headers(1, postFields, 0);
     for (let i = 0; i < 10; i++) client.data(1, 'x'.repeat(10_000));
-    await until(() => memoryBudget.connections >= 100_000);
+    await until('the port has reached the expected state', () => memoryBudget.connections >= 100_000);
     // Bodies are counted on arrival. An incomplete head is only counted by a sweep, which must find the bodies too.
     const bodies = memoryBudget.connections;
     const other = harness.client();
     other.send(`GET / HTTP/1.1\r\nHost: ${'x'.repeat(1_000)}`);
-    await until(() => memoryBudget.connections >= bodies + 1_000);
+    await until('the port has reached the expected state', () => memoryBudget.connections >= bodies + 1_000);
     other.reset();
     client.reset(1);
-    await until(() => memoryBudget.connections === 0);
+    await until('the port has reached the expected state', () => memoryBudget.connections === 0);
   });
 
   it('counts responses that wait for a window', async () => {
     await using harness = await startHttp1({ handler: (exchange) => answer(exchange, 'x'.repeat(300_000)) });
     const client = harness.http2().hello().headers(1, getFields);
-    await until(() => memoryBudget.connections >= 200_000);
+    await until('the port has reached the expected state', () => memoryBudget.connections >= 200_000);
     await client[Symbol.asyncDispose]();
-    await until(() => memoryBudget.connections === 0);
+    await until('the port has reached the expected state', () => memoryBudget.connections === 0);
   });
 
   it('counts incomplete heads, and drops them when it is exceeded', async () => {
@@ -277,7 +274,7 @@ describe('the memory budget of a thread, with HTTP/2', () => {
     // Nothing may come between the frames of a head, not even the client's acknowledgement of our SETTINGS.
     await client.until(() => client.of(frameType.settings, 0).length === 2);
     client.frame(frameType.headers, flag.endStream, 1, 'x'.repeat(10_000));
-    await until(() => memoryBudget.connections >= 10_000);
+    await until('the port has reached the expected state', () => memoryBudget.connections >= 10_000);
     memoryBudget.limit = 5_000;
     try {
       await client.untilOver();
@@ -299,12 +296,12 @@ describe('over the memory share of its address', () => {
     });
     const reader = harness.client().send(get);
     reader.socket.pause();
-    await until(() => memoryBudget.connections > 16 * 1024 * 1024);
+    await until('the port has reached the expected state', () => memoryBudget.connections > 16 * 1024 * 1024);
     memoryBudget.share = 1;
     pressure.memory = { resource: 'memory', leastCalls: 64, isCritical: false };
     try {
-      await until(() => dropped > 0);
-      await until(() => memoryBudget.connections === 0);
+      await until('the port has reached the expected state', () => dropped > 0);
+      await until('the port has reached the expected state', () => memoryBudget.connections === 0);
     } finally {
       memoryBudget.share = Number.POSITIVE_INFINITY;
       pressure.memory = null;

@@ -5,9 +5,9 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { manifest, mock, object, route } from '#test/support/fixtures/manifests.ts';
 import { askTls } from '#test/support/fixtures/tls.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startPebble } from '#test/support/servers/pebble.ts';
+import { until } from '#test/support/until.ts';
 import { atMost, type Figure, type Settings, shown } from './figures.ts';
 import { cpuMicros, startPinned } from './processes.ts';
 

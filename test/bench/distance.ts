@@ -7,7 +7,7 @@ import { connect } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { slowLink } from '#test/support/servers/slow-link.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
 import { makeCertificate } from './compare/certificates.ts';
 import { startContestant } from './compare/contestant.ts';
 import { atMost, type Figure, type Settings, shown } from './figures.ts';
@@ -52,7 +52,7 @@ export async function measureDistance({ dir }: Settings): Promise<Figure[]> {
 
 /** From the end of the TLS handshake to the end of the response. */
 async function uploadSeconds(port: number): Promise<number> {
-  await using link = await slowLink(port);
+  await using link = await startTcpRelay(port);
   link.delayMs = roundTripMs / 2;
   const options = { servername: 'bench.test', rejectUnauthorized: false, maxSessionMemory: 100 };
   const session = connect(`https://127.0.0.1:${link.port}`, options);

@@ -4,7 +4,7 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generate } from 'mqtt-packet';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 
 export interface Traffic {
   readonly qos: 0 | 1;

@@ -10,9 +10,10 @@ import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { PushClient } from '#test/support/clients/push-client.ts';
 import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
-import { Fleet, type Member, until } from '#test/support/gateway/fleet.ts';
+import { Fleet, type Member } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { type EchoUpstream, startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
+import { until } from '#test/support/until.ts';
 import { atMost, type Figure, median, noted, type Settings, shown } from './figures.ts';
 import { cpuNanos, peakMb, residentMb } from './processes.ts';
 

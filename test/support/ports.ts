@@ -1,7 +1,8 @@
 // Reserves ports for tests and `npm start`, which must know a port before it is bound. They are below the ephemeral
 // range and locked until this process exits, so concurrent tests never get the same one.
 
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server } from 'node:net';
 import { takeLock } from '#proxy/runtime/main/address-lock.ts';
 
 const first = 12_000;
@@ -21,6 +22,12 @@ export async function reservePort(proxies = 1): Promise<number> {
     if (free.every(Boolean)) return port;
   }
   throw new Error('no port is free');
+}
+
+/** For a server whose port need not be known before: binds any free port of the loopback address, and returns it. */
+export async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return (server.address() as AddressInfo).port;
 }
 
 function isFree(port: number): Promise<boolean> {

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
@@ -8,6 +7,7 @@ import { expect, it } from 'vitest';
 import { folderWith } from '#test/support/fixtures/folder.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { loadRouter } from '#test/support/harness/router.ts';
+import { listen } from '#test/support/ports.ts';
 import { validate } from '../validate.ts';
 import { caFileIn, issueLocal, trustCommands } from './local-ca.ts';
 import { serveCommand } from './serve.ts';
@@ -63,9 +63,8 @@ it.each([
   const ca = readFileSync(caFileIn(state));
   const file = await issueLocal(state, host);
   expect([file, join(state, 'local-ca.key')].map((each) => statSync(each).mode & 0o777)).toEqual([0o600, 0o600]);
-  await using server = createServer({ key: readFileSync(file), cert: readFileSync(file) }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
+  await using server = createServer({ key: readFileSync(file), cert: readFileSync(file) });
+  const port = await listen(server);
   const socket = connect({
     host: '127.0.0.1',
     port,

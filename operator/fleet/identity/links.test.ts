@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import { expect, it } from 'vitest';
 import { createAuthority, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
+import { listen } from '#test/support/ports.ts';
 import { validity } from './authority.ts';
 import { linksAfter, linksBelongTo } from './links.ts';
 
@@ -19,7 +20,7 @@ it('lets clients that have missed up to eight rotations verify a server', async 
   }
   const { certificate, key } = issueServer(issuing, 'test', ['127.0.0.1'], hour);
   await using server = createServer({ cert: certificate + links, key }, (socket) => socket.on('error', () => {}).end());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   const verified: boolean[] = [];
   for (const { certificate: ca } of [...authorities, createAuthority('test', hour)]) {
     const socket = connect({ host: '127.0.0.1', port: (server.address() as AddressInfo).port, ca });

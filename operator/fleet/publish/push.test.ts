@@ -6,7 +6,6 @@ import { rm } from 'node:fs/promises';
 import { connect as connectTcp } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
-import { severedLink } from '#test/support/servers/severed-link.ts';
 import { PushClient } from '#test/support/clients/push-client.ts';
 import { sourceFor, startPushOperator, tokens, type PushOperator } from '#test/support/gateway/push-operator.ts';
 import {
@@ -23,6 +22,7 @@ import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { streamTimes } from '#proxy/runtime/sources/stream.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { createAuthority } from '#proxy/common/primitives/crypto/certificate.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
 import { pushTimes } from './server.ts';
 import { sessionTimes, type Session } from './sessions/session.ts';
 
@@ -459,7 +459,7 @@ describe('the push stream drops', () => {
     const { onAcks, changed } = watch();
     const times = { ...pushTimes, ping: 300 };
     await using operator = await startPushOperator({ server: { times }, sessions: { onAcks } });
-    await using link = await severedLink(operator.port);
+    await using link = await startTcpRelay(operator.port);
     await using client = new PushClient({ ...operator, port: link.port, token: tokens.default });
     client.hello();
     await client.next('commit');
@@ -470,7 +470,7 @@ describe('the push stream drops', () => {
 
   it('the proxy’s connection to an operator that disappears silently, and reconnects', async () => {
     await using operator = await startPushOperator();
-    await using link = await severedLink(operator.port);
+    await using link = await startTcpRelay(operator.port);
     const sink = new FakeSink();
     const times = { ...streamTimes, firstWait: 2, maxWait: 5, ping: 300 };
     await using source = sourceFor({ ...operator, port: link.port }, { times });

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { PushClient } from '#test/support/clients/push-client.ts';
 import { startPushOperator, tokens } from '#test/support/gateway/push-operator.ts';
-import { severedLink } from '#test/support/servers/severed-link.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
 import { pushTimes } from './server.ts';
 
 const times = { ...pushTimes, goodbye: 20, authenticate: 600_000 };
@@ -19,7 +19,7 @@ describe('the shutdown of the push server', () => {
 
   it('does not wait for a proxy that has gone silent', async () => {
     const operator = await startPushOperator({ server: { times } });
-    await using link = await severedLink(operator.port);
+    await using link = await startTcpRelay(operator.port);
     await using client = new PushClient({ ...operator, port: link.port, token: tokens.default });
     client.hello();
     await client.next('commit');

@@ -13,9 +13,9 @@ import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
 import { Fleet } from '#proxy/runtime/main/fleet/fleet.ts';
 import { LiveStates } from '#proxy/runtime/main/fleet/live-states.ts';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { silent, sourceFor } from '#test/support/gateway/push-operator.ts';
 import { peerToken, startReplicas, type Replica } from '#test/support/gateway/peer-replicas.ts';
+import { until } from '#test/support/until.ts';
 import { registerFleetMetrics } from './fleet-metrics.ts';
 import { describeStates } from './fleet-states.ts';
 

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isLinux } from '#test/support/platform.ts';
 import { openAuthority } from '#operator/fleet/identity/authority.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { peerToken, pipeline, startReplicas, type Replica } from '#test/support/gateway/peer-replicas.ts';
 import { compiled, delta, endpointsUnit } from '#test/support/fixtures/units.ts';
+import { until } from '#test/support/until.ts';
 
 let dir = '';
 beforeAll(async () => {

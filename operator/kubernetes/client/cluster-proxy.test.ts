@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
+import { listen } from '#test/support/ports.ts';
 import { createApiClient } from './client.ts';
 import { clusterProxy } from './cluster-proxy.ts';
 
@@ -29,8 +29,7 @@ it('sends requests through the proxy', async () => {
     asked.push(url);
     response.end('{}');
   });
-  await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
-  const { port } = proxy.address() as AddressInfo;
+  const port = await listen(proxy);
   const access = { ca: '', certificate: '', key: '', token: '' };
   using client = createApiClient({
     server: 'http://api.corp.test:8080',

@@ -1,9 +1,9 @@
-import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
+import { listen } from '#test/support/ports.ts';
 import { Outbound } from './outbound.ts';
 
 let server: Server;
@@ -33,8 +33,7 @@ beforeAll(async () => {
       else response.end('answer');
     });
   });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  await listen(server);
   port = (server.address() as AddressInfo).port;
 });
 

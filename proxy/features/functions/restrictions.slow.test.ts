@@ -11,6 +11,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { listen } from '#test/support/ports.ts';
 import { ownService } from './network.ts';
 
 /** Evaluates the expression in the request's body. */
@@ -40,7 +41,7 @@ beforeAll(async () => {
   writeFileSync(token, 'canary-token');
   writeFileSync(shared, 'shared');
   process.env['RUNNER_CANARY'] = 'canary-variable';
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   port = (server.address() as AddressInfo).port;
   await once(neighbour.listen(port, '127.0.0.2'), 'listening');
   runner = await startTestRunner();

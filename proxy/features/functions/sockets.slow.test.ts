@@ -8,7 +8,7 @@ import { maxConnections } from '#proxy/common/contract/units/function-unit.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
 import { pair } from '#test/support/harness/tls-listener.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
 
 allowLoggedError('the function called process.exit(1)', 'the function may not connect');
@@ -49,7 +49,7 @@ beforeAll(async () => {
       accepted++;
       open.add(socket.on('error', () => {}).on('close', () => open.delete(socket)));
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await listen(server);
     Reflect.set(ports, name, (server.address() as AddressInfo).port);
   }
   ports.closed = await reservePort();

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { revisionHeader } from '#proxy/common/contract/units/function-unit.ts';
 import { startTestRunner, type TestRunner } from '#test/support/gateway/runner.ts';
 import { startWorkerd, type Workerd } from '#test/support/servers/workerd.ts';
+import { listen } from '#test/support/ports.ts';
 
 interface Sent {
   readonly method?: string;
@@ -204,7 +205,7 @@ let runner: TestRunner;
 let workerd: Workerd;
 
 beforeAll(async () => {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   const code = moduleFor(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   workerd = await startWorkerd(code);
   runner = await startTestRunner();

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -30,6 +29,7 @@ import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { serversIn } from '#proxy/common/primitives/net/server-text.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
+import { listen } from '#test/support/ports.ts';
 import { wasmHost } from './filter.ts';
 import { wasmHostSchema } from './schema.ts';
 
@@ -398,7 +398,7 @@ describe('code', () => {
       if (url === '/moved') response.writeHead(302, { location: '/second' }).end();
       else response.end(saying(url));
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await listen(server);
     const from = (path: string, text = path) => ({
       code: `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`,
       digest: sha256Hex(saying(text)),

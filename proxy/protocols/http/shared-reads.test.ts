@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
+import { listen } from '#test/support/ports.ts';
 import { copyOfRead, readShared } from './shared-reads.ts';
 
 it('works on this Node: data is delivered, a pause holds it back, and the end is reported', async () => {
@@ -42,7 +43,7 @@ it('leaves a socket alone if it has buffered data that was not consumed yet', as
 
 async function pair(open: AsyncDisposableStack): Promise<{ near: Socket; far: Socket }> {
   const server = createServer({ allowHalfOpen: true });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await listen(server);
   open.defer(() => new Promise((resolve) => server.close(() => resolve())));
   const accepted = once(server, 'connection');
   const far = connect((server.address() as AddressInfo).port, '127.0.0.1');

@@ -1,11 +1,12 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
+import { listen } from '#test/support/ports.ts';
 import { ownSocket } from './socket-events.ts';
 
 it('delivers data while the socket flows, and holds data and the end back in order during a pause', async () => {
   await using open = new AsyncDisposableStack();
   const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await listen(server);
   open.defer(() => new Promise((resolve) => server.close(() => resolve())));
   const accepted = new Promise<Socket>((resolve) => server.once('connection', resolve));
   const far = connect((server.address() as AddressInfo).port, '127.0.0.1');

@@ -2,13 +2,14 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { connect as connectTls, TLSSocket } from 'node:tls';
 import { expect, it } from 'vitest';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { listen } from '#test/support/ports.ts';
 import { frameType } from './frames.ts';
 import { FrameWriter } from './frame-writer.ts';
 
 it.each([['a bare socket'], ['TLS']])('borrowed memory is returned once it is written to %s', async (kind) => {
   await using open = new AsyncDisposableStack();
   const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await listen(server);
   open.defer(() => new Promise((resolve) => server.close(() => resolve())));
   const accepted = new Promise<Socket>((resolve) => server.once('connection', resolve));
   const raw = connect((server.address() as AddressInfo).port, '127.0.0.1');

@@ -1,10 +1,11 @@
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { FakeSink } from '#test/support/harness/fake-sink.ts';
 import { sourceFor, startPushOperator, tokens } from '#test/support/gateway/push-operator.ts';
 import { reconnectDelay, streamTimes } from './stream.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { listen } from '#test/support/ports.ts';
 
 async function turn(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
@@ -37,9 +38,8 @@ describe('a proxy without its operator', () => {
 
   it('tries its operators in turn until one answers', async () => {
     await using operator = await startPushOperator();
-    const closed = createServer().listen(0, '127.0.0.1');
-    await once(closed, 'listening');
-    const { port } = closed.address() as AddressInfo;
+    const closed = createServer();
+    const port = await listen(closed);
     closed.close();
     await once(closed, 'close');
     const sink = new FakeSink();
@@ -99,9 +99,8 @@ describe('a proxy without its operator', () => {
   });
 
   it('does not wait for an operator that accepts the connection and stays silent', async () => {
-    const mute = createServer((socket) => socket.on('error', () => {})).listen(0, '127.0.0.1');
-    await once(mute, 'listening');
-    const { port } = mute.address() as AddressInfo;
+    const mute = createServer((socket) => socket.on('error', () => {}));
+    const port = await listen(mute);
     await using source = sourceFor(
       { port, ca: '' },
       { times: { ...streamTimes, firstWait: 1, maxWait: 1, connect: 30 } },

@@ -9,7 +9,7 @@ import { isLinux } from '#test/support/platform.ts';
 import type { Collector } from '#proxy/common/contract/units/collector.ts';
 import { allowAll, clusterConnectPolicy, type ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { collectorClient } from './collector-client.ts';
@@ -126,7 +126,7 @@ it.each([
   [3, retryInfo(8, 2), null],
 ])('reads when to retry after gRPC status %i with %j', async (status, fields, retryAfter) => {
   const server = createServer((_, response) => response.writeHead(200, { 'grpc-status': status, ...fields }).end());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const client = collectorClient({ protocol: 'grpc', url, headers: {}, gzip: false }, 'logs', new Outbound(allowAll));
   await expect(client.send(Buffer.of(), AbortSignal.timeout(10_000))).rejects.toMatchObject({ retryAfter });
@@ -215,8 +215,8 @@ it.each(['http/json', 'grpc'] as const)(
     const server = createSecureServer({ cert, key, allowHTTP1: true }, (request, response) => {
       keys.push(request.headers['x-key']);
       request.resume().on('end', () => response.writeHead(200, { 'grpc-status': 0 }).end());
-    }).listen(0, '127.0.0.1');
-    await once(server, 'listening');
+    });
+    await listen(server);
     const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const results = [];
     for (const trust of [{}, { ca: authority.ca }]) {

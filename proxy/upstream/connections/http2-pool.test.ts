@@ -15,6 +15,7 @@ import type { Fields, Http2Peer } from '#test/support/clients/http2-peer.ts';
 import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
 import { Answer, ask, makeRequest, PushBody, textBody } from '#test/support/harness/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
+import { listen } from '#test/support/ports.ts';
 
 const ok: Fields = [[':status', '200']];
 
@@ -472,7 +473,7 @@ describe('an upstream that speaks HTTP/2', () => {
       response.setHeader('x-node', '1');
       request.pipe(response);
     });
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    await listen(server);
     await using harness = await startHttp1();
     using upstreams = new TestUpstreams();
     const text = 'long '.repeat(60_000);

@@ -14,6 +14,7 @@ import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
 import { Answer, ask, makeRequest, PushBody } from '#test/support/harness/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
+import { listen } from '#test/support/ports.ts';
 
 const authority = testAuthority('origins');
 const { certificate: cert, key } = authority.server('server.test');
@@ -32,7 +33,7 @@ class SecureOrigin implements AsyncDisposable {
 
   static async start(options: SecureServerOptions = {}): Promise<SecureOrigin> {
     const origin = new SecureOrigin(options);
-    await new Promise<void>((resolve) => origin.server.listen(0, '127.0.0.1', resolve));
+    await listen(origin.server);
     return origin;
   }
 
@@ -203,7 +204,7 @@ describe('HTTP/2 over TLS', () => {
       socket.on('error', () => {}).resume();
       socket.end('HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n');
     });
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    await listen(server);
     const [answer] = await askTwice((server.address() as AddressInfo).port, 'http2', () => {});
     expect(answer && reported(answer)).toBe(
       '502 UpstreamProtocol PROTOCOL_ERROR: the upstream server uses HTTP/1.1, but the pool uses HTTP/2',
@@ -222,7 +223,7 @@ describe('an HTTP/2 connection over TLS that breaks', () => {
       breakOff = false;
     });
     server.on('sessionError', () => {});
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    await listen(server);
     const answers = await askTwice((server.address() as AddressInfo).port, 'http2', () => {});
     expect(answers.map(({ text, bodyError }) => [text, bodyError?.code])).toEqual([
       ['half', 'UpstreamReset'],

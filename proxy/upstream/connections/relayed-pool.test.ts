@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
@@ -9,6 +8,7 @@ import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
 import { Answer, makeRequest } from '#test/support/harness/upstream-call.ts';
 import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
+import { listen } from '#test/support/ports.ts';
 import { DeadlineQueue } from '../resilience/deadlines.ts';
 import { IdleBudget } from './idle.ts';
 import { EndpointPool } from './pool.ts';
@@ -132,8 +132,7 @@ it('forgets clients without connections', () => {
 async function listening(server: Server): Promise<AsyncDisposable> {
   const sockets = new Set<{ destroy(): void }>();
   server.on('connection', (socket) => sockets.add(socket));
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  await listen(server);
   return {
     async [Symbol.asyncDispose]() {
       for (const socket of sockets) socket.destroy();

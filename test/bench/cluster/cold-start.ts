@@ -5,7 +5,7 @@ import { connect } from 'node:tls';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { accepts } from '#test/bench/processes.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import { Gateway, memoryOf, type Bench } from './gateway.ts';
 import { atMost, type Figure, noted, shown } from '../figures.ts';
 import type { App } from './world.ts';

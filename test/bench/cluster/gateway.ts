@@ -5,8 +5,9 @@ import { peakMb, residentMb } from '#test/bench/processes.ts';
 import { clientFor, installCrds, type OwnApiServer, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { KeptConnection, get } from '#test/support/clients/answers.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { setup } from '#test/support/command.ts';
+import { until } from '#test/support/until.ts';
 import { Pod } from './pods.ts';
 import { World } from './world.ts';
 

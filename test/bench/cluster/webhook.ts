@@ -3,9 +3,9 @@
 // next to it.
 
 import { ownGroup } from '#operator/resources/index.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { registerWebhook, webhookConfigurations } from '#test/support/kubernetes/webhook-configuration.ts';
+import { until } from '#test/support/until.ts';
 import { Gateway, type Bench } from './gateway.ts';
 import { atMost, quantile, shown, type Figure } from '../figures.ts';
 

@@ -3,7 +3,7 @@
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import type { Settings } from '../figures.ts';
 import { nodeFloor } from '../peers/node-floor.ts';
 import { answerOf } from './answer.ts';

@@ -1,7 +1,7 @@
 // The row `first-seconds`: the latency of a gateway that has just started, which clients feel in every rollout.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import { atMost, type Figure, median, type Settings, shown } from '../figures.ts';
 import { easegress } from '../peers/easegress.ts';
 import { type Peer, plainTask } from '../peers/peer.ts';

@@ -3,7 +3,7 @@
 
 import { connect, createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import { startContestant } from './contestant.ts';
 import { plainTask, type Peer } from '../peers/peer.ts';
 

@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import { atMost, type Figure, shown } from '../figures.ts';
 import type { Site } from './site.ts';
 

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import { untilBody } from '../cluster/gateway.ts';
 import { Pod } from '../cluster/pods.ts';
 import { ready } from '../cluster/world.ts';

@@ -4,7 +4,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { get } from '#test/support/clients/answers.ts';
 import { askTls } from '#test/support/fixtures/tls.ts';
-import { type Member, until } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import { memoryOf } from '../cluster/gateway.ts';
 import { atMost, exactly, type Figure, median, shown } from '../figures.ts';
 import { cpuNanos } from '../processes.ts';

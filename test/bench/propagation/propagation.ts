@@ -5,10 +5,11 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { Fleet } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
+import { until } from '#test/support/until.ts';
 import { atMost, type Figure, median, noted, type Settings, shown } from '../figures.ts';
-import { startRelay } from './relay.ts';
 import { objects, paths, type World } from './worlds.ts';
 
 interface PropagationStats {
@@ -38,7 +39,7 @@ async function measure(world: World, changes: number): Promise<PropagationStats>
     const port = await reservePort();
     world.create(fleet.manifests, port);
     await fleet.startOperator();
-    await using relay = await startRelay(fleet.operatorPort);
+    await using relay = await startTcpRelay(fleet.operatorPort);
     await fleet.startProxy(1, relay.port);
     await using client = await openClient(port);
     await until(
@@ -48,13 +49,13 @@ async function measure(world: World, changes: number): Promise<PropagationStats>
     );
     await sleep(3000);
 
-    const before = relay.counts.down;
+    const before = relay.received;
     const latencies: number[] = [];
     for (let n = 0; n < changes; n++) {
       latencies.push(await change(world, fleet.manifests, port, { n, client }));
       await sleep(60);
     }
-    const bytes = (relay.counts.down - before) / changes;
+    const bytes = (relay.received - before) / changes;
     return { p50Ms: median(latencies), bytes };
   } finally {
     rmSync(dir, { recursive: true, force: true });

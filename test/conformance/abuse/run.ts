@@ -14,7 +14,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { Fleet } from '#test/support/gateway/fleet.ts';
 import { abuseManifest } from '#test/support/clients/hostile/abuse-manifests.ts';
 import type { Attack, Place } from '#test/support/clients/hostile/attack.ts';
 import { HonestOrigin } from '#test/support/clients/hostile/honest-origin.ts';
@@ -26,6 +26,7 @@ import type { Span } from '#test/support/clients/hostile/second-client-thread.ts
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import type { Suite, SuiteResult } from '../suite.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 
 const host = 'abuse.test';
 const rows: readonly Attack[] = [...http2Attacks, ...http1Attacks, ...originAttacks];

@@ -3,12 +3,12 @@
 // `mqtt-reference` runs the rules against mosquitto, which shows that the rules themselves are right.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '#test/support/gateway/fleet.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { startMosquitto } from '#test/support/servers/mosquitto.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { startValkey } from '#test/support/servers/valkey-server.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
+import { until } from '#test/support/until.ts';
 import type { Suite, SuiteResult } from '../suite.ts';
 import { install, temporaryFolder } from '../tool.ts';
 import { badPackets } from './bad-packets.ts';

@@ -1,7 +1,6 @@
 // `easegress compare` against two servers with planted differences.
 
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { createServer, type RequestListener } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -15,6 +14,7 @@ import { manifest } from '#test/support/fixtures/manifests.ts';
 import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { listen } from '#test/support/ports.ts';
 
 async function gateway(side: 'old' | 'new', certified?: string) {
   const seen: string[] = [];
@@ -36,7 +36,7 @@ async function gateway(side: 'old' | 'new', certified?: string) {
   const pair = certified === undefined ? null : testAuthority('compare').server(certified);
   const server =
     pair === null ? createServer(listener) : createTlsServer({ cert: pair.certificate, key: pair.key }, listener);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   const flag = `--${side}=${pair === null ? 'http' : 'https'}://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return { seen, flag, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
 }

@@ -27,7 +27,7 @@ import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { seenBy } from '#test/support/gateway/nginx-world.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -56,7 +56,7 @@ async function startHelper() {
       response.writeHead(headers.cookie === 'id=ada' ? 200 : 401, { 'X-User': 'ada' }).end();
     else response.writeHead(calls++ % 2 === 0 ? 503 : 200).end();
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   const stop = (): void => server.close().closeAllConnections();
   return { port: (server.address() as AddressInfo).port, [Symbol.dispose]: stop };
 }
@@ -69,7 +69,7 @@ async function startGrpcCheck() {
     response.addTrailers({ 'grpc-status': '0' });
     void buffer(request).then((call) => response.end(call.includes('id=ada') ? grpcMessage() : grpcMessage(denied)));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   return { port: (server.address() as AddressInfo).port, [Symbol.dispose]: () => void server.close() };
 }
 

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { describe, expect, it } from 'vitest';
 import { cli } from '#test/support/command.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 
 function manifest(port: number, body: string): string {
   return `
@@ -28,10 +29,6 @@ async function text(url: string): Promise<string> {
   return (await answer?.text()) ?? '';
 }
 
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((turn) => setTimeout(turn, 20));
-}
-
 async function stderrLine(child: ChildProcess, part: string): Promise<void> {
   if (child.stderr === null) throw new Error('standard error is a pipe');
   for await (const line of createInterface({ input: child.stderr })) if (line.includes(part)) return;
@@ -48,9 +45,15 @@ describe('easegress run', () => {
     });
     try {
       await stderrLine(child, 'proxy has started');
-      await until(async () => (await text(`http://127.0.0.1:${port}/`)) === 'first');
+      await until(
+        'the gateway responds as expected',
+        async () => (await text(`http://127.0.0.1:${port}/`)) === 'first',
+      );
       await writeFile(join(dir, 'web.yaml'), manifest(port, 'second'));
-      await until(async () => (await text(`http://127.0.0.1:${port}/`)) === 'second');
+      await until(
+        'the gateway responds as expected',
+        async () => (await text(`http://127.0.0.1:${port}/`)) === 'second',
+      );
       const pages = await Promise.all(
         ['objects', 'status', 'sessions', 'units', `explain?url=http://a.test:${port}/x`].map((page) =>
           text(`http://127.0.0.1:${debugPort}/debug/${page}`),

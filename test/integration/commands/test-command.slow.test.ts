@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -11,6 +10,7 @@ import { attaching, globalFilter, ourClass } from '#test/support/fixtures/attach
 import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
+import { listen } from '#test/support/ports.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -20,7 +20,7 @@ const outside = createServer((socket) => {
   connections++;
   socket.destroy();
 });
-await once(outside.listen(0, '127.0.0.1'), 'listening');
+await listen(outside);
 afterAll(() => void outside.close());
 const { port } = outside.address() as AddressInfo;
 const read = (name: string): string =>

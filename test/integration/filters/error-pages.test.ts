@@ -1,6 +1,5 @@
 // ErrorPages on classes, Gateways and single routes, with real requests.
 
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -19,6 +18,7 @@ import { hostRule, ingress, service } from '#test/support/fixtures/ingress-manif
 import { manifest, object, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { objectsFromYaml } from '#test/support/fixtures/objects.ts';
 import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
+import { listen } from '#test/support/ports.ts';
 
 const pagesOf = (name: string, page = {}) => ({ kind: 'ErrorPages', pages: [{ body: `${name} \${status}`, ...page }] });
 const lostPage = pagesOf('lost', { body: { valueFrom: { configMapKeyRef: { name: 'absent', key: 'page' } } } });
@@ -35,7 +35,7 @@ const failing = createServer(({ url = '', headers }, response) => {
 
 let gateway: NginxWorld;
 beforeAll(async () => {
-  await once(failing.listen(0, '127.0.0.1'), 'listening');
+  await listen(failing);
   const errors = { service: { name: 'errors', port: 80 }, path: '/${status}.html' };
   const broken = { service: { name: 'failing', port: 80 }, path: '/500' };
   const json = { contentType: 'application/json', body: '{"path": "${uri}"}' };

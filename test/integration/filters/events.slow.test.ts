@@ -6,7 +6,7 @@ import { get } from '#test/support/clients/answers.ts';
 import { get as request, Http2Peer } from '#test/support/clients/http2-peer.ts';
 import { reportMeasurement } from '#test/support/full-run.ts';
 import { manifest, proxying, route, server } from '#test/support/fixtures/manifests.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
 import { startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
@@ -39,8 +39,7 @@ async function startEventOrigin(): Promise<EventOrigin> {
     response.flushHeaders();
     changed();
   });
-  http.listen(0, '127.0.0.1');
-  await once(http, 'listening');
+  await listen(http);
   return {
     port: (http.address() as AddressInfo).port,
     streams,

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { get } from '#test/support/clients/answers.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 
 // Tests the aggregation sample with servers that only respond once all of them have received a request.
@@ -27,8 +27,7 @@ async function serve(name: string): Promise<number> {
       onAsked();
     });
   });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  await listen(server);
   rest.defer(() => server.close().closeAllConnections());
   return (server.address() as AddressInfo).port;
 }

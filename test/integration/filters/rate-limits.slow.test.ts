@@ -10,11 +10,11 @@ import { explain } from '#proxy/runtime/explain/explain.ts';
 import type { RateUses } from '#proxy/limits/rate/fleet-counter-exchange.ts';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { until } from '#test/support/until.ts';
 
 let world: World;
 let port = 0;

@@ -18,11 +18,11 @@ import { cli } from '#test/support/command.ts';
 import { manifest, object, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { gatewayWith, streamRoute, streamService } from '#test/support/fixtures/stream-manifests.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startDeafPort } from '#test/support/servers/deaf-port.ts';
 import { startMuteServer } from '#test/support/servers/mute-server.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { until } from '#test/support/until.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

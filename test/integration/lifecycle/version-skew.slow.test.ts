@@ -6,10 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
-import { debugPage, Fleet, until } from '#test/support/gateway/fleet.ts';
+import { debugPage, Fleet } from '#test/support/gateway/fleet.ts';
 import { manifest, mock, route, server } from '#test/support/fixtures/manifests.ts';
 import { makeNextVersion, nextBuild } from '#test/support/gateway/next-version.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 
 let dir = '';
 let next = '';

@@ -2,11 +2,11 @@ import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { KeptConnection, get } from '#test/support/clients/answers.ts';
-import { startCountingRelay, type CountingRelay } from '#test/support/servers/counting-relay.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
+import { startTcpRelay, type TcpRelay } from '#test/support/servers/relay.ts';
 
 function web(port: number, body: string): string {
   return manifest(server('web', port, [route('/', 'a')]), mock('a', body));
@@ -127,15 +127,15 @@ describe('a restarted operator', () => {
         rules: [{ host: 'more.test', paths: names.slice(250).map((name) => route(`/${name}`, name)) }],
       }),
     );
-    let relay: CountingRelay | null = null;
+    let relay: TcpRelay | null = null;
     await using world = await startWorld({
       manifests: {
         'web.yaml': routes,
         'pipelines.yaml': manifest(...names.map((name) => mock(name, `${name} ${'x'.repeat(600)}`))),
       },
-      relay: async (operatorPort) => (relay = await startCountingRelay(operatorPort)).port,
+      relay: async (operatorPort) => (relay = await startTcpRelay(operatorPort)).port,
     });
-    const counter = relay as CountingRelay | null;
+    const counter = relay as TcpRelay | null;
     if (counter === null) throw new Error('no relay');
     await using _relay = counter;
     const whole = counter.received;
@@ -147,7 +147,7 @@ describe('a restarted operator', () => {
         mock(name, name === 'p7' && edit !== '' ? edit : `${name} ${'x'.repeat(600)}`),
       );
       world.put('pipelines.yaml', manifest(...pipelines));
-      counter.reset();
+      counter.received = 0;
       await world.startOperator();
       await world.applied();
       expect(counter.received).toBeGreaterThan(0);
@@ -156,10 +156,10 @@ describe('a restarted operator', () => {
       if (edit === '') await world.stopOperator();
     }
 
-    counter.reset();
+    counter.received = 0;
     await world.write('pipelines.yaml', manifest(...names.map((name) => mock(name, `${name} new`))));
     const many = counter.received;
-    counter.reset();
+    counter.received = 0;
     await world.write(
       'pipelines.yaml',
       manifest(...names.map((name) => mock(name, name === 'p7' ? 'one' : `${name} new`))),

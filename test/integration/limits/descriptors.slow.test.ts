@@ -11,6 +11,7 @@ import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
+import { until } from '#test/support/until.ts';
 
 // Tests a process with few file descriptors. Clients are turned away before they use them all up, so that admitted
 // clients can still reach their origins. If descriptors run out anyway, open connections keep working. A shortage is
@@ -50,8 +51,14 @@ describe('a proxy with few file descriptors', () => {
     let log = '';
     child.stderr.on('data', (data: Buffer) => (log += data.toString()));
     const lines = (text: string): number => log.split(text).length - 1;
-    await until(async () => (await status(`http://127.0.0.1:${admin}/readyz`)) === 200);
-    await until(async () => (await status(`http://127.0.0.1:${port}/good`)) === 200);
+    await until(
+      'the proxy has reached the expected state',
+      async () => (await status(`http://127.0.0.1:${admin}/readyz`)) === 200,
+    );
+    await until(
+      'the proxy has reached the expected state',
+      async () => (await status(`http://127.0.0.1:${port}/good`)) === 200,
+    );
     expect(lines('file descriptor limit is low')).toBe(1);
 
     const early = rest.use(new RawClient(port));
@@ -60,15 +67,15 @@ describe('a proxy with few file descriptors', () => {
     early.send('GET');
     const crowd = Array.from({ length: 2 * limit }, () => new RawClient(port).send('GET'));
     const kept = (): RawClient[] => crowd.filter(({ closed, ended }) => !closed && !ended);
-    await until(() => kept().length < maxClients);
+    await until('the proxy has reached the expected state', () => kept().length < maxClients);
     expect(kept().length).toBeGreaterThan(maxClients / 2);
     // Each client has its own connection to the origin.
     await Promise.all([early, ...kept()].map((client) => ask(client, '/up', ' 200 ')));
     expect(await status(`http://127.0.0.1:${admin}/readyz`)).toBe(200);
     expect(await metrics(admin)).toMatch(/turned_away_total\{[^}]*reason="descriptors"\} [1-9]/);
-    await until(() => lines(reported) === 1);
+    await until('the proxy has reached the expected state', () => lines(reported) === 1);
     for (const client of crowd) await client[Symbol.asyncDispose]();
-    await until(() => lines(over) === 1);
+    await until('the proxy has reached the expected state', () => lines(over) === 1);
 
     // A few clients whose requests need many connections to the origin.
     const late = rest.use(new RawClient(port).send('GET'));
@@ -83,9 +90,15 @@ describe('a proxy with few file descriptors', () => {
     );
     for (let n = 0; n < 20; n++) await ask(late, '/good', '200 OK');
     // The proxy closes its idle connections to the other origin, so the admin port has a descriptor again.
-    await until(async () => (await status(`http://127.0.0.1:${admin}/readyz`)) === 200);
+    await until(
+      'the proxy has reached the expected state',
+      async () => (await status(`http://127.0.0.1:${admin}/readyz`)) === 200,
+    );
     for (const peer of peers) await peer[Symbol.asyncDispose]();
-    await until(async () => (await status(`http://127.0.0.1:${port}/up`)) === 200);
+    await until(
+      'the proxy has reached the expected state',
+      async () => (await status(`http://127.0.0.1:${port}/up`)) === 200,
+    );
     const page = await metrics(admin);
     expect(page).toContain(`process_max_fds ${limit}\n`);
     expect(page).toMatch(/errors_total\{code="PoolExhausted"[^}]*\} [1-9]/);
@@ -106,8 +119,4 @@ async function status(url: string): Promise<number> {
   const got = await fetch(url, { headers: { connection: 'close' } }).catch(() => null);
   await got?.body?.cancel();
   return got?.status ?? 0;
-}
-
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 20));
 }

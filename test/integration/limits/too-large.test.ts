@@ -9,6 +9,7 @@ import { manifest, mock, route, server } from '#test/support/fixtures/manifests.
 import { reservePort } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { until } from '#test/support/until.ts';
 
 let world: World;
 let port = 0;
@@ -24,14 +25,6 @@ afterAll(() => rest.disposeAsync());
 
 function lines(): string[] {
   return existsSync(world.accessLog()) ? readFileSync(world.accessLog(), 'utf8').split('\n').slice(0, -1) : [];
-}
-
-async function until<T>(read: () => T | undefined | Promise<T | undefined>): Promise<T> {
-  for (;;) {
-    const value = await read();
-    if (value !== undefined) return value;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
 }
 
 async function counted(code: string): Promise<number> {
@@ -103,14 +96,15 @@ describe('a request over a limit gets its status, a log line that names the limi
   ])('%s', async (_, { status, code, message }, send) => {
     const [before, already] = [lines().length, await counted(code)];
     expect(await send()).toBe(status);
-    expect(JSON.parse(await until(() => lines()[before]))).toMatchObject({
+    await until('the request is logged', () => lines().length > before);
+    expect(JSON.parse(lines()[before] ?? '')).toMatchObject({
       'http.response.status_code': status,
       'error.type': code,
       'error.message': message,
     });
     expect(await counted(code)).toBe(already + 1);
     expect((await world.get(port, '/')).status).toBe(200);
-    await until(() => lines()[before + 1]);
+    await until('the next request is logged', () => lines().length > before + 1);
     expect(lines()).toHaveLength(before + 2);
   });
 });

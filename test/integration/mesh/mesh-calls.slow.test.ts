@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { WebSocket, WebSocketServer } from 'ws';
 import { reportMeasurement } from '#test/support/full-run.ts';
 import { type Mesh, type MeshAnswer, type MeshInstance, startMesh } from '#test/support/gateway/mesh.ts';
+import { listen } from '#test/support/ports.ts';
 
 const manifests = (auditPolicy = 'roundRobin'): string => `
 apiVersion: easegress.megaease.com/v1alpha1
@@ -99,7 +100,7 @@ async function startGrpc(service = 'grpc', status = '5') {
     response.addTrailers({ 'grpc-status': status });
     response.end('a');
   });
-  await once(application.listen(0, '127.0.0.1'), 'listening');
+  await listen(application);
   const flags = [`--port=${(application.address() as AddressInfo).port}`, '--heartbeat=10m'];
   const instance = await mesh.instance(service, { namespace: 'shop', flags });
   onTestFinished(async () => {

@@ -9,8 +9,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { serviceClaimHeader } from '#proxy/common/contract/sidecar.ts';
 import { requestCertificate } from '#proxy/features/mesh/identity/signing-client.ts';
 import { createAuthority, issueWorkload } from '#proxy/common/primitives/crypto/certificate.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
+import { until } from '#test/support/until.ts';
 
 const shop = { namespace: 'shop' };
 

@@ -5,9 +5,9 @@ import { startProxy } from '#proxy/main.ts';
 import { watchedLog } from '#test/support/logged-errors.ts';
 import { readProxySettings } from '#proxy/settings.ts';
 import { ConsoleClient } from '#test/support/clients/console-client.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { callPort, startMesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 
 const run = new AsyncDisposableStack();
 let original: MeshInstance;

@@ -7,10 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { StoredIdentity } from '#proxy/features/mesh/identity/stored-identity.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { isFullRun } from '#test/support/full-run.ts';
 import { startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { until } from '#test/support/until.ts';
 
 const manifests = `
 apiVersion: easegress.megaease.com/v1alpha1

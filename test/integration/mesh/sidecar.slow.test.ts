@@ -1,11 +1,11 @@
-import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '#test/support/gateway/fleet.ts';
 import { isFullRun, reportMeasurement } from '#test/support/full-run.ts';
 import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
+import { until } from '#test/support/until.ts';
+import { listen } from '#test/support/ports.ts';
 
 function manifest(...services: string[]): string {
   const spec = { services: services.map((name) => ({ name })) };
@@ -132,8 +132,8 @@ describe('a sidecar', { timeout: 60_000 }, () => {
   });
 
   it('names the flag whose port is in use', async () => {
-    await using other = createServer().listen(0, '127.0.0.1');
-    await once(other, 'listening');
+    await using other = createServer();
+    await listen(other);
     const flags = [`--outgoing=127.0.0.1:${(other.address() as AddressInfo).port}`];
     await using blocked = await mesh.instance('stock', { flags, wait: false });
     await expect.poll(() => blocked.sidecar.notReady(), { timeout: 20_000 }).toContain('cannot listen at --outgoing');

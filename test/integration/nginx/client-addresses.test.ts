@@ -13,7 +13,7 @@ import { manifest, pipeline, route, server } from '#test/support/fixtures/manife
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { nginxIngress, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 
 const stack = new AsyncDisposableStack();
@@ -28,7 +28,7 @@ beforeAll(async () => {
   for (const name of Object.keys(ports)) Object.assign(ports, { [name]: await reservePort() });
   const app = stack.use(await startEchoUpstream('app')).port;
   const greeter = stack.use(createServer((socket) => socket.end('hello')));
-  await once(greeter.listen(0, '127.0.0.1'), 'listening');
+  await listen(greeter);
   const objects = [
     ...service('app', app),
     ...service('greeter', (greeter.address() as AddressInfo).port),

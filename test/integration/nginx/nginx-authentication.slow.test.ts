@@ -1,9 +1,7 @@
-import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 
 let asked: IncomingMessage[] = [];
 
@@ -46,8 +44,7 @@ async function backendHeaders(host: string, ...fields: string[]) {
 }
 
 beforeAll(async () => {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await listen(server);
   url = `http://127.0.0.1:${port}/verify`;
   const external = { 'auth-url': url, 'auth-response-headers': 'X-User, X-Groups' };
   const any = { satisfy: 'any', 'allowlist-source-range': '10.0.0.0/8' };

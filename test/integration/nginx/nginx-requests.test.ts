@@ -1,7 +1,6 @@
 // What ingress-nginx does without an annotation: it buffers request bodies, and understands load balancers that end TLS.
 
 import { createHash, randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import http2 from 'node:http2';
@@ -15,7 +14,7 @@ import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { nginxIngress, seenBy } from '#test/support/gateway/nginx-world.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 
@@ -41,7 +40,7 @@ async function startStore(): Promise<number> {
       () => response.destroy(),
     );
   });
-  await once(store.listen(0, '127.0.0.1'), 'listening');
+  await listen(store);
   rest.defer(() => store.close().closeAllConnections());
   return (store.address() as AddressInfo).port;
 }

@@ -10,13 +10,13 @@ import { manifest, mock, object, pipeline } from '#test/support/fixtures/manifes
 import { gatewayWith } from '#test/support/fixtures/stream-manifests.ts';
 import { askTls } from '#test/support/fixtures/tls.ts';
 import { reportMeasurement } from '#test/support/full-run.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { startAcmeRelay } from '#test/support/servers/acme-relay.ts';
 import { startBind } from '#test/support/servers/bind.ts';
 import { type Pebble, startPebble } from '#test/support/servers/pebble.ts';
 import { type TcpBalancer, startTcpBalancer } from '#test/support/servers/tcp-balancer.ts';
+import { until } from '#test/support/until.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

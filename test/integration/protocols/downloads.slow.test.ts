@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { pipeline as pipe } from 'node:stream/promises';
 import { describe, expect, it } from 'vitest';
 import { manifest, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 
 // Responses are streamed, so they may be of any size unless the object sets a limit.
@@ -41,8 +41,7 @@ async function startOrigins(): Promise<AsyncDisposable & { readonly ports: reado
   });
   const servers = [http1Server, http2Server];
   for (const each of servers) {
-    each.listen(0, '127.0.0.1');
-    await once(each, 'listening');
+    await listen(each);
   }
   const [first, second] = servers.map((each) => (each.address() as AddressInfo).port);
   return {

@@ -24,6 +24,7 @@ import { startHttp1 } from '#test/support/harness/http1-harness.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
 import { startTls } from '#test/support/harness/tls-listener.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { listen } from '#test/support/ports.ts';
 
 let open = new AsyncDisposableStack();
 afterEach(async () => {
@@ -60,7 +61,7 @@ async function gatewayTo(
     scheme === 'http'
       ? createServer(serve)
       : createTlsServer({ cert: certificate, key, ALPNProtocols: ['h2', 'http/1.1'] }, serve);
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await listen(server);
   open.defer(() => new Promise((resolve) => server.close(() => resolve())));
   return startGateway(open, {
     server: { scheme, port: (server.address() as AddressInfo).port, protocol },
@@ -271,8 +272,7 @@ describe('a successful response that arrives before the upload has ended', () =>
       stream.respond({ ':status': 200 });
       stream.end('ok');
     });
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
+    await listen(server);
     open.defer(() => void server.close());
     const { port, world } = await startGateway(open, {
       server: { port: (server.address() as AddressInfo).port, protocol: 'http2' },

@@ -1,6 +1,5 @@
 // Isolated: the test sets the pressure of its thread, on which the gateways of other test files would also act.
 
-import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { pressure } from '#proxy/protocols/exchange/pressure.ts';
@@ -9,7 +8,7 @@ import { RawClient } from '#test/support/clients/raw-client.ts';
 import { manifest } from '#test/support/fixtures/manifests.ts';
 import { gatewayWith, streamRoute, streamService } from '#test/support/fixtures/stream-manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 
 it('keeps a full TLS port for other hosts if one backend holds most connections, and lets a TCP route fill its port', async () => {
   await using open = new AsyncDisposableStack();
@@ -22,7 +21,7 @@ it('keeps a full TLS port for other hosts if one backend holds most connections,
           .write('hello'),
       ),
     );
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await listen(server);
     return streamService(name, (server.address() as AddressInfo).port);
   };
   const [tls, tcp] = [await reservePort(), await reservePort()];

@@ -9,7 +9,7 @@ import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { startEchoSocket } from '#test/support/servers/echo-socket.ts';
 import { reportMeasurement } from '#test/support/full-run.ts';
 import { manifest, mock, proxying, route, server } from '#test/support/fixtures/manifests.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
 import { startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
@@ -199,8 +199,7 @@ async function startPouringOrigin(total: number): Promise<PouringOrigin> {
     response.on('drain', () => pour(response));
     pour(response);
   });
-  http.listen(0, '127.0.0.1');
-  await once(http, 'listening');
+  await listen(http);
   return {
     port: (http.address() as AddressInfo).port,
     poured: () => poured,

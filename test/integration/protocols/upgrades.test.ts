@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { startGateway } from '#test/support/gateway/http2-gateway.ts';
 import { manifest, proxying, route, server } from '#test/support/fixtures/manifests.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { RawClient } from '#test/support/clients/raw-client.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { base64 } from '#test/support/fixtures/tls-manifests.ts';
@@ -32,8 +32,7 @@ async function startOrigin(): Promise<Http2SecureServer> {
   origin.on('upgrade', (request, socket, head) => {
     sockets.handleUpgrade(request, socket, head, (accepted) => sockets.emit('connection', accepted));
   });
-  origin.listen(0, '127.0.0.1');
-  await once(origin, 'listening');
+  await listen(origin);
   rest.defer(() => void origin.close());
   return origin;
 }
@@ -114,8 +113,8 @@ describe('a requested upgrade', () => {
   ])('opens a tunnel: %s', async (_name, method, last) => {
     const after = last.includes(exec) ? last.slice(last.indexOf(exec)) : '\r\n\r\n';
     await using open = new AsyncDisposableStack();
-    const origin = createServer(switchAfter(after)).listen(0, '127.0.0.1');
-    await once(origin, 'listening');
+    const origin = createServer(switchAfter(after));
+    await listen(origin);
     open.defer(() => void origin.close());
     const { port: gateway } = await startGateway(open, { server: { port: (origin.address() as AddressInfo).port } });
     const head = `${method} /exec HTTP/1.1\r\nHost: a.test\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n`;
@@ -129,8 +128,8 @@ describe('a requested upgrade', () => {
 
   it('waits for the end of the request if the server switches early', async () => {
     await using open = new AsyncDisposableStack();
-    const origin = createServer(switchAfter('{')).listen(0, '127.0.0.1');
-    await once(origin, 'listening');
+    const origin = createServer(switchAfter('{'));
+    await listen(origin);
     open.defer(() => void origin.close());
     const { port: gateway } = await startGateway(open, { server: { port: (origin.address() as AddressInfo).port } });
     await using client = new RawClient(gateway);
@@ -144,8 +143,8 @@ describe('a requested upgrade', () => {
 
   it('is refused if the server switches to a different protocol', async () => {
     await using open = new AsyncDisposableStack();
-    const origin = createServer(switchAfter('\r\n\r\n')).listen(0, '127.0.0.1');
-    await once(origin, 'listening');
+    const origin = createServer(switchAfter('\r\n\r\n'));
+    await listen(origin);
     open.defer(() => void origin.close());
     const { port: gateway } = await startGateway(open, { server: { port: (origin.address() as AddressInfo).port } });
     await using client = new RawClient(gateway);

@@ -19,7 +19,7 @@ import { runCommand } from '#test/support/gateway/run-command.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { loadRouter } from '#test/support/harness/router.ts';
-import { portStep, reservePort } from '#test/support/ports.ts';
+import { portStep, reservePort, listen } from '#test/support/ports.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -28,8 +28,8 @@ afterAll(() => parts.disposeAsync());
 const agent = parts.adopt(new Agent({ keepAlive: true }), (one) => one.destroy());
 
 async function origin(status: number): Promise<number> {
-  const listening = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
-  await once(listening, 'listening');
+  const listening = createServer((_, response) => response.writeHead(status).end());
+  await listen(listening);
   parts.defer(() => listening.close().closeAllConnections());
   return (listening.address() as AddressInfo).port;
 }
@@ -321,8 +321,8 @@ it.each([
 it('blames a change whose failed calls a stale cache hides', async () => {
   let status = 200;
   const headers = { 'Cache-Control': 'max-age=1, stale-if-error=600', Age: 5 };
-  const aging = createServer((_, response) => response.writeHead(status, headers).end()).listen(0, '127.0.0.1');
-  await once(aging, 'listening');
+  const aging = createServer((_, response) => response.writeHead(status, headers).end());
+  await listen(aging);
   parts.defer(() => aging.close().closeAllConnections());
   const { start, write, verdict, site } = tenant('stale');
   const [app, slice] = service('aging', (aging.address() as AddressInfo).port) as [Fields, Fields];

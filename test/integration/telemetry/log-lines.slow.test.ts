@@ -6,9 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
-import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { Fleet } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { until } from '#test/support/until.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 

@@ -7,11 +7,11 @@ import { readFailures, readSample } from '#operator/admin/explain/requests.ts';
 import type { Sample, SampleQuestion, Why, WhyQuestion } from '#operator/admin/explain/types.ts';
 import { get } from '#test/support/clients/answers.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { manifest, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { portStep, reservePort } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 import { loadRouter } from '#test/support/harness/router.ts';
+import { until } from '#test/support/until.ts';
 
 const parts = new AsyncDisposableStack();
 let world: World;

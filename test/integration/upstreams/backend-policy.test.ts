@@ -12,6 +12,7 @@ import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { nginxIngress, type NginxWorld, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 import { loadRouter } from '#test/support/harness/router.ts';
 import { explainWhy } from '#operator/admin/explain/explain.ts';
+import { listen } from '#test/support/ports.ts';
 
 const targetRefs = [ourClass, { kind: 'IngressClass', name: 'nginx' }, edge];
 const hosts = ['plain', 'nginx', 'one'];
@@ -25,7 +26,7 @@ async function startPod(status: number): Promise<number> {
     response.writeHead(status, { 'Content-Type': 'text/plain' }).end('text '.repeat(200));
   });
   server.on('connection', () => connections++);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   rest.defer(() => server.close().closeAllConnections());
   return (server.address() as AddressInfo).port;
 }

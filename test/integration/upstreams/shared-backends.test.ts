@@ -1,6 +1,5 @@
 // What routes to one Service share, and what each route keeps for itself. The Service has the Pods `a` and `b`.
 
-import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -11,6 +10,7 @@ import { ingress, service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { validFor } from '#test/support/fixtures/tls.ts';
 import { nginxIngress, type NginxWorld, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
+import { listen } from '#test/support/ports.ts';
 
 type Fields = Record<string, unknown>;
 
@@ -28,7 +28,7 @@ beforeAll(async () => {
       const fails = url.endsWith('/wrong') || url.endsWith(`/fail-${pod}`);
       response.writeHead(fails ? 500 : 200).end(`${pod} ${socket.remotePort}`);
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await listen(server);
     rest.defer(() => server.close().closeAllConnections());
     const metadata = { name: pod, labels: { 'kubernetes.io/service-name': 'pods' } };
     slices.push({ ...service('', (server.address() as AddressInfo).port)[1], metadata });
@@ -138,7 +138,7 @@ it('does not pass the verdicts of a corrected health check on to a route that ge
 it('checks a cleartext Service on a management port with TLS and a certificate of its own', async () => {
   const { certificate: cert, key } = issueServer(createAuthority('pods', validFor(9)), 'pods', ['pod'], validFor(9));
   const management = createTlsServer({ cert, key }, (_, response) => response.end());
-  await once(management.listen(0, '127.0.0.1'), 'listening');
+  await listen(management);
   rest.defer(() => management.close().closeAllConnections());
   const { port } = management.address() as AddressInfo;
   const healthCheck = { uri: '/health', interval: '1h', timeout: '1m', scheme: 'https', port };

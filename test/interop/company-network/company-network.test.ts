@@ -13,10 +13,10 @@ import { readOptionalFile } from '#proxy/common/process/optional-file.ts';
 import { site, specFor } from '#test/support/clients/login-browser.ts';
 import { cli } from '#test/support/command.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { Program } from '#test/support/program.ts';
 import { LoginServer } from '#test/support/servers/login-server.ts';
 import { startPebble } from '#test/support/servers/pebble.ts';
+import { until } from '#test/support/until.ts';
 import { edgeAddress, inPod, outsideHosts, password, podAddress, proxyUrl, startNetwork } from './network.ts';
 import { manifestsFor } from './objects.ts';
 

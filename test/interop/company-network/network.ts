@@ -10,8 +10,8 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { addressBytes } from '#proxy/common/primitives/net/ip.ts';
 import { readOptionalFile } from '#proxy/common/process/optional-file.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { Program } from '#test/support/program.ts';
+import { until } from '#test/support/until.ts';
 
 export const [edgeAddress, podAddress] = ['10.88.0.1', '10.88.0.2'];
 export const password = 'very-secret';

@@ -8,11 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { launchChromium } from '#test/support/clients/console-browser.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
 import { type Mirrored, readMirrored, startMirror } from '#test/support/servers/mirror.ts';
+import { until } from '#test/support/until.ts';
 import { administer, installed, startKeycloak, startUntil, token } from './keycloak.ts';
 
 const secret = 'a-secret-of-thirty-two-letters-x';

@@ -2,8 +2,8 @@
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { until } from '#test/support/gateway/fleet.ts';
 import { Program } from '#test/support/program.ts';
+import { until } from '#test/support/until.ts';
 
 export const installed = (name: string): string =>
   execFileSync(join(import.meta.dirname, `../../../hack/install/test-servers/${name}.sh`), { encoding: 'utf8' }).trim();

@@ -5,9 +5,10 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { Fleet } from '#test/support/gateway/fleet.ts';
 import { clientFor, installCrds, type OwnApiServer, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 import { startOtlpReceiver } from './collectors.ts';
 
 interface Batch {

@@ -12,7 +12,6 @@ import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { selfMadeCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
 import { installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
 import { manifest, mock, object, pipeline, proxying, route, server } from '#test/support/fixtures/manifests.ts';
 import { startMesh, type Mesh } from '#test/support/gateway/mesh.ts';
@@ -20,6 +19,7 @@ import { reservePort } from '#test/support/ports.ts';
 import { serve } from '#test/support/kubernetes/replicas.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
+import { until } from '#test/support/until.ts';
 import { monitoringFolder, prometheusProgram, startPrometheus, type Prometheus } from './prometheus-server.ts';
 
 const stack = new AsyncDisposableStack();

@@ -4,10 +4,10 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { until } from '#test/support/gateway/fleet.ts';
 import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
+import { until } from '#test/support/until.ts';
 
 const manifests = `
 apiVersion: easegress.megaease.com/v1alpha1

@@ -5,10 +5,10 @@ import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '#test/support/gateway/fleet.ts';
 import { callPort, startMesh, type Mesh, type MeshInstance } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
+import { until } from '#test/support/until.ts';
 
 const applications = [
   {

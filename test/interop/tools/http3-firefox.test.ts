@@ -10,7 +10,7 @@ import { manifest, proxying, route, server } from '#test/support/fixtures/manife
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
-import { portStep, reservePort } from '#test/support/ports.ts';
+import { portStep, reservePort, listen } from '#test/support/ports.ts';
 import { startUdpPath } from '#test/support/servers/udp-path.ts';
 
 /** Firefox's own timeout is 30 s. Anything far below that shows that it did not wait for it, even on a busy machine. */
@@ -25,7 +25,7 @@ it.each(['GET', 'POST'])(
     const upstream = createHttpServer((request, response) =>
       response.setHeader('access-control-allow-origin', '*').end(request.headers.via),
     );
-    await once(upstream.listen(0, '127.0.0.1'), 'listening');
+    await listen(upstream);
     parts.defer(() => upstream.close().closeAllConnections());
     const authority = testAuthority('firefox');
     const first = await reservePort(2);

@@ -2,7 +2,6 @@
 
 import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -17,10 +16,10 @@ import { cli } from '#test/support/command.ts';
 import { manifest, mock, object, proxying, route } from '#test/support/fixtures/manifests.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { GatewayProcess } from '#test/support/gateway/gateway-process.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startUdpPath } from '#test/support/servers/udp-path.ts';
+import { until } from '#test/support/until.ts';
 
 const script = path.join(import.meta.dirname, '../../../hack/install/test-servers/http3.sh');
 const bin = execFileSync(script, { encoding: 'utf8' }).trim();
@@ -48,7 +47,7 @@ async function run(program: string, ...flags: string[]): Promise<string> {
 }
 
 beforeAll(async () => {
-  await once(upstream.listen(0, '127.0.0.1'), 'listening');
+  await listen(upstream);
   parts.defer(() => upstream.close().closeAllConnections());
   port = await reservePort();
   origin = `https://localhost:${port}`;

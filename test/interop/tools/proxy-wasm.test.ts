@@ -13,7 +13,7 @@ import { checkModule } from '#proxy/filters/wasm-host/abi.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 
 const built = execFileSync(join(import.meta.dirname, 'plugins/build.sh'), { encoding: 'utf8' }).trim();
 const moduleOf = (name: string) => readFileSync(join(built, `${name}.wasm`));
@@ -45,7 +45,7 @@ const origin = createServer((request, response) => {
 });
 new WebSocketServer({ server: origin }).on('connection', (socket) => socket.on('message', (data) => socket.send(data)));
 beforeAll(async () => {
-  await once(origin.listen(0, '127.0.0.1'), 'listening');
+  await listen(origin);
 });
 afterAll(() => origin.close().closeAllConnections());
 

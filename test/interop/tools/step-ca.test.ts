@@ -10,11 +10,11 @@ import { createAuthority } from '#proxy/common/primitives/crypto/certificate.ts'
 import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { askTls } from '#test/support/fixtures/tls.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
 import { startBind } from '#test/support/servers/bind.ts';
+import { until } from '#test/support/until.ts';
 
 const script = join(import.meta.dirname, '../../../hack/install/test-servers/step-ca.sh');
 const stepCa = execFileSync(script, { encoding: 'utf8' }).trim();

@@ -4,7 +4,6 @@ import { expect, it } from 'vitest';
 import { acmeRules } from '#test/support/extensions.ts';
 import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
 import { askTls } from '#test/support/fixtures/tls.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
 import { holder } from '#test/support/kubernetes/replicas.ts';
@@ -13,6 +12,7 @@ import { portStep } from '#test/support/ports.ts';
 import { startAcmeRelay } from '#test/support/servers/acme-relay.ts';
 import { startPebble } from '#test/support/servers/pebble.ts';
 import { startTcpBalancer } from '#test/support/servers/tcp-balancer.ts';
+import { until } from '#test/support/until.ts';
 
 it.each(['chalZ', 'certZ'])(
   'finishes the same order if the leader is killed at the step %s',

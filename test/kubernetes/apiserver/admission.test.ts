@@ -15,10 +15,11 @@ import { openAuthority } from '#operator/fleet/identity/authority.ts';
 import { ownGroup } from '#operator/resources/index.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { registerWebhook, webhookConfigurations } from '#test/support/kubernetes/webhook-configuration.ts';
+import { until } from '#test/support/until.ts';
 
 let gateway: Gateway;
 let operator: Member;

@@ -4,8 +4,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { conditionOf, conditionsOf, type WrittenCondition } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 /** The verdict is `refused` or `Type Reason`, followed by words that the message must contain. */

@@ -8,12 +8,12 @@ import { describe, expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { applyEndpoints, applyService } from '#test/support/fixtures/shop.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 const authority = testAuthority('bad-references');
 const encoded = (pem: string): string => Buffer.from(pem).toString('base64');

@@ -8,10 +8,10 @@ import { describe, expect, inject, it } from 'vitest';
 import { kinds } from '#operator/startup/extensions.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { cli } from '#test/support/command.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { deployOperator } from '#test/support/kubernetes/operator-deployment.ts';
 import { applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
+import { until } from '#test/support/until.ts';
 
 interface Outcome {
   readonly code: number;

@@ -9,9 +9,9 @@ import { clusterFromKubeconfig } from '#operator/kubernetes/client/kubeconfig.ts
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { ConsoleClient } from '#test/support/clients/console-client.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
+import { until } from '#test/support/until.ts';
 
 const run = new AsyncDisposableStack();
 const apiGroups = ['easegress.megaease.com'];

@@ -6,10 +6,11 @@ import { functionRules } from '#operator/features/functions/rbac.ts';
 import { ask } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { accessRules } from '#test/support/extensions.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { FunctionPods } from '#test/support/kubernetes/fakes/function-pods.ts';
 import type { ClusterObject } from '#test/support/kubernetes/test-namespace.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 let gateway: Gateway;
 let pods: FunctionPods;

@@ -9,7 +9,7 @@ import { topCommand } from '#operator/commands/top/top.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { accessRules, consumerRules } from '#test/support/extensions.ts';
 import { keyOf } from '#test/support/fixtures/consumers.ts';
-import { debugPage, type Member, until } from '#test/support/gateway/fleet.ts';
+import { debugPage, type Member } from '#test/support/gateway/fleet.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { installCrds, type OwnApiServer, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
@@ -24,6 +24,7 @@ import { explain } from '#proxy/runtime/explain/explain.ts';
 import { openSourceOf } from '#test/support/kubernetes/cluster-source.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
+import { until } from '#test/support/until.ts';
 
 allowLoggedError('cannot read or save the totals', 'keep refusing the token');
 

@@ -3,8 +3,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { conditionsOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 function nested(levels: number): string {
   return `${'{"a":'.repeat(levels)}1${'}'.repeat(levels)}`;

@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { createAuthority, issueServer } from '#proxy/common/primitives/crypto/certificate.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { accessRules } from '#test/support/extensions.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { validFor } from '#test/support/fixtures/tls.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 const rights = (feature?: string) =>
   accessRules

@@ -6,7 +6,6 @@ import { ProxyEvents, seriesMs } from '#operator/control/status/writing/proxy-ev
 import { WriteQueue } from '#operator/kubernetes/writes/write-queue.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import {
   conditionOf,
@@ -18,6 +17,7 @@ import {
   statusManagers,
   type WrittenCondition,
 } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 /** Uses server-side apply, as an auditing controller would. */
 async function applyStatus(namespace: TestNamespace, kind: string, name: string, status: object): Promise<void> {

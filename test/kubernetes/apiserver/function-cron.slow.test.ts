@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { functionRules } from '#operator/features/functions/rbac.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { FunctionPods } from '#test/support/kubernetes/fakes/function-pods.ts';
 import { holder } from '#test/support/kubernetes/replicas.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
+import { until } from '#test/support/until.ts';
 
 let server: OwnApiServer;
 beforeAll(async () => {

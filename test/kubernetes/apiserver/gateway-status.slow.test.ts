@@ -10,11 +10,12 @@ import { collectionPath } from '#operator/kubernetes/client/collection.ts';
 import { gatewayGroup } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { type Member, until } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { hostRule } from '#test/support/fixtures/ingress-manifests.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import type { ClusterObject, TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { operatorWrites, programmed, queueOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 const apiVersion = `${gatewayGroup}/v1`;
 let gateway: Gateway;

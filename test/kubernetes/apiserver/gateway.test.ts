@@ -4,8 +4,9 @@
 import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { debugPage, until } from '#test/support/gateway/fleet.ts';
+import { debugPage } from '#test/support/gateway/fleet.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { until } from '#test/support/until.ts';
 
 describe('a gateway over an API server', () => {
   it('serves what is applied, an update, and what an operator finds when it comes back', async () => {

@@ -10,7 +10,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { clientFor, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { at, chartFolder, helm, helmProgram, type ChartObject } from '#test/support/kubernetes/chart.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 
 const crdPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const bundle = 'easegress.megaease.com/bundle-version';

@@ -7,8 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, pushAudience } from '#test/support/kubernetes/cluster-fleet.ts';
-import { startCountingRelay } from '#test/support/servers/counting-relay.ts';
-import { debugPage, until, type Member } from '#test/support/gateway/fleet.ts';
+import { debugPage, type Member } from '#test/support/gateway/fleet.ts';
 import { isHere, maxDisconnectedMs, sessionOf } from '#test/support/gateway/operator-sessions.ts';
 import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { PushClient } from '#test/support/clients/push-client.ts';
@@ -16,6 +15,8 @@ import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { until } from '#test/support/until.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
 
 let server: OwnApiServer;
 beforeAll(async () => {
@@ -120,8 +121,8 @@ describe('replicas and a proxy in a cluster', () => {
     await using fleet = await create(2);
     const port = await serve(fleet);
     const operators = await Promise.all([fleet.startOperator(1), fleet.startOperator(2)]);
-    await using one = await startCountingRelay(fleet.ports[0] ?? 0);
-    await using two = await startCountingRelay(fleet.ports[1] ?? 0);
+    await using one = await startTcpRelay(fleet.ports[0] ?? 0);
+    await using two = await startTcpRelay(fleet.ports[1] ?? 0);
     await fleet.startProxy(1, { via: [one.port, two.port] });
     await answers(port, '200 hello');
     const first = await issuerOf(fleet.ports[0] ?? 0, await readFile(fleet.caFile, 'utf8'));
@@ -303,8 +304,8 @@ describe('while the API server is down', () => {
     await using fleet = await create(2);
     const port = await serve(fleet);
     const operators = [await fleet.startOperator(1), await fleet.startOperator(2)];
-    await using one = await startCountingRelay(fleet.ports[0] ?? 0);
-    await using two = await startCountingRelay(fleet.ports[1] ?? 0);
+    await using one = await startTcpRelay(fleet.ports[0] ?? 0);
+    await using two = await startTcpRelay(fleet.ports[1] ?? 0);
     await fleet.startProxy(1, { via: [one.port, two.port] });
     await answers(port, '200 hello');
     const holders = async (): Promise<string> =>

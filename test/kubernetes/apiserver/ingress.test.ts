@@ -12,11 +12,11 @@ import { describe, expect, inject, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { chartFolder, helmProgram } from '#test/support/kubernetes/chart.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { applyIngress } from '#test/support/fixtures/shop.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
+import { until } from '#test/support/until.ts';
 
 async function service(namespace: TestNamespace): Promise<void> {
   await namespace.apply({

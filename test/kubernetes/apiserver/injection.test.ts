@@ -16,12 +16,13 @@ import { installCrds, startApiServer } from '#test/support/kubernetes/api-server
 import { at, render } from '#test/support/kubernetes/chart.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
 import { accessRules } from '#test/support/extensions.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
 import { isFullRun, reportMeasurement } from '#test/support/full-run.ts';
 import { callPort } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startTcpBalancer } from '#test/support/servers/tcp-balancer.ts';
+import { until } from '#test/support/until.ts';
 
 interface Container {
   readonly name: string;

@@ -5,11 +5,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { until } from '#test/support/gateway/fleet.ts';
 import { EchoClient, endOf, type Metadata } from '#test/support/servers/grpc-echo.ts';
 import { KnativeGateway } from '#test/support/kubernetes/knative-gateway.ts';
 import { gatewayAlias, privateRule, publicRule, split } from '#test/support/fixtures/knative-manifests.ts';
 import { portStep } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 
 let gateway: KnativeGateway;
 const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i', 'j'];

@@ -6,13 +6,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { probeHash } from '#operator/dialects/knative/hash.ts';
 import { knativeClassAnnotation, knativeIngressSchema } from '#operator/dialects/knative/resource.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { tlsSecret } from '#test/support/fixtures/ingress-manifests.ts';
 import { KnativeGateway } from '#test/support/kubernetes/knative-gateway.ts';
 import { privateRule, publicRule, split } from '#test/support/fixtures/knative-manifests.ts';
 import type { ClusterObject } from '#test/support/kubernetes/test-namespace.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { eventsIn } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 let gateway: KnativeGateway;
 beforeAll(async () => {

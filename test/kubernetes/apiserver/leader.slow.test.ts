@@ -7,10 +7,11 @@ import { clusterFromKubeconfig } from '#operator/kubernetes/client/kubeconfig.ts
 import { ask, get } from '#test/support/clients/answers.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
-import { debugPage, until, type Member } from '#test/support/gateway/fleet.ts';
-import { severedLink } from '#test/support/servers/severed-link.ts';
+import { debugPage, type Member } from '#test/support/gateway/fleet.ts';
 import { holder, others, replicas, Running, serve } from '#test/support/kubernetes/replicas.ts';
 import { eventsIn, programmed } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
 
 let server: OwnApiServer;
 beforeAll(async () => {
@@ -156,7 +157,7 @@ describe('three replicas and four proxies', () => {
 describe('a replica whose connections to the API server are frozen', () => {
   it('rolls no proxy back: a proxy that is ahead keeps its state, and accepts later changes', async () => {
     await using fleet = await ClusterFleet.create(server.access.kubeconfig, 2, [], { pods: true });
-    await using link = await severedLink(await apiPort());
+    await using link = await startTcpRelay(await apiPort());
     const answers = (text: string): Promise<void> =>
       until(`it answers ${text}`, async () => {
         const answer = await ask(fleet.port, get('/')).catch(() => null);

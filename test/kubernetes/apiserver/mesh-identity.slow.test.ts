@@ -15,8 +15,9 @@ import { meshRules } from '#operator/features/mesh/rbac.ts';
 import { installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, pushAudience, release } from '#test/support/kubernetes/cluster-fleet.ts';
 import { accessRules } from '#test/support/extensions.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
+import { until } from '#test/support/until.ts';
 
 const run = new AsyncDisposableStack();
 let fleet: ClusterFleet;

@@ -7,12 +7,13 @@ import { describe, expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { debugPage, until } from '#test/support/gateway/fleet.ts';
+import { debugPage } from '#test/support/gateway/fleet.ts';
 import { soundObjects } from '#test/support/gateway/mutation-world.ts';
 import { type Json, mutated } from '#test/support/fixtures/mutations.ts';
 import { conditionsOf, queueOf } from '#test/support/kubernetes/written-status.ts';
 import type { ClusterObject, TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import type { RawObject } from '#operator/resources/object.ts';
+import { until } from '#test/support/until.ts';
 
 const count = 150;
 const own = new Set(['HTTPServer', 'Pipeline', 'Filter', 'GlobalFilter']);

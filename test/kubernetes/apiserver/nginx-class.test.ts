@@ -3,7 +3,6 @@
 import { describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { PodServer } from '#test/support/kubernetes/fakes/pod-server.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import {
@@ -13,6 +12,7 @@ import {
   statusManagers,
   writeStatus,
 } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 const [ours, theirs] = ['203.0.113.7', '203.0.113.9'];
 const flags = ['--nginx-class', '--config-maps', '--publish-status-address', ours];

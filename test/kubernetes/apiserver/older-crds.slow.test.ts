@@ -8,8 +8,9 @@ import { describe, expect, it } from 'vitest';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { clientFor, installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
-import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { Fleet } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 
 type Json = { [name: string]: unknown };
 

@@ -7,9 +7,10 @@ import { clusterFromKubeconfig } from '#operator/kubernetes/client/kubeconfig.ts
 import { ask, get } from '#test/support/clients/answers.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
-import { severedLink, type SeveredLink } from '#test/support/servers/severed-link.ts';
+import { until } from '#test/support/until.ts';
+import { startTcpRelay, type TcpRelay } from '#test/support/servers/relay.ts';
 
 let server: OwnApiServer;
 beforeAll(async () => {
@@ -21,10 +22,10 @@ afterAll(() => server[Symbol.asyncDispose]());
 /** One operator, over a link that can be cut, and one proxy. */
 class Running implements AsyncDisposable {
   readonly fleet: ClusterFleet;
-  readonly link: SeveredLink;
+  readonly link: TcpRelay;
   readonly operator: Member;
 
-  private constructor(fleet: ClusterFleet, link: SeveredLink, operator: Member) {
+  private constructor(fleet: ClusterFleet, link: TcpRelay, operator: Member) {
     this.fleet = fleet;
     this.link = link;
     this.operator = operator;
@@ -34,7 +35,7 @@ class Running implements AsyncDisposable {
     const { kubeconfig } = server.access;
     const fleet = await ClusterFleet.create(kubeconfig, 1, ['--log-format', 'json'], { pods: true });
     const url = new URL((await clusterFromKubeconfig(kubeconfig, Date.now)).server);
-    const link = await severedLink(Number(url.port));
+    const link = await startTcpRelay(Number(url.port));
     const running = new Running(fleet, link, await fleet.startOperator(1, link.port));
     await fleet.startProxy(1);
     await running.serve('one');

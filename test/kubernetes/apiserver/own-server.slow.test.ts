@@ -8,9 +8,9 @@ import { createInterface } from 'node:readline';
 import { describe, expect, it } from 'vitest';
 import { clientFor, installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { openSource } from '#test/support/kubernetes/cluster-source.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
 import { staleMsOf } from '#operator/control/sources/staleness.ts';
+import { until } from '#test/support/until.ts';
 
 const root = join(import.meta.dirname, '../../..');
 

@@ -9,13 +9,14 @@ import { kinds } from '#operator/startup/extensions.ts';
 import { startApiServer, installCrds, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
 import { accessRules } from '#test/support/extensions.ts';
-import { until, type Member } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { addressesOf, eventsIn, programmed } from '#test/support/kubernetes/written-status.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { until } from '#test/support/until.ts';
 
 allowLoggedError('not allowed (403)', /easegress-ca cannot be (?:read|written)/, 'cannot be read; grant');
 

@@ -3,10 +3,10 @@
 import { expect, it } from 'vitest';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { accessRules, registryRules } from '#test/support/extensions.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { answer, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { startEtcd } from '#test/support/servers/registries/etcd-server.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 const rights = [...accessRules.filter(({ scope, feature }) => scope === 'watched' && !feature), ...registryRules].map(
   ({ group, resources, verbs }) => ({ apiGroups: [group], resources, verbs }),

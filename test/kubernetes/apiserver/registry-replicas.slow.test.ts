@@ -7,7 +7,7 @@ import { ask, get } from '#test/support/clients/answers.ts';
 import { installCrds, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
 import { registryRules } from '#test/support/extensions.ts';
-import { debugPage, type Member, until } from '#test/support/gateway/fleet.ts';
+import { debugPage, type Member } from '#test/support/gateway/fleet.ts';
 import { route } from '#test/support/fixtures/manifests.ts';
 import { startFakeConsul } from '#test/support/servers/registries/consul.ts';
 import { startEtcd } from '#test/support/servers/registries/etcd-server.ts';
@@ -20,6 +20,7 @@ import { startFakeZooKeeper } from '#test/support/servers/registries/zookeeper-f
 import { holder } from '#test/support/kubernetes/replicas.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 const starts: Readonly<Record<string, () => Promise<RegistryServer>>> = {
   consul: startFakeConsul,

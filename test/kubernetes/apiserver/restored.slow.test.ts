@@ -5,9 +5,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { programmed } from '#test/support/kubernetes/written-status.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { until } from '#test/support/until.ts';
 
 // The API server stops while the operator is rotating its CA.
 allowLoggedError('-ca cannot be written');

@@ -7,9 +7,10 @@ import { kinds } from '#operator/startup/extensions.ts';
 import { ApiRelay } from '#test/support/kubernetes/fakes/api-relay.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { openSource, type OpenedSource } from '#test/support/kubernetes/cluster-source.ts';
-import { debugPage, until } from '#test/support/gateway/fleet.ts';
+import { debugPage } from '#test/support/gateway/fleet.ts';
 import { ObjectWitness } from '#test/support/suites/object-source-contract.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
+import { until } from '#test/support/until.ts';
 
 const { kubeconfig } = inject('apiServer');
 

@@ -4,10 +4,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ownGroup } from '#operator/resources/index.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { holder, replicas, Running, type Written } from '#test/support/kubernetes/replicas.ts';
 import type { ClusterObject } from '#test/support/kubernetes/test-namespace.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 let server: OwnApiServer;
 beforeAll(async () => {

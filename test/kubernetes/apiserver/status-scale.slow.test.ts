@@ -2,10 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { debugPage, until, type Member } from '#test/support/gateway/fleet.ts';
+import { debugPage, type Member } from '#test/support/gateway/fleet.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import { operatorWrites, queueOf, type AuditLine } from '#test/support/kubernetes/written-status.ts';
 import type { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
+import { until } from '#test/support/until.ts';
 
 const count = 1000;
 

@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
-import { debugPage, until, type Member } from '#test/support/gateway/fleet.ts';
+import { debugPage, type Member } from '#test/support/gateway/fleet.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
 import {
   addressesOf,
@@ -15,6 +15,7 @@ import {
   statusManagers,
   writeStatus,
 } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
 
 const address = '203.0.113.7';
 const publish = ['--publish-status-address', address];

@@ -9,13 +9,13 @@ import { ask, get } from '#test/support/clients/answers.ts';
 import { ClusterFleet, release } from '#test/support/kubernetes/cluster-fleet.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { accessRules } from '#test/support/extensions.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { grantRoles } from '#test/support/kubernetes/granted-roles.ts';
 import { deployOperator } from '#test/support/kubernetes/operator-deployment.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { until } from '#test/support/until.ts';
 
 it('keeps a host with the namespace that holds it, and serves the rest of what the other tenant states', async () => {
   using other = await TestNamespace.create();

@@ -6,11 +6,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ask, get } from '#test/support/clients/answers.ts';
 import { installCrds, startApiServer, type OwnApiServer } from '#test/support/kubernetes/api-server.ts';
 import { ClusterFleet } from '#test/support/kubernetes/cluster-fleet.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { holder, serve } from '#test/support/kubernetes/replicas.ts';
-import { slowLink } from '#test/support/servers/slow-link.ts';
 import { badAnswers } from '#test/support/clients/steady-client.ts';
 import { programmed } from '#test/support/kubernetes/written-status.ts';
+import { until } from '#test/support/until.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
 
 let server: OwnApiServer;
 beforeAll(async () => {
@@ -28,7 +28,7 @@ const answers = (port: number, body: string): Promise<void> =>
 
 describe('an operator whose API server takes most of a second for each response', () => {
   it('stays the leader, and serves and reports changes', async () => {
-    await using link = await slowLink(await apiPort());
+    await using link = await startTcpRelay(await apiPort());
     await using fleet = await ClusterFleet.create(server.access.kubeconfig, 1);
     link.delayMs = 400;
     await fleet.launchOperator(1, link.port);

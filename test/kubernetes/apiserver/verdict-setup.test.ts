@@ -10,11 +10,12 @@ import { fencedBlocks } from '#hack/check/readme-run.ts';
 import { changesCommand } from '#operator/commands/changes/changes.ts';
 import { reportCommand } from '#operator/commands/report/report.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
-import { type Member, until } from '#test/support/gateway/fleet.ts';
+import type { Member } from '#test/support/gateway/fleet.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { clusterPrograms } from '#test/support/kubernetes/api-server.ts';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 
 const { kubeconfig } = inject('apiServer');
 const pki = join(dirname(kubeconfig), 'pki');

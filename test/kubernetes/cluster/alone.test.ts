@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { askAt, control, kubectl, proxyAddress, TestSpace } from '#test/support/kubernetes/cluster.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { processesOf } from '#test/support/kubernetes/node-processes.ts';
+import { until } from '#test/support/until.ts';
 
 /** Of twenty connections some reach either proxy. */
 async function bothServe(address: string, host: string): Promise<boolean> {

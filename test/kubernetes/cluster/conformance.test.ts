@@ -6,7 +6,7 @@
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { clientFor } from '#test/support/kubernetes/api-server.ts';
 import { TestSpace } from '#test/support/kubernetes/cluster.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 import { ConformanceClient, type ClientAnswer } from './conformance/client.ts';
 import { features, type Feature, type Rule } from './conformance/features.ts';
 import { backends } from './conformance/backends.ts';

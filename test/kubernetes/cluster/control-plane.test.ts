@@ -6,7 +6,6 @@ import { statusCommand } from '#operator/commands/status/status.ts';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import { consumer } from '#test/support/fixtures/consumers.ts';
 import { object } from '#test/support/fixtures/manifests.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { expectNothingLost, type LoadTarget, under } from '#test/support/kubernetes/cluster-load.ts';
 import {
@@ -19,6 +18,7 @@ import {
   upgradeTo,
 } from '#test/support/kubernetes/cluster.ts';
 import { processesOf } from '#test/support/kubernetes/node-processes.ts';
+import { until } from '#test/support/until.ts';
 import { openSites } from './sites.ts';
 
 const { namespace, kubeconfig } = inject('cluster');

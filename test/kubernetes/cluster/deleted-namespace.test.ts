@@ -1,9 +1,9 @@
 // A second release that watches two namespaces, of which one is deleted together with its Role.
 
 import { expect, it, onTestFinished } from 'vitest';
-import { until } from '#test/support/gateway/fleet.ts';
 import { chartFolder } from '#test/support/kubernetes/chart.ts';
 import { askAt, command, TestSpace, untilReplaced } from '#test/support/kubernetes/cluster.ts';
+import { until } from '#test/support/until.ts';
 
 it('a new operator serves the other namespaces', async () => {
   const [own, kept, gone] = [await TestSpace.create(), await TestSpace.create(), await TestSpace.create()];

@@ -5,7 +5,7 @@ import { open, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 import { askAt, kubectl, proxyAddress, TestSpace, untilReplaced } from '#test/support/kubernetes/cluster.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 
 interface Proxy {
   readonly pod: string;

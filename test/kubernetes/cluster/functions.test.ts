@@ -8,8 +8,8 @@ import type { ApiObject } from '#operator/kubernetes/watch/watch-lines.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
 import { clientFor } from '#test/support/kubernetes/api-server.ts';
 import { askAt, command, kubectl, proxyAddress, TestSpace, untilReplaced } from '#test/support/kubernetes/cluster.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reportMeasurement } from '#test/support/full-run.ts';
+import { until } from '#test/support/until.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const sample = (name: string): Promise<string> => readFile(join(root, 'config', 'samples', 'functions', name), 'utf8');

@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { askAt, command, kubectl, proxyAddress, TestSpace } from '#test/support/kubernetes/cluster.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 
 describe('a chart that was installed by helm', () => {
   it('has made operators and proxies ready at their first start', () => {

@@ -14,8 +14,8 @@ import {
   untilReplaced,
 } from '#test/support/kubernetes/cluster.ts';
 import { expectNothingLost, under, type LoadTarget } from '#test/support/kubernetes/cluster-load.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { processesOf } from '#test/support/kubernetes/node-processes.ts';
+import { until } from '#test/support/until.ts';
 import { cachedHost, openSites } from './sites.ts';
 
 let space: TestSpace;

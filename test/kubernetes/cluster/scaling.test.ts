@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { askAt, command, kubectl, proxyAddress, TestSpace } from '#test/support/kubernetes/cluster.ts';
 import { expectNothingLost, under, type LoadTarget } from '#test/support/kubernetes/cluster-load.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { silence } from '#test/support/kubernetes/node-processes.ts';
+import { until } from '#test/support/until.ts';
 
 const chart = join(import.meta.dirname, '../../../charts/easegress');
 let space: TestSpace;

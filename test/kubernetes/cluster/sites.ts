@@ -3,7 +3,7 @@
 
 import { askAt, proxyAddress, type TestSpace } from '#test/support/kubernetes/cluster.ts';
 import type { LoadTarget } from '#test/support/kubernetes/cluster-load.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 
 export const cachedHost = 'cached.rollouts.test';
 

@@ -10,8 +10,8 @@ import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { importImages, productImage } from '#hack/cluster/images.ts';
 import { askAt, command, kubectl, proxyAddress, TestSpace, untilReplaced } from '#test/support/kubernetes/cluster.ts';
 import { expectNothingLost, under, type LoadTarget } from '#test/support/kubernetes/cluster-load.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { makeNextVersion } from '#test/support/gateway/next-version.ts';
+import { until } from '#test/support/until.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');

@@ -19,11 +19,11 @@ import {
   serviceManifests,
   serviceRoute,
 } from '#test/support/fixtures/mesh-manifests.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import type { Mesh } from '#test/support/gateway/mesh.ts';
 import { runCommand } from '#test/support/gateway/run-command.ts';
 import { NetworkPod, nodeAddress, startPodOperator, testPod } from '#test/support/kubernetes/network-pods.ts';
 import type { Program } from '#test/support/program.ts';
+import { until } from '#test/support/until.ts';
 
 const application = join(import.meta.dirname, 'application.ts');
 const orders = new NetworkPod(testPod('shop/orders', 'orders', 11));

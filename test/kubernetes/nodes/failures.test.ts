@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { placeOf, workerNumbers } from '#hack/cluster/workers.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import {
   askAt,
   command,
@@ -18,6 +17,7 @@ import {
   upgradeTo,
 } from '#test/support/kubernetes/cluster.ts';
 import { expectNothingLost, type LoadResult, type LoadTarget, under } from '#test/support/kubernetes/cluster-load.ts';
+import { until } from '#test/support/until.ts';
 import { openSites } from '../cluster/sites.ts';
 import { type Kind, type MixedLoad, openMixedLoad } from './mixed-load.ts';
 

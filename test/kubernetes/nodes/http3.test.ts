@@ -1,11 +1,11 @@
 // What clients of HTTP/3 see of a rollout, in which kube-proxy moves their UDP flows to proxies on other nodes.
 
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
-import { until } from '#test/support/gateway/fleet.ts';
 import { placeOf } from '#hack/cluster/workers.ts';
 import { get, responseOf } from '#test/support/clients/http3-frames.ts';
 import { RawQuic, startLoad } from '#test/support/clients/quic-client.ts';
 import { kubectl, TestSpace, untilReplaced, upgradeTo } from '#test/support/kubernetes/cluster.ts';
+import { until } from '#test/support/until.ts';
 
 const name = 'a.test';
 /**

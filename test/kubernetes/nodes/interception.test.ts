@@ -11,7 +11,7 @@ import { cli } from '#test/support/command.ts';
 import { ownManifest } from '#test/support/fixtures/mesh-manifests.ts';
 import { askAt, kubectl, proxyAddress, TestSpace, untilReplaced, upgradeTo } from '#test/support/kubernetes/cluster.ts';
 import { Program } from '#test/support/program.ts';
-import { until } from '#test/support/gateway/fleet.ts';
+import { until } from '#test/support/until.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const installed = (script: string): string =>

@@ -6,12 +6,12 @@ import { connect, type IClientOptions } from 'mqtt';
 import { calls, streams, type Tally, tally, webSockets } from '#test/support/clients/rolling-clients.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { tlsSecret } from '#test/support/fixtures/ingress-manifests.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { askAt, proxyAddress, type TestSpace, upgradeTo } from '#test/support/kubernetes/cluster.ts';
 import { firstNode, serviceOnFirstNode } from '#test/support/kubernetes/first-node.ts';
 import { EchoClient, EchoServer } from '#test/support/servers/grpc-echo.ts';
 import { startRollingOrigin } from '#test/support/servers/rolling-origin.ts';
 import { startValkey } from '#test/support/servers/valkey-server.ts';
+import { until } from '#test/support/until.ts';
 
 const host = 'a.test';
 const apiVersion = 'easegress.megaease.com/v1alpha1';

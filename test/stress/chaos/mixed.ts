@@ -7,11 +7,12 @@
 import { request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
-import { Fleet, until, type Member } from '#test/support/gateway/fleet.ts';
+import { Fleet, type Member } from '#test/support/gateway/fleet.ts';
 import { testAuthority, type TestAuthority } from '#test/support/fixtures/tls.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { startDeafPort } from '#test/support/servers/deaf-port.ts';
 import { startMuteServer } from '#test/support/servers/mute-server.ts';
+import { until } from '#test/support/until.ts';
 import { readText } from './http1-clients.ts';
 import { MixedLoad } from './mixed-load.ts';
 import { host, markerOf, writeMixed, type MixedWorld } from './mixed-manifests.ts';

@@ -6,8 +6,9 @@
 //   kills:       operator  thread  proxy from disk  operator back
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Fleet, until } from '#test/support/gateway/fleet.ts';
+import { Fleet } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
+import { until } from '#test/support/until.ts';
 import { runLoad } from './load.ts';
 import { writeManifests, type ChaosWorld } from './manifests.ts';
 import { startChaosOrigin } from './origin.ts';

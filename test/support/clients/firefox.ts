@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
+import { listen } from '../ports.ts';
 
 export interface Fetched {
   /** The body of the response, or the error if the request failed. */
@@ -54,7 +55,7 @@ export async function startFirefox(ca: string): Promise<Firefox> {
     waiting = response;
     void json(request).then((result) => results.emit('result', result));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   parts.defer(() => server.close().closeAllConnections());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   const child = spawn(program, ['--headless', '--no-remote', '--profile', profile, url], {

@@ -8,6 +8,7 @@ import { accepts } from '#test/bench/processes.ts';
 import { cli } from '../command.ts';
 import { watchLogFile } from '../logged-errors.ts';
 import { reservePort } from '../ports.ts';
+import { until } from '../until.ts';
 
 export interface FleetOptions {
   /** A scratch folder. Manifests are in its subfolder `manifests`. */
@@ -161,16 +162,6 @@ export class Fleet {
     const alive = members.filter((child) => child.exitCode === null);
     await Promise.all(alive.map((child) => new Promise((resolve) => child.once('exit', resolve))));
   }
-}
-
-/** Polls until `holds` is true. The timeout is generous and only detects hangs. */
-export async function until(what: string, holds: () => Promise<boolean> | boolean, seconds = 60): Promise<void> {
-  const end = performance.now() + seconds * 1000;
-  while (performance.now() < end) {
-    if (await holds()) return;
-    await sleep(20);
-  }
-  throw new Error(`waited ${seconds} s until ${what}`);
 }
 
 /** Fetches a debug page and parses it as JSON. */

@@ -1,6 +1,5 @@
 // An operator on a folder, and applications with their sidecars, all in the test's process.
 
-import { once } from 'node:events';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { createServer, request, type IncomingHttpHeaders, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,8 +12,9 @@ import type { Log } from '#proxy/common/process/log.ts';
 import { watchedLog } from '../logged-errors.ts';
 import { startSidecar, type Sidecar } from '#proxy/features/mesh/sidecar/main.ts';
 import { readSidecarSettings, sidecarSettingsSchema } from '#proxy/features/mesh/sidecar/settings.ts';
-import { until } from './fleet.ts';
 import { loadRouter } from '../harness/router.ts';
+import { until } from '../until.ts';
+import { listen } from '../ports.ts';
 
 export interface CallOptions {
   readonly method?: string;
@@ -153,7 +153,7 @@ export class Mesh implements AsyncDisposable {
       response.setHeader('x-instance', name);
       handler(incoming, response);
     });
-    await once(application.listen(0, '127.0.0.1'), 'listening');
+    await listen(application);
     run.defer(() => application.close().closeAllConnections());
     const applicationPort = (application.address() as AddressInfo).port;
     const unique = `${name}-${applicationPort}`;

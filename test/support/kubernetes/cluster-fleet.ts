@@ -9,11 +9,12 @@ import type { AccessRule } from '#operator/kubernetes/access.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/client/kubeconfig.ts';
 import { kubeconfigText } from './api-server.ts';
 import { accessRules } from '../extensions.ts';
-import { Fleet, until, type FleetOptions, type Member } from '../gateway/fleet.ts';
+import { Fleet, type FleetOptions, type Member } from '../gateway/fleet.ts';
 import { grantRoles } from './granted-roles.ts';
 import { mountKey, PodTokens } from './pod-tokens.ts';
 import { reservePort } from '../ports.ts';
 import { TestNamespace } from './test-namespace.ts';
+import { until } from '../until.ts';
 
 export const release = 'easegress';
 export const pushAudience = 'easegress-push';

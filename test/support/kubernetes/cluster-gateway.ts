@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inject } from 'vitest';
 import { ask, get } from '../clients/answers.ts';
-import { Fleet, until } from '../gateway/fleet.ts';
+import { Fleet } from '../gateway/fleet.ts';
 import { reservePort } from '../ports.ts';
 import { TestNamespace } from './test-namespace.ts';
+import { until } from '../until.ts';
 
 export class Gateway implements AsyncDisposable {
   readonly namespace: TestNamespace;

@@ -5,8 +5,8 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { inject } from 'vitest';
 import { KeptConnection, get, type Answer } from '../clients/answers.ts';
-import { until } from '../gateway/fleet.ts';
 import { chartFolder } from './chart.ts';
+import { until } from '../until.ts';
 
 /** Plain values, so that they can be passed to test processes. */
 export interface ClusterAccess {

@@ -7,11 +7,12 @@ import { knativeIngressKind } from '#operator/dialects/knative/resource.ts';
 import { ask, get } from '../clients/answers.ts';
 import { Gateway } from './cluster-gateway.ts';
 import { accessRules, knativeRules } from '../extensions.ts';
-import { type Member, until } from '../gateway/fleet.ts';
+import type { Member } from '../gateway/fleet.ts';
 import { knativeIngress } from '../fixtures/knative-manifests.ts';
 import { KnativePod, type Seen } from './fakes/knative-pod.ts';
 import { reservePort } from '../ports.ts';
 import type { TestNamespace } from './test-namespace.ts';
+import { until } from '../until.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

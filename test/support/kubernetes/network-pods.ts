@@ -8,9 +8,9 @@ import { promisify } from 'node:util';
 import { sidecarUser } from '#proxy/common/contract/sidecar.ts';
 import { cli } from '../command.ts';
 import type { TestPod } from '../fixtures/mesh-manifests.ts';
-import { until } from '../gateway/fleet.ts';
 import { type Mesh, startMesh } from '../gateway/mesh.ts';
 import { Program } from '../program.ts';
+import { until } from '../until.ts';
 
 const execute = promisify(execFile);
 export const nodeAddress = '10.10.0.1';

@@ -2,8 +2,8 @@
 // `POST /kubelet/stop` gets its response when the action is done.
 
 import { createServer } from 'node:http';
-import { once } from 'node:events';
 import type { Node, NodeProgram } from '#hack/cluster/node.ts';
+import { listen } from '../ports.ts';
 
 export interface NodeControl extends AsyncDisposable {
   readonly url: string;
@@ -25,8 +25,7 @@ export async function serveControl(node: Node): Promise<NodeControl> {
       (error: unknown) => response.writeHead(500).end(String(error)),
     );
   });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  await listen(server);
   const address = server.address();
   const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
   return {

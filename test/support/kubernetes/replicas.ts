@@ -4,8 +4,9 @@
 import { readFile } from 'node:fs/promises';
 import type { ApiServerAccess } from './api-server.ts';
 import { ClusterFleet, release } from './cluster-fleet.ts';
-import { debugPage, until, type Member } from '../gateway/fleet.ts';
+import { debugPage, type Member } from '../gateway/fleet.ts';
 import { programmed, queueOf } from './written-status.ts';
+import { until } from '../until.ts';
 
 export const replicas = 3;
 

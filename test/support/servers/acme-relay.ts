@@ -1,11 +1,11 @@
 // A proxy in front of Pebble, the test CA. It records ACME requests, and can delay them or answer them itself.
 
-import { once } from 'node:events';
 import { createServer, request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { testAuthority } from '../fixtures/tls.ts';
 import type { Pebble } from './pebble.ts';
+import { listen } from '../ports.ts';
 
 export interface AcmeCall {
   /** The first step of the path, such as `order-plz`, `chalZ` or `finalize-order`. */
@@ -46,7 +46,7 @@ export async function startAcmeRelay(pebble: Pebble) {
         .end(body);
     })().catch(() => response.destroy());
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   const relay = {
     /** Fields of an AutoCertManager. */
     spec: {

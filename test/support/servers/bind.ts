@@ -6,9 +6,9 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '../ports.ts';
 import { Program } from '../program.ts';
+import { until } from '../until.ts';
 
 const zone = `$TTL 1
 @ SOA ns hostmaster 1 60 60 60 1

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type ServerOptions, WebSocketServer, type WebSocket } from 'ws';
+import { listen } from '../ports.ts';
 
 export interface EchoSocket extends AsyncDisposable {
   readonly port: number;
@@ -37,8 +38,7 @@ export async function startEchoSocket(options: ServerOptions = {}): Promise<Echo
     });
     changed();
   });
-  http.listen(0, '127.0.0.1');
-  await once(http, 'listening');
+  await listen(http);
   return {
     port: (http.address() as AddressInfo).port,
     sockets: server.clients,

@@ -2,6 +2,7 @@
 
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { Http2Peer } from '../clients/http2-peer.ts';
+import { listen } from '../ports.ts';
 
 export class Http2Origin implements AsyncDisposable {
   readonly connections: Http2Peer[] = [];
@@ -19,7 +20,7 @@ export class Http2Origin implements AsyncDisposable {
 
   static async start(onConnection: (peer: Http2Peer) => void = (peer) => peer.settings()): Promise<Http2Origin> {
     const origin = new Http2Origin(onConnection);
-    await new Promise<void>((resolve) => origin.server.listen(0, '127.0.0.1', resolve));
+    await listen(origin.server);
     return origin;
   }
 

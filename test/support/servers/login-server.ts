@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { exportJWK, generateKeyPair } from 'jose';
 // @ts-expect-error -- it comes without types
 import Provider from 'oidc-provider';
+import { listen } from '../ports.ts';
 
 const client = { client_id: 'app', client_secret: 'the secret of app' };
 const audience = 'urn:orders';
@@ -64,8 +65,7 @@ export class LoginServer implements AsyncDisposable {
   /** With `tls`, the server uses HTTPS, and `host` must resolve to loopback. */
   static async start(tls?: { host: string; cert: string; key: string }): Promise<LoginServer> {
     const server = tls === undefined ? createServer() : createSecureServer(tls);
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
+    await listen(server);
     const started = new LoginServer(server, tls === undefined ? 'http://127.0.0.1' : `https://${tls.host}`);
     await started.exchangeKey('first');
     return started;

@@ -2,6 +2,7 @@
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { listen } from '../ports.ts';
 
 export interface MuteServer extends Disposable {
   readonly port: number;
@@ -15,7 +16,7 @@ export async function startMuteServer(): Promise<MuteServer> {
     sockets.add(socket.resume());
     socket.on('error', () => {}).on('close', () => sockets.delete(socket));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   return {
     port: (server.address() as AddressInfo).port,
     reached: once(server, 'connection'),

@@ -5,9 +5,9 @@ import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { askTls, testAuthority } from '../fixtures/tls.ts';
-import { until } from '../gateway/fleet.ts';
 import { reservePort } from '../ports.ts';
 import { Program } from '../program.ts';
+import { until } from '../until.ts';
 
 export interface PebbleOptions {
   /** What every name resolves to. */

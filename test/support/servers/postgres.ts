@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { KeyedCertificate } from '#proxy/common/primitives/crypto/certificate.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '../ports.ts';
 import { Program } from '../program.ts';
+import { until } from '../until.ts';
 
 const execute = promisify(execFile);
 /** Arguments for `unshare`, because PostgreSQL refuses to run as root. */

@@ -1,9 +1,9 @@
 // Flattens spans from OTLP JSON, and provides an in-process collector that receives them.
 
-import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { listen } from '../ports.ts';
 
 type Pairs = readonly {
   key: string;
@@ -52,8 +52,8 @@ export interface LocalServer extends Disposable {
 }
 
 export async function serveLocally(listener: RequestListener): Promise<LocalServer> {
-  const server = createServer(listener).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  const server = createServer(listener);
+  await listen(server);
   return { port: (server.address() as AddressInfo).port, [Symbol.dispose]: () => server.close().closeAllConnections() };
 }
 

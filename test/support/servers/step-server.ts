@@ -6,8 +6,8 @@
 
 import { EventEmitter, once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { listen } from '../ports.ts';
 
 export interface SeenCall {
   /** The method and the target. */
@@ -37,8 +37,7 @@ export async function startStepServer() {
     };
     text(request).then(respond, () => response.destroy());
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await listen(server);
   return {
     port,
     url: `http://127.0.0.1:${port}`,

@@ -3,6 +3,7 @@
 
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { listen } from '../ports.ts';
 
 export interface BalancerMember {
   /** The ports that connections are forwarded to, by port name. */
@@ -63,7 +64,7 @@ export async function startTcpBalancer(names: readonly string[]): Promise<TcpBal
     });
     return [name, server] as const;
   });
-  for (const [, server] of servers) await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  for (const [, server] of servers) await listen(server);
 
   const polling = (async () => {
     while (!stop.signal.aborted) {

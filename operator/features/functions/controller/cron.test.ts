@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -7,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { functionSpecSchema } from '../resources/spec.ts';
 import { logTo } from '#proxy/common/process/log.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
+import { listen } from '#test/support/ports.ts';
 import { callTargetOf, urlsOf, type Gateway, type Located } from './addresses.ts';
 import { callFunction } from './cron-call.ts';
 import { CronTriggers } from './cron.ts';
@@ -125,7 +125,7 @@ describe('a cron call', () => {
         response.writeHead(202).end();
       });
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await listen(server);
     const local = { ...gateway, host: '127.0.0.1', http: (server.address() as AddressInfo).port };
     expect(await callFunction({ ...located({ invoke: 'cloudevent' }), ...call }, local, signal)).toBe(202);
     expect(got).toMatchObject({
@@ -144,7 +144,7 @@ describe('a cron call', () => {
       hosts.add(request.headers.host);
       response.end();
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await listen(server);
     const local = { ...gateway, host: '127.0.0.1', http: (server.address() as AddressInfo).port };
     await Promise.all([1, 2].map(() => callFunction({ ...located({}), ...call }, local, signal)));
     expect([...hosts]).toEqual([expect.stringMatching(/^[^.]+$/), expect.stringMatching(/^[^.]+$/)]);

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
+import { listen } from '#test/support/ports.ts';
 import { createAuthority, issueServer } from './certificate.ts';
 
 const year = { from: new Date(Date.now() - 60_000), to: new Date(Date.now() + 365 * 86_400_000) };
@@ -45,8 +45,8 @@ describe('certificates', () => {
     ['another name', authority.certificate, 'other', 'ALTNAME'],
   ])('are checked by TLS against %s', async (_, ca, servername, error) => {
     const { certificate, key } = issueServer(authority, 'test authority', ['easegress-operator'], year);
-    const server = createServer({ cert: certificate, key }).listen(0, '127.0.0.1');
-    await once(server, 'listening');
+    const server = createServer({ cert: certificate, key });
+    await listen(server);
     server.on('tlsClientError', () => {});
     const socket = connect({ port: (server.address() as AddressInfo).port, host: '127.0.0.1', ca, servername });
     const outcome = await outcomeOf(socket);

@@ -11,9 +11,9 @@ import { allowAll, clusterConnectPolicy } from '#proxy/common/primitives/net/con
 import { message, StoreClient } from '#test/support/suites/mqtt-store-client.ts';
 import { describeStore } from '#test/support/suites/mqtt-store-contract.ts';
 import { reservePort } from '#test/support/ports.ts';
-import { severedLink } from '#test/support/servers/severed-link.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { startValkey, valkeyIsMissing, type ValkeyServer } from '#test/support/servers/valkey-server.ts';
+import { startTcpRelay } from '#test/support/servers/relay.ts';
 
 const missing = valkeyIsMissing();
 const suite = describe.skipIf(missing !== '');
@@ -123,7 +123,7 @@ suite(`two proxies${missing}`, () => {
   });
 
   it('the other proxy publishes the wills of a proxy whose lease has expired', async () => {
-    await using route = await severedLink(valkey.port);
+    await using route = await startTcpRelay(valkey.port);
     const cut = proxy({ server: { address: `127.0.0.1:${route.port}` } });
     const device = await StoreClient.open(cut, 'device', { will, username: 'ada' });
     const [node] = (await valkey.command('ZRANGE', key('nodes'), 0, 0)) as string[];

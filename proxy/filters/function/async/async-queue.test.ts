@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -7,6 +6,7 @@ import type { Context } from '#proxy/pipeline/context.ts';
 import { allowAll, clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { FunctionBench, statusOf, withHeaders, type BenchSpec } from '#test/support/harness/function-bench.ts';
 import { textBody } from '#test/support/harness/upstream-call.ts';
+import { listen } from '#test/support/ports.ts';
 
 /** A receiver for results, and a function with one instance. */
 async function setUp(async: BenchSpec['async'] = {}, threads = 1, policy = allowAll) {
@@ -18,7 +18,7 @@ async function setUp(async: BenchSpec['async'] = {}, threads = 1, policy = allow
       response.writeHead(statuses.shift() ?? 204, { Connection: 'close' }).end();
     });
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   onTestFinished(() => void server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const destinations = { onSuccess: { url: `${url}/success` }, onFailure: { url: `${url}/failure` } };

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Outbound } from '#proxy/common/process/outbound.ts';
@@ -8,7 +7,7 @@ import { type DirectoryServer, installSlapd, startDirectory } from '#test/suppor
 import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
 import { device, hooksOf } from '#test/support/harness/packet-bench.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { clusterConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { validator } from '../filter.ts';
@@ -233,8 +232,8 @@ describe('an unusable directory', () => {
       socket.once('data', (bind: Buffer) =>
         socket.write(Buffer.from([48, 12, 2, 1, bind.readUInt8(4), 97, 7, 10, 1, code, 4, 0, 4, 0])),
       );
-    }).listen(0, '127.0.0.1');
-    await once(server, 'listening');
+    });
+    await listen(server);
     const gateway = new Gateway({ host: '127.0.0.1', port: (server.address() as AddressInfo).port, skipTLS: true });
     expect([await gateway.logIn('a', 'b'), gateway.warnings]).toEqual([status, warnings]);
   });

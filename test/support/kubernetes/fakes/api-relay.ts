@@ -2,11 +2,11 @@
 // servers do. All data comes from the real server.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { once } from 'node:events';
 import { createApiClient, type ApiClient } from '#operator/kubernetes/client/client.ts';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/client/kubeconfig.ts';
+import { listen } from '#test/support/ports.ts';
 import { plainCluster } from './plain-cluster.ts';
 
 export class ApiRelay implements AsyncDisposable {
@@ -35,8 +35,7 @@ export class ApiRelay implements AsyncDisposable {
 
   static async start(kubeconfig: string): Promise<ApiRelay> {
     const relay = new ApiRelay(createApiClient(await clusterFromKubeconfig(kubeconfig, Date.now)));
-    relay.server.listen(0, '127.0.0.1');
-    await once(relay.server, 'listening');
+    await listen(relay.server);
     return relay;
   }
 

@@ -2,8 +2,8 @@
 // real one cannot be made to show. It implements no Kubernetes logic.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { once } from 'node:events';
 import type { Cluster } from '#operator/kubernetes/client/cluster.ts';
+import { listen } from '#test/support/ports.ts';
 import { plainCluster } from './plain-cluster.ts';
 
 export type ScriptStep = (response: ServerResponse, request: IncomingMessage) => void;
@@ -28,8 +28,7 @@ export class ScriptedApi implements AsyncDisposable {
 
   static async start(...steps: readonly ScriptStep[]): Promise<ScriptedApi> {
     const api = new ScriptedApi(steps);
-    api.server.listen(0, '127.0.0.1');
-    await once(api.server, 'listening');
+    await listen(api.server);
     return api;
   }
 

@@ -1,8 +1,8 @@
 // The HTTP side that the stand-ins for Consul, Eureka and Nacos have in common.
 
-import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { listen } from '#test/support/ports.ts';
 
 export interface Call {
   readonly method: string;
@@ -41,7 +41,7 @@ export async function startJsonServer(answer: (call: Call) => Reply | Promise<Re
     };
     serve().catch(() => response.destroy());
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   const address = server.address();
   return {
     port: typeof address === 'object' && address !== null ? address.port : 0,

@@ -9,9 +9,9 @@ import path from 'node:path';
 import { scalarText } from '#operator/features/registries/discovery/metadata.ts';
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { accepts } from '#test/bench/processes.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { Program } from '#test/support/program.ts';
+import { until } from '#test/support/until.ts';
 import type { RegistryServer } from './registry-server.ts';
 
 const credentials = { username: 'nacos', password: 'p&ss=w#rd/+@' };

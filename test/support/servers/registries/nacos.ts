@@ -1,10 +1,10 @@
 // A stand-in for Nacos, with the gRPC API and one version of the HTTP API.
 
-import { once } from 'node:events';
 import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import { mappingOf } from '#proxy/common/primitives/mapping.ts';
 import { encodeFrame, FrameReader, type Payload } from '#proxy/common/primitives/nacos-payload.ts';
 import { type Fields, scalarText } from '#operator/features/registries/discovery/metadata.ts';
+import { listen } from '#test/support/ports.ts';
 import { type Call, type Reply, startJsonServer } from './json-server.ts';
 import type { RegistryServer } from './registry-server.ts';
 
@@ -130,7 +130,7 @@ export async function startFakeNacos({ api, grpc }: FakeNacosOptions): Promise<F
       }
     });
   });
-  await once(h2.listen(0, '127.0.0.1'), 'listening');
+  await listen(h2);
   const grpcPort = Number(mappingOf(h2.address())['port']);
   const http = await startJsonServer(answerHttp);
 

@@ -1,9 +1,9 @@
 // A relay between a driver and a registry. It can terminate TLS, and simulate a registry that is down, silent or
 // broken.
 
-import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
+import { listen } from '#test/support/ports.ts';
 import type { Route } from './registry-server.ts';
 
 /** With `answer`, each connection gets these bytes and is closed. */
@@ -57,7 +57,7 @@ export async function startRelay(ports: readonly number[], tls?: TlsOptions): Pr
     const server =
       tls === undefined ? createServer(take) : createTlsServer({ ...tls, ALPNProtocols: ['http/1.1', 'h2'] }, take);
     servers.set(port, server);
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await listen(server);
   }
   const play = (next: RelayMode): void => {
     mode = next;

@@ -1,7 +1,6 @@
 // The part of ZooKeeper that its driver uses, for runs without Java. The same suite also runs against the real server.
 
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import {
   frameOf,
@@ -10,6 +9,7 @@ import {
   type Field,
 } from '#operator/features/registries/drivers/zookeeper/jute.ts';
 import { operations } from '#operator/features/registries/drivers/zookeeper/session.ts';
+import { listen } from '#test/support/ports.ts';
 import type { RegistryServer } from './registry-server.ts';
 import { zookeeperAt } from './zookeeper-server.ts';
 
@@ -33,7 +33,7 @@ type Result = readonly [number, ...Field[]];
 export async function startFakeZooKeeper(): Promise<RegistryServer> {
   const tree = new Tree();
   const server = createServer({ noDelay: true }, (socket) => tree.serve(socket));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listen(server);
   return zookeeperAt({
     port: (server.address() as AddressInfo).port,
     expireSessions() {
