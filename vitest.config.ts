@@ -35,7 +35,7 @@ const shared = {
 };
 
 // A test file that takes more than about five seconds is named `*.slow.test.ts`: `npm test` leaves it to
-// `npm run test:integration`.
+// `npm run test:slow`.
 const slow = '**/*.slow.test.ts';
 
 // More than there are cores, because tests on sockets spend much of their time waiting.

@@ -13,7 +13,7 @@ import { answerLimits, connectionLimits as http } from '#proxy/protocols/http/li
 import { maxClientHelloBytes } from '#proxy/listeners/tls/client-hello.ts';
 import { maxHandshakeMs } from '#proxy/listeners/listener.ts';
 import { maxBlock } from '#proxy/listeners/proxy-header.ts';
-import { builtLimits } from '#proxy/pipeline/build/built-memory.ts';
+import { builtLimits } from '#proxy/pipeline/assembly/built-memory.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { maxEffort, maxPatternLength } from '#proxy/common/primitives/text/regexp.ts';
 import { defaultEntryBytes } from '#proxy/toolkit/cache/policy.ts';

@@ -43,13 +43,13 @@ export interface CompileDelta {
   /** With `tenancy: strict`, the claims that changed, by area; null = it has no valid one. Absent if none changed. */
   readonly hostClaims?: ReadonlyMap<string, HostClaim | null>;
   /** The references that changed, by the keys of referrer and target; null = it is gone. Absent if none changed. */
-  readonly references?: ReadonlyMap<string, Reference | null>;
+  readonly references?: ReadonlyMap<string, ContentReference | null>;
   /** Null = all kinds of policies are listed. Absent if unchanged. */
   readonly unreadPolicies?: UnreadPolicies | null;
 }
 
 /** A reference to a Secret or ConfigMap of a cluster, whose content goes into units (unread.ts). */
-export interface Reference {
+export interface ContentReference {
   /** The object key. */
   readonly referrer: string;
   /** Hash of the referrer's spec. */

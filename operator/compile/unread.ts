@@ -9,7 +9,7 @@ import { placeholderOf, type UnreadPolicies } from '#proxy/common/contract/units
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { type CellChange, type CellKind, type InputKind, levels, type Reader } from './engine/graph.ts';
 import { objects, withMetadata } from './engine/inputs.ts';
-import type { CompileDelta, Reference } from './result.ts';
+import type { CompileDelta, ContentReference } from './result.ts';
 
 /**
  * Returns the text that stands for the content of `target` while it is unread, and otherwise null. Call it for readable
@@ -32,7 +32,7 @@ export function certificatePlaceholder(read: Reader, secret: string): string | n
 }
 
 /** Key: the object keys of the referrer and of the Secret or ConfigMap, with a space between them. */
-const referenceCell: CellKind<Reference | null> = {
+const referenceCell: CellKind<ContentReference | null> = {
   name: 'reference',
   level: levels.lookups,
   same: sameValue,
@@ -61,11 +61,11 @@ export const unreadPoliciesCell: CellKind<UnreadPolicies | null> = {
 };
 
 export function unreadChanges(changes: readonly CellChange[]): Pick<CompileDelta, 'references' | 'unreadPolicies'> {
-  const references = new Map<string, Reference | null>();
+  const references = new Map<string, ContentReference | null>();
   let policies: Pick<CompileDelta, 'unreadPolicies'> = {};
   // Type-safe because each kind of cell has one type of value.
   for (const { kind, key, before, after = null } of changes) {
-    if (kind === referenceCell.name) references.set(key, after as Reference | null);
+    if (kind === referenceCell.name) references.set(key, after as ContentReference | null);
     if (kind === unreadPoliciesCell.name && (before ?? null) !== after)
       policies = { unreadPolicies: after as UnreadPolicies | null };
   }

@@ -5,14 +5,14 @@
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { nodeIds } from '#proxy/common/contract/units/flow.ts';
 import { deepFreeze } from '#proxy/common/primitives/mapping.ts';
-import { PipelineBuildError } from './build/build-error.ts';
-import { buildFilter, type PipelineDeps } from './build/build-filter.ts';
-import { buildNodes, checkFlow, checkOwnResults, flowOf, schemasOf } from './build/build-flow.ts';
+import { PipelineBuildError } from './assembly/build-error.ts';
+import { buildFilter, type PipelineDeps } from './assembly/build-filter.ts';
+import { buildNodes, checkFlow, checkOwnResults, flowOf, schemasOf } from './assembly/build-flow.ts';
 import type { HeldFilter } from './held-filter.ts';
 import { PipelineInstance } from './instance.ts';
 
-export { PipelineBuildError } from './build/build-error.ts';
-export type { PipelineDeps } from './build/build-filter.ts';
+export { PipelineBuildError } from './assembly/build-error.ts';
+export type { PipelineDeps } from './assembly/build-filter.ts';
 export type { PipelineInstance } from './instance.ts';
 
 /** The caller must release() the result once. It is a promise only if a filter is created asynchronously. */

@@ -3,7 +3,7 @@ import { ConnectionMemory } from '#proxy/protocols/exchange/client-memory.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { startFlow, testPeer, testRequest } from '#test/support/harness/pipeline-deps.ts';
-import { refusalToKeep } from './build/built-memory.ts';
+import { refusalToKeep } from './assembly/built-memory.ts';
 import { Context } from './context.ts';
 import { SharedState } from './shared-state.ts';
 import { AbandonedWorkflows, Workflow } from './workflow.ts';

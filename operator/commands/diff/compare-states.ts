@@ -43,11 +43,11 @@ export function comparePorts(before: State, after: State): PortDiff[] {
  * Reports the functions whose default route has become a way around their protection. Comparing requests would miss a function
  * that is added together with its protection, because no request loses a protection then.
  */
-export function newSideDoors(before: State, after: State): Change[] {
-  return [...after.sideDoors].flatMap(([key, text]) => {
+export function newlyBypassedChecks(before: State, after: State): Change[] {
+  return [...after.bypassedChecks].flatMap(([key, text]) => {
     const title = key.replace('/', ' ');
     const change = changeOf([{ kind: 'less-protected', text }], { example: title, objects: [title] });
-    return before.sideDoors.has(key) || change === null ? [] : [change];
+    return before.bypassedChecks.has(key) || change === null ? [] : [change];
   });
 }
 

@@ -8,7 +8,7 @@ import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/
 import { mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { checkRepository } from '../input/check-input.ts';
 import type { Input } from '../input/read-input.ts';
-import { failsRequests } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
+import { failingDifference } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
 
 /**
  * From best to worst. `incomplete`: served without one of its annotations. `failing`: served, but some requests are known to fail.
@@ -96,7 +96,7 @@ function otherPortFindings(ingresses: readonly RawObject[], all: readonly RawObj
       const { port, targetPort } =
         ports.find((one) => [one['port'], one['name'], one['targetPort']].some((key) => wanted.includes(key))) ?? {};
       if (typeof targetPort !== 'number' || targetPort === 0 || targetPort === port) return [];
-      const difference = failsRequests(
+      const difference = failingDifference(
         `for the ExternalName Service ${name}, ingress-nginx connects to \`targetPort\` ${targetPort}, and this gateway to \`port\` ${String(port)}`,
         `use ${targetPort} as the port in the Service and the Ingress`,
       );

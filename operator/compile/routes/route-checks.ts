@@ -17,7 +17,7 @@ interface RouteChecks {
   readonly through: readonly { readonly kind: string; readonly name: string }[];
 }
 
-/** One entry for each route of an object, and none for a kind that is not the extension's. */
+/** Returns the checks of each route of an object. An extension returns an empty list for kinds that it does not compile. */
 export const routeChecks: Hook<(object: TypedObject) => readonly RouteChecks[]> = { name: 'route-checks' };
 
 /** What a class or Gateway adds to all routes of an object. `through` has the keys of objects in any namespace. */

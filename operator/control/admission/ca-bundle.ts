@@ -137,7 +137,7 @@ class BundleKeeper implements CaBundle {
 }
 
 // Builds the patch of a webhook configuration that sets `caBundle`, so that the API server trusts the webhook, and
-// the path, whose last segment is a secret. The chart sets neither. Pure; called by ca-bundle.ts.
+// the path, whose last segment is a secret. The chart sets neither.
 interface Operation {
   readonly op: 'test' | 'add';
   readonly path: string;

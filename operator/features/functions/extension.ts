@@ -7,7 +7,7 @@ import { functionCell } from './compile/functions.ts';
 import { functionMember } from './compile/member.ts';
 import { type FunctionOptions, allowedFunction, functionOptions } from './compile/options.ts';
 import { revisionClaim, functionRevisions } from './compile/revisions.ts';
-import { callerClaims } from './compile/side-doors.ts';
+import { callerClaims } from './compile/bypassed-checks.ts';
 import { functionTarget } from './compile/target.ts';
 import { provide } from '#operator/compile/engine/graph.ts';
 import { routeChecks } from '#operator/compile/routes/route-checks.ts';

@@ -5,7 +5,7 @@ import { FakeClock } from '#test/support/harness/fake-clock.ts';
 import { refuses, ScriptedApi, type ScriptStep } from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { AnswerError, createApiClient, SilentError, type ApiClient } from './client.ts';
 import type { Cluster } from './cluster.ts';
-import { youngMs } from './flights.ts';
+import { youngMs } from './pending-api-calls.ts';
 import { keepReach, reachTimes } from './reach-keeper.ts';
 
 async function asking(

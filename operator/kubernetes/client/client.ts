@@ -16,7 +16,7 @@ import { systemClock, type Clock } from '#proxy/common/process/clock.ts';
 import { parseObjects } from '#operator/resources/pipeline/long-numbers.ts';
 import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import type { Access, Cluster } from './cluster.ts';
-import { PendingApiCalls, type PendingApiCall } from './flights.ts';
+import { PendingApiCalls, type PendingApiCall } from './pending-api-calls.ts';
 import { createReach, type Reach } from './reach.ts';
 import { createServerClock, type ServerClock } from './server-clock.ts';
 

@@ -9,7 +9,7 @@ import {
 } from '#test/support/kubernetes/fakes/scripted-api.ts';
 import { createApiClient, type ApiClient } from '../client/client.ts';
 import { ListWatch, type Change } from './list-watch.ts';
-import { stallMs } from './silence.ts';
+import { stallMs } from './watch-idle-timeout.ts';
 import type { Trouble } from './trouble.ts';
 
 /** Waits are recorded and end at once. The timeout of a silent watch fires only when a test triggers it. */

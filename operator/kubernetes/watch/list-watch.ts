@@ -17,7 +17,7 @@ import { askedDelayMs, backOffMs, pauseUntilBack } from '../back-off.ts';
 import { AnswerError, ApiError, type ApiClient } from '../client/client.ts';
 import { FailingTime, steadyMs, type WatchFailure } from './failing-time.ts';
 import { firstServed } from './first-served.ts';
-import { QuietError, WatchIdleTimeout } from './silence.ts';
+import { QuietError, WatchIdleTimeout } from './watch-idle-timeout.ts';
 import { isExpired, troubleOf, type Trouble } from './trouble.ts';
 import {
   type ApiObject,

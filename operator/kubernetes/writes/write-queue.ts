@@ -5,7 +5,7 @@
 //   mark(key) ──▶ due ──may we?──▶ attempt ──▶ nothing to write · later · a request ──▶ done
 //                  ▲                                               │           └─ conflict, refusal: that key backs off
 //                  └───────────────────────────────────────────────┘           └─ 403, 429, 5xx, silence: its kind does,
-//                                                                              │  in that namespace (holds.ts)
+//                                                                              │  in that namespace (write-pauses.ts)
 //                                                                              └─ no connection: all of them do
 
 import { backOffMs } from '#operator/kubernetes/back-off.ts';
@@ -13,7 +13,7 @@ import { askedDelayMs } from '../back-off.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
-import { WritePauses } from './holds.ts';
+import { WritePauses } from './write-pauses.ts';
 
 export type Attempt =
   | { readonly kind: 'nothing' }

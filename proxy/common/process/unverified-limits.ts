@@ -1,5 +1,5 @@
-// Limits for unauthenticated peers on the operator's ports, the same for proxies and the API server. Newcomers enforces
-// the connection limit.
+// Limits for unauthenticated peers on the operator's ports, the same for proxies and the API server.
+// UnverifiedConnections enforces the connection limit.
 
 export const unverifiedLimits = {
   connections: 256,

@@ -1,10 +1,10 @@
 // The metrics of the AI gateway, and those with Easegress's names. A series appears once it is above zero.
 
 import { sumUsage, usageCell, usageHistograms, type UsageRow } from '#proxy/common/contract/reports/ai-usage.ts';
-import { type Counted, countedText } from '#proxy/common/process/metrics/cell-histogram.ts';
+import { type CellMetric, countedText } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { familyHead, type Format, labelText } from '#proxy/common/process/metrics/exposition.ts';
 
-const counter = (name: string, cell: keyof typeof usageCell, help: string): Counted => ({
+const counter = (name: string, cell: keyof typeof usageCell, help: string): CellMetric => ({
   name,
   help,
   cell: usageCell[cell],
@@ -12,7 +12,7 @@ const counter = (name: string, cell: keyof typeof usageCell, help: string): Coun
 const { firstToken, duration, successMs } = usageHistograms;
 
 const requests = counter('easegress_ai_requests_total', 'calls', 'Calls of models. `error` is empty for a success.');
-const usageMetrics: readonly Counted[] = [
+const usageMetrics: readonly CellMetric[] = [
   counter('easegress_ai_input_tokens_total', 'input', 'Input tokens, including cached ones.'),
   counter('easegress_ai_output_tokens_total', 'output', 'Output tokens, including reasoning.'),
   counter('easegress_ai_cache_read_tokens_total', 'cacheRead', "Input tokens from the provider's cache."),
@@ -23,7 +23,7 @@ const usageMetrics: readonly Counted[] = [
   { name: 'easegress_ai_time_to_first_token_seconds', help: 'Time until a stream has generated text.', ...firstToken },
   { name: 'easegress_ai_request_duration_seconds', help: 'Duration of successful calls.', ...duration },
 ];
-const easegressSuccessMetrics: readonly Counted[] = [
+const easegressSuccessMetrics: readonly CellMetric[] = [
   counter('ai_gateway_success_request', 'calls', 'Successful calls of the provider.'),
   counter('ai_gateway_prompt_tokens', 'input', 'Input tokens of successful calls.'),
   counter('ai_gateway_completion_tokens', 'output', 'Output tokens of successful calls.'),
@@ -34,7 +34,7 @@ const results: Readonly<Record<string, string>> = { '': '', cancelled: 'clientEr
 /** `instanceName` is null without --easegress-metrics. */
 export function* usageText(rows: readonly UsageRow[], format: Format, instanceName: string | null): Generator<string> {
   function* text(
-    metrics: readonly Counted[],
+    metrics: readonly CellMetric[],
     sums: UsageRow[],
     formatLabels: (labels: UsageRow['labels']) => string = labelText,
   ) {

@@ -1,6 +1,5 @@
 // `net` and `tls` of a function, against servers of the test. test/interop/tools has real databases and their clients.
 
-import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

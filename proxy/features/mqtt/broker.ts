@@ -6,7 +6,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { Broker, BrokerCounters, BrokerSettings, Client, Incident, PacketHooks, Refusal } from './broker-types.ts';
 import { Connection } from './connection/connection.ts';
 import { ask, type BrokerContext, reportRefusal } from './connection/context.ts';
-import { PacketRateLimiter } from './connection/rate-window.ts';
+import { PacketRateLimiter } from './connection/packet-rate-limiter.ts';
 import { TurnScheduler } from './connection/turn-scheduler.ts';
 import type { Message, Store, StoreOptions } from './store/store.ts';
 import { isTopicName } from '#proxy/common/primitives/mqtt-topics.ts';

@@ -4,7 +4,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Gate } from './gate.ts';
 import type { FailureReason } from './metrics.ts';
 import type { Revision } from './revision.ts';
-import type { FunctionTrouble } from './troubles.ts';
+import type { FunctionTrouble } from './failure-reporter.ts';
 
 export interface Failure {
   readonly error: ProxyError;

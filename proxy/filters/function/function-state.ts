@@ -5,7 +5,7 @@ import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import type { ThreadState } from './thread-state.ts';
-import { FailureReporter } from './troubles.ts';
+import { FailureReporter } from './failure-reporter.ts';
 import { WaitingRoom } from './waiting-room.ts';
 
 export class FunctionState {

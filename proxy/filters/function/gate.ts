@@ -4,7 +4,7 @@ import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { FilterScope, FilterMetricsRecorder } from '#proxy/pipeline/filter.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import type { FunctionState } from './function-state.ts';
-import { cellOf, type Counted } from './metrics.ts';
+import { cellOf, type FunctionCounter } from './metrics.ts';
 import { Revision } from './revision.ts';
 import type { ExpandedFunction } from './schema.ts';
 
@@ -69,7 +69,7 @@ export class Gate {
     return shares[Math.floor(this.scope.random() * shares.length)] ?? fallback;
   }
 
-  count(counted: Counted, amount = 1): void {
+  count(counted: FunctionCounter, amount = 1): void {
     this.meter.add(cellOf(counted), amount);
   }
 

@@ -29,7 +29,7 @@ const plain = {
 
 const asyncEvents = ['accepted', 'refused', 'succeeded', 'failed', 'cancelled', 'callback_failed'] as const;
 
-export type Counted = FailureReason | keyof typeof plain | (typeof asyncEvents)[number];
+export type FunctionCounter = FailureReason | keyof typeof plain | (typeof asyncEvents)[number];
 
 export const functionMetrics: FilterMetrics = {
   prefix: 'easegress_function',
@@ -48,6 +48,6 @@ export const functionMetrics: FilterMetrics = {
 
 const cells: readonly string[] = [...failures, ...Object.keys(plain), ...asyncEvents];
 
-export function cellOf(counted: Counted): number {
+export function cellOf(counted: FunctionCounter): number {
   return cells.indexOf(counted);
 }

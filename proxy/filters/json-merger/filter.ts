@@ -6,7 +6,7 @@ import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
 import { answerWith, rejection } from '#proxy/pipeline/answers.ts';
 import { wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
-import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
+import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
 import { defineFilter, type FailedBranch, type FilterScope, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';

@@ -2,7 +2,7 @@
 
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { answerWith, reject, rejection } from '#proxy/pipeline/answers.ts';
-import { maxBuiltBytes } from '#proxy/pipeline/build/built-memory.ts';
+import { maxBuiltBytes } from '#proxy/pipeline/assembly/built-memory.ts';
 import { defineFilter, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { withRequestBody } from '#proxy/pipeline/later.ts';
 import { withMemory } from '#proxy/toolkit/template/limits.ts';

@@ -12,7 +12,7 @@ import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { fc } from '#test/support/property.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { noteDecompressed } from '#proxy/pipeline/build/built-memory.ts';
+import { noteDecompressed } from '#proxy/pipeline/assembly/built-memory.ts';
 import { opaFilter } from './filter.ts';
 import { hostFunctions } from './functions.ts';
 import { loadPolicy } from './policy.ts';

@@ -15,7 +15,7 @@ import {
   type PipelineRequest,
   type RequestContext,
 } from '#proxy/pipeline/filter.ts';
-import { keepBuilt, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
+import { keepBuilt, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
 import { type ResultOrToken, withRequestBody } from '#proxy/pipeline/later.ts';
 import { LimitedBody } from '#proxy/pipeline/bodies/limited-body.ts';
 import { maxWholeBody } from '#proxy/pipeline/bodies/whole-body.ts';

@@ -1,6 +1,6 @@
 // ResponseAdaptor: changes headers and body of the current response, then compresses or decompresses it.
 
-import { keepBuilt, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
+import { keepBuilt, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
 import { defineFilter, type PipelineResponse, type RequestContext } from '#proxy/pipeline/filter.ts';
 import { type ResultOrToken, withResponseBody } from '#proxy/pipeline/later.ts';
 import { maxWholeBody, replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';

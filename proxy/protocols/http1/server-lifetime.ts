@@ -19,7 +19,7 @@ import { errorHead } from '#proxy/protocols/http/response-head.ts';
 import type { ServerContext, TunnelEnd } from '#proxy/protocols/http/server-context.ts';
 import { exchangePhase, type ServerExchange } from './server-exchange.ts';
 import { resetSocket } from '#proxy/protocols/http/socket-events.ts';
-import { UnflushedResponses } from './unsettled.ts';
+import { UnflushedResponses } from './unflushed-responses.ts';
 import { checksUntilIdle } from './tunnel.ts';
 import type { WriteBatch } from '#proxy/protocols/http/write-batch.ts';
 

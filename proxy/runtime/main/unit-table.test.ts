@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PipelineBuildError } from '#proxy/pipeline/build/build-error.ts';
+import { PipelineBuildError } from '#proxy/pipeline/assembly/build-error.ts';
 import { rejectionOf } from '#proxy/runtime/worker/read-unit.ts';
 import { UnitTable } from './unit-table.ts';
 

@@ -30,7 +30,7 @@ import type { GrpcDeadline } from './grpc-deadline.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 import { decorate, emptyResponse, internalError, type Refusal, afterHooks } from './own-response.ts';
 import { forwardedRequest } from './request-head.ts';
-import type { Counted, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
+import type { EarlyCount, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import type { TracedRequest } from '#proxy/telemetry/tracing/traced-request.ts';
 import type { Upstream } from '#proxy/upstream/upstream.ts';
@@ -53,7 +53,7 @@ interface Fallthrough {
 export class RequestRun implements OpenRequest {
   older: OpenRequest | null = null;
   newer: OpenRequest | null = null;
-  counted: Counted = undefined;
+  counted: EarlyCount = undefined;
   readonly realIp: string;
   /** `` if requests have no IDs. */
   requestId = '';

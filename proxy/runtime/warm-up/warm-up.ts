@@ -37,7 +37,7 @@ export interface WarmUpRequest {
 
 export interface WarmUpResult {
   readonly requests: number;
-  /** During the rehearsal of a rush. */
+  /** The requests that were refused on purpose, to warm up the code that sheds load. */
   readonly refused: number;
   readonly error: string | null;
 }

@@ -7,7 +7,7 @@ import { diagnostic, type Diagnostic, type DiagnosticCode } from '#proxy/common/
 import type { Rejection, WireUnit } from '#proxy/common/contract/messages.ts';
 import { unitKinds, type AnyUnit, type Origin, type UnitKind } from '#proxy/common/contract/units/units.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { PipelineBuildError } from '#proxy/pipeline/build/build-error.ts';
+import { PipelineBuildError } from '#proxy/pipeline/assembly/build-error.ts';
 import { RouterBuildError } from '#proxy/router/build-error.ts';
 import { indexOfRule } from '#proxy/common/contract/units/names.ts';
 

@@ -2,14 +2,14 @@
 // otherwise be missing from the counts. The list is linked through the requests themselves, so it allocates nothing.
 
 /** Set if a request was counted by host before it ended: `answered` if its response had begun by then, else `open`. */
-export type Counted = 'open' | 'answered' | undefined;
+export type EarlyCount = 'open' | 'answered' | undefined;
 
 /** An interface and not a base class, because a base class would add calls of its constructor to every request. */
 export interface OpenRequest {
   /** The neighbours in the list. Only OpenRequests changes them. */
   older: OpenRequest | null;
   newer: OpenRequest | null;
-  counted: Counted;
+  counted: EarlyCount;
   readonly listener: { readonly name: string };
   readonly exchange: { readonly startedAt: number };
   readonly authority: string;

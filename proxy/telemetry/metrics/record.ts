@@ -9,7 +9,7 @@ import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { Operation } from '#proxy/pipeline/request-trace.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
 import type { CompiledPath } from '#proxy/router/rule.ts';
-import type { Counted, OpenRequests } from './open-requests.ts';
+import type { EarlyCount, OpenRequests } from './open-requests.ts';
 
 /** A path of a compiled rule. */
 export type RecordedPath = CompiledPath<{ readonly title: string }>;
@@ -80,7 +80,7 @@ export interface RequestRecord {
   operations?: readonly Operation[] | null;
   /** False if a filter has left the request out of the access log. */
   isLogged?: boolean;
-  counted?: Counted;
+  counted?: EarlyCount;
   upstreams: readonly UpstreamNote[];
 }
 

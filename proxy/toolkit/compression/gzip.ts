@@ -4,7 +4,7 @@ import { createGunzip, createGzip } from 'node:zlib';
 import { negotiate } from '#proxy/common/primitives/net/negotiate.ts';
 import { CompressedBody } from './compressed-body.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
-import { noteDecompressed } from '#proxy/pipeline/build/built-memory.ts';
+import { noteDecompressed } from '#proxy/pipeline/assembly/built-memory.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { transformRequest, transformResponse, wrapResponseBody } from '#proxy/pipeline/bodies/transform.ts';
 import { addVary } from '#proxy/toolkit/fields/vary.ts';

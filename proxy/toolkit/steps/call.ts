@@ -2,7 +2,7 @@
 // that the pool's retries, breaker and cache work as they do for any other request.
 
 import { replaceResponseBody } from '#proxy/pipeline/bodies/whole-body.ts';
-import type { StepParts } from '#proxy/pipeline/build/create-step.ts';
+import type { StepParts } from '#proxy/pipeline/assembly/create-step.ts';
 import type { Context, FlowEnd } from '#proxy/pipeline/context.ts';
 import type { PipelineRequest, PipelineResponse } from '#proxy/pipeline/filter.ts';
 import type { ProxyError } from '#proxy/protocols/exchange/error.ts';

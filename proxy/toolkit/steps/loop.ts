@@ -8,7 +8,7 @@ import { stepLimits } from '#proxy/common/contract/units/flow.ts';
 import { jsonSize } from '#proxy/common/primitives/schema/json-size.ts';
 import { sizeText } from '#proxy/common/primitives/text/wording.ts';
 import { wholeResponse } from '#proxy/pipeline/bodies/whole-body.ts';
-import { maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/build/built-memory.ts';
+import { maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';

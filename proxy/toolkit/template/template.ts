@@ -9,7 +9,7 @@
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
 import { Fault, TemplateError } from './errors.ts';
 import { type Eval, Evaluator, type Run } from './evaluate.ts';
-import { missingCount, printed } from './formats/format.ts';
+import { missingValuesPrinted, printed } from './formats/format.ts';
 import { functionProblem, functions } from './functions/index.ts';
 import { type Host, beginRun, host as currentHost, maxDepth, maxText, spend, spendText } from './limits.ts';
 import { parse } from './parse.ts';
@@ -158,11 +158,11 @@ class Compiler {
     const text = pipeline.variables.length === 0 ? this.compileAction(pipeline) : null;
     const assign = text === null ? this.evaluator.pipeline(pipeline) : null;
     return (run) => {
-      const missing = missingCount();
+      const missing = missingValuesPrinted();
       assign?.(run);
       if (text !== null) insert(run, text(run), authored);
       else spend(1);
-      if (missingCount() !== missing) currentHost().onMissing?.(node);
+      if (missingValuesPrinted() !== missing) currentHost().onMissing?.(node);
       return onward;
     };
   }

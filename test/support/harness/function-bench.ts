@@ -10,7 +10,7 @@ import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error
 import type { Body } from '#proxy/protocols/exchange/exchange.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { functionFilter } from '#proxy/filters/function/filter.ts';
-import { cellOf, type Counted } from '#proxy/filters/function/metrics.ts';
+import { cellOf, type FunctionCounter } from '#proxy/filters/function/metrics.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import { DataThread } from '#proxy/pipeline/data-thread.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
@@ -108,7 +108,7 @@ export class FunctionBench {
     return this.calls.filter(({ isOver }) => !isOver);
   }
 
-  counted(what: Counted): number {
+  counted(what: FunctionCounter): number {
     return this.cells.get(cellOf(what)) ?? 0;
   }
 

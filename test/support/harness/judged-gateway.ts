@@ -11,7 +11,7 @@ import { compilerOptionsOf } from '#operator/startup/settings/compiler.ts';
 import { readOperatorSettings } from '#operator/startup/settings/settings.ts';
 import { hostTrafficQuery, routeKeyOf } from '#proxy/common/contract/reports/host-traffic.ts';
 import { type Log, logTo } from '#proxy/common/process/log.ts';
-import type { Counted, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
+import type { EarlyCount, OpenRequest } from '#proxy/telemetry/metrics/open-requests.ts';
 import type { RecordedPath, RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { HostTrafficTable } from '#proxy/telemetry/traffic/host-traffic.ts';
 import { requestTo } from '../clients/traffic.ts';
@@ -30,7 +30,7 @@ const on = { listener: 'listener/default/*:8080', owner: 'owner/Ingress/http/sho
 export class BegunRequest implements OpenRequest {
   older: OpenRequest | null = null;
   newer: OpenRequest | null = null;
-  counted: Counted = undefined;
+  counted: EarlyCount = undefined;
   readonly listener;
   readonly exchange;
   readonly authority;

@@ -114,13 +114,13 @@ function service(field: Field): Part {
   return { service: plain(settings), address: field.at('loadBalancerIP').text() };
 }
 
-interface Surroundings {
+interface ProxyContext {
   readonly objects: readonly RawObject[];
   readonly proxies: readonly Converted[];
   readonly report: Report;
 }
 
-export function exposureOf(gateway: RawObject, surroundings: Surroundings): Exposure {
+export function exposureOf(gateway: RawObject, surroundings: ProxyContext): Exposure {
   const used = proxiesOf(gateway, surroundings);
   const parts = used.flatMap((proxy) => proxy?.parts ?? []);
   const services = parts.map((part) => part.service ?? {});
@@ -141,7 +141,7 @@ export function exposureOf(gateway: RawObject, surroundings: Surroundings): Expo
 }
 
 /** The EnvoyProxies that apply to a Gateway, the weakest first. Undefined stands for one that is not in the input. */
-function proxiesOf(gateway: RawObject, { objects, proxies, report }: Surroundings): (Converted | undefined)[] {
+function proxiesOf(gateway: RawObject, { objects, proxies, report }: ProxyContext): (Converted | undefined)[] {
   const gatewayClass = objects.find(
     (one) => keyOf(one) === `GatewayClass//${textOf(gateway.spec['gatewayClassName'])}`,
   );

@@ -33,7 +33,7 @@ export class State {
   /** Why objects are not served here, by key. */
   readonly skipped = new Map<string, string>();
   /** The warnings about functions whose default route avoids a protection, by key. */
-  readonly sideDoors = new Map<string, string>();
+  readonly bypassedChecks = new Map<string, string>();
   private readonly options: CompilerOptions;
   private readonly directories = new Map<string, Directory>();
   private readonly versions = new Map<string, string>();
@@ -53,11 +53,11 @@ export class State {
         ?.find(({ code }) => /ClassNotFound|ParentNotServed|ForeignKind/.test(code));
       const reason = why(object) ?? unserved?.message;
       if (reason !== undefined) this.skipped.set(key, reason);
-      const door = compiler
+      const bypass = compiler
         .diagnostics()
         .get(key)
         ?.find(({ code }) => code === 'FunctionAlsoPublic');
-      if (door !== undefined) this.sideDoors.set(key, door.message);
+      if (bypass !== undefined) this.bypassedChecks.set(key, bypass.message);
     }
   }
 

@@ -28,7 +28,7 @@ import { functionOptions } from './options.ts';
 import { revisionsOf } from './revisions.ts';
 import { routePipeline } from './route-pipeline.ts';
 import { currentShares, runnerUnits } from './runner-units.ts';
-import { sideDoorCell } from './side-doors.ts';
+import { bypassedChecksCell } from './bypassed-checks.ts';
 import { functionTargetCell } from './target.ts';
 
 type FunctionObject = TypedObject<'FunctionSpec'>;
@@ -58,7 +58,7 @@ export const functionCell: CellKind<Output> = {
         ...parsed.diagnostics,
         ...parts.flatMap(({ diagnostics }) => diagnostics),
         ...trafficFindings(read, object, source),
-        ...read.get(sideDoorCell, key),
+        ...read.get(bypassedChecksCell, key),
       ],
     };
   },

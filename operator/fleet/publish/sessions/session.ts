@@ -2,7 +2,7 @@
 //
 //   hello ─▶ (table) ─▶ open ─▶ closed          change begun ─▶ ack within 10 s, else quarantined until the next ack
 //
-// It knows nothing about sockets, other sessions or the meaning of a token. outgoing.ts sends the view. sessions.ts
+// It knows nothing about sockets, other sessions or the meaning of a token. unit-sender.ts sends the view. sessions.ts
 // creates the session; server.ts feeds it, as does the process that runs both halves.
 
 import type { AsOf } from '#proxy/common/contract/as-of.ts';
@@ -23,7 +23,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { emptyDigest } from '../views/history.ts';
 import type { LargeUnits } from './large-units.ts';
-import { UnitSender } from './outgoing.ts';
+import { UnitSender } from './unit-sender.ts';
 import { Questions } from '../questions.ts';
 import { Rejections } from './rejections.ts';
 import { Reports } from '../reports.ts';

@@ -20,7 +20,7 @@ import { admittedReport } from '../runner-reports.ts';
 import { Session, sessionTimes, type Dated, type Outlet, type SessionTimes } from './session.ts';
 import { SidecarSessions } from './sidecar-sessions.ts';
 import { roleOf, standingOf, type SessionRole } from './standing.ts';
-import { FlappingProxies } from '../unproven.ts';
+import { FlappingProxies } from '../flapping-proxies.ts';
 import type { VerifiedIdentity } from '../verifier.ts';
 import type { View } from '../views/view.ts';
 import { Views } from '../views/views.ts';

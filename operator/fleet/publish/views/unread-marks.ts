@@ -2,7 +2,7 @@
 // result only depends on the current references and units. While every input is read, no unit is inspected or copied.
 
 import { digest } from '#operator/compile/engine/emit.ts';
-import type { CompiledUnit, CompileDelta, Reference } from '#operator/compile/result.ts';
+import type { CompiledUnit, CompileDelta, ContentReference } from '#operator/compile/result.ts';
 import { measureUnit } from '#proxy/common/contract/units/hash.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import {
@@ -19,7 +19,7 @@ export type UnitChanges = Pick<CompileDelta, 'upserts' | 'removes'>;
 
 interface Referrer {
   /** By the key of the target. */
-  readonly references: Map<string, Reference>;
+  readonly references: Map<string, ContentReference>;
   stamp: string;
 }
 
@@ -86,7 +86,7 @@ export class UnreadMarks {
   }
 
   /** Returns the stamps units that have changed. */
-  private takeReferences(changes: ReadonlyMap<string, Reference | null>): UnitChanges {
+  private takeReferences(changes: ReadonlyMap<string, ContentReference | null>): UnitChanges {
     const touched = new Set<string>();
     for (const [id, reference] of changes) {
       const [key = '', target = ''] = id.split(' ');

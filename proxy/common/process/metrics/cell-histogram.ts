@@ -8,7 +8,7 @@ export interface CellHistogram {
   readonly bounds: readonly number[];
 }
 
-export type Counted = MetricHelp & ({ readonly cell: number } | CellHistogram);
+export type CellMetric = MetricHelp & ({ readonly cell: number } | CellHistogram);
 
 type Slot = { readonly cells: Record<number, number>; readonly base: number };
 
@@ -28,7 +28,7 @@ export function countOf({ first, bounds }: CellHistogram, value: (cell: number) 
   return total;
 }
 
-export function countedText(metric: Counted, labels: string, value: (cell: number) => number): string {
+export function countedText(metric: CellMetric, labels: string, value: (cell: number) => number): string {
   if ('cell' in metric) return `${metric.name}{${labels}} ${value(metric.cell)}\n`;
   const { name, first, bounds } = metric;
   let total = 0;

@@ -15,7 +15,7 @@ import type { ServerStream } from '#proxy/protocols/http2/server-stream.ts';
 import { ClientStreams } from './client-streams.ts';
 import { ConnectionError, errorCode, frameType, varints } from './frames.ts';
 import type { QuicConnection } from './quic-connection.ts';
-import { StreamWriter } from './outgoing.ts';
+import { StreamWriter } from './stream-writer.ts';
 import { ReceiveWindows } from './receive-windows.ts';
 import { type RequestOwner, RequestStream } from './request-stream.ts';
 

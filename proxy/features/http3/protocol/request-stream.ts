@@ -29,7 +29,7 @@ import type { Stream } from '#proxy/protocols/http2/stream.ts';
 import { defaultUrgency, urgencyOf } from '#proxy/protocols/http2/urgency.ts';
 import { ConnectionError, errorCode, FrameReader, type FrameSink, frameType, isKnownFrame } from './frames.ts';
 import type { QuicConnection } from './quic-connection.ts';
-import { StreamWriter } from './outgoing.ts';
+import { StreamWriter } from './stream-writer.ts';
 import { QpackDecoder, QpackEncoder } from './qpack.ts';
 import type { ReceiveWindows } from './receive-windows.ts';
 

@@ -28,9 +28,9 @@ import { encodeConnack, encodeFarewell } from '../wire/encode.ts';
 import { Inbox } from '../wire/inbox.ts';
 import { admit, type Admitted, isCurrent, type Login, type Refused, requestedExpiry } from './admission.ts';
 import { type BrokerContext, closeForStore, type Link } from './context.ts';
-import { PacketWriter } from './outbox.ts';
+import { PacketWriter } from './packet-writer.ts';
 import { Publisher } from './publisher.ts';
-import { PacketRateLimiter } from './rate-window.ts';
+import { PacketRateLimiter } from './packet-rate-limiter.ts';
 import { Retries } from './retries.ts';
 import { subscribe, unsubscribe } from './subscriptions.ts';
 

@@ -14,8 +14,8 @@ import type {
 import type { Answer, Message, Session, Store } from '../store/store.ts';
 import { code } from '../wire/codes.ts';
 import type { PublishEncoder } from '../wire/encode-publish.ts';
-import type { PacketWriter } from './outbox.ts';
-import type { PacketRateLimiter } from './rate-window.ts';
+import type { PacketWriter } from './packet-writer.ts';
+import type { PacketRateLimiter } from './packet-rate-limiter.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
 
 export interface BrokerContext {

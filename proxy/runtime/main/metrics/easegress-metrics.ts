@@ -13,7 +13,7 @@ import {
   type Format,
   type MetricHelp,
 } from '#proxy/common/process/metrics/exposition.ts';
-import { type Counted, countedText } from '#proxy/common/process/metrics/cell-histogram.ts';
+import { type CellMetric, countedText } from '#proxy/common/process/metrics/cell-histogram.ts';
 import type { Metrics } from '#proxy/common/process/metrics/metrics.ts';
 import type { CustomFamily } from '#proxy/common/process/metrics/series-table.ts';
 import type { Row } from '#proxy/common/process/metrics/series-text.ts';
@@ -25,7 +25,7 @@ import { trafficOf } from '../fleet/traffic.ts';
 const { requests, errors } = easegressCell;
 const { milliseconds, requestBytes, responseBytes } = easegressHistograms;
 
-const ofBackends: readonly Counted[] = [
+const ofBackends: readonly CellMetric[] = [
   { name: 'httpserver_total_requests', help: 'Requests that matched a route.', cell: requests },
   { name: 'httpserver_total_responses', help: 'Responses to requests that matched a route.', cell: requests },
   {
@@ -38,7 +38,7 @@ const ofBackends: readonly Counted[] = [
   { name: 'httpserver_responses_size_bytes', help: 'Size of responses.', ...responseBytes },
 ];
 
-const ofPools: readonly Counted[] = [
+const ofPools: readonly CellMetric[] = [
   { name: 'proxy_total_connections', help: 'Requests sent to the pool.', cell: requests },
   {
     name: 'proxy_total_error_connections',
@@ -51,7 +51,7 @@ const ofPools: readonly Counted[] = [
 
 export function registerEasegressMetrics(metrics: Metrics, { runtime, series }: Serving, instanceName: string): void {
   const common = labelText({ clusterName: 'easegress', clusterRole: 'primary', instanceName });
-  function* counted(family: CustomFamily, all: readonly Counted[], format: Format): Generator<string> {
+  function* counted(family: CustomFamily, all: readonly CellMetric[], format: Format): Generator<string> {
     // Several rules can share a backend, and several pipelines can have pools with the same name.
     const groups = new Map<string, Row[]>();
     for (const row of series.rows(family)) {

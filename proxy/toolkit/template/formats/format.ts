@@ -12,7 +12,7 @@ import { goSyntax } from '../syntax.ts';
 let missingValues = 0;
 
 /** How often `<no value>` has been printed in this thread, by actions and by functions such as `urlquery`. */
-export function missingCount(): number {
+export function missingValuesPrinted(): number {
   return missingValues;
 }
 

@@ -7,7 +7,7 @@ import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
 import { readCaBundle, readRevocationLists } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { pemBlocks } from '#proxy/common/primitives/pem-blocks.ts';
 import { compile, RegexpError } from '#proxy/common/primitives/text/regexp.ts';
-import { failsRequests, type Keys, placeholderIn } from './keys.ts';
+import { failingDifference, type Keys, placeholderIn } from './keys.ts';
 import { requestHeader, type Route } from './route.ts';
 import { quoted } from './values.ts';
 import { textWithVariables } from './variables.ts';
@@ -46,7 +46,7 @@ export function readClientCertificates(keys: Keys, route: Route): void {
     keys.setVerdict(
       secretKey,
       'differs',
-      failsRequests('plain HTTP requests are refused, while nginx serves them without a certificate'),
+      failingDifference('plain HTTP requests are refused, while nginx serves them without a certificate'),
     );
   }
 }

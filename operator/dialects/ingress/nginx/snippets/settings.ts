@@ -10,7 +10,7 @@ import { inputSteps, proxyHeaders } from './headers.ts';
 import { assign, guarded, holds, type Location, mainId, refusal, state } from './model.ts';
 import { assignments, type Backends } from './proxy-pass.ts';
 import { denials } from './restrictions.ts';
-import { failsRequests } from '../annotations/keys.ts';
+import { failingDifference } from '../annotations/keys.ts';
 
 /** A location, or an `if` in it that has settings. */
 export interface Scope extends Pick<Location, 'modifier' | 'path'> {
@@ -55,7 +55,7 @@ export function accessSteps({ block, location }: Scope, route: Route): Step[] {
   if (lifting !== undefined && route.addressRules.length + route.authentication.length > 0) {
     reader.differs(
       lifting,
-      failsRequests('does not lift the restrictions of the path', 'use an Ingress of its own for this location'),
+      failingDifference('does not lift the restrictions of the path', 'use an Ingress of its own for this location'),
     );
   }
   const [stricter] = location.own('satisfy');

@@ -1,7 +1,7 @@
 // `auth-type: basic` as a Validator. Findings give line numbers of the Secret, never its content.
 
 import { hashFault, isHash, type FilterFields } from '#proxy/filters/schemas.ts';
-import { failsRequests, type Keys, placeholderIn } from '../keys.ts';
+import { failingDifference, type Keys, placeholderIn } from '../keys.ts';
 import { quoted } from '../values.ts';
 
 export function readBasicAuth(keys: Keys): FilterFields | null {
@@ -65,6 +65,6 @@ function realmOf(keys: Keys): { realm?: string } {
     .replaceAll(/[^ -[\]-~]/gu, '?')
     .slice(0, 128);
   if (realm !== configured) keys.setVerdict('auth-realm', 'differs', `the realm is sent as ${quoted(realm)}`);
-  if (realm === 'off') keys.setVerdict('auth-realm', 'differs', failsRequests('a password is still required'));
+  if (realm === 'off') keys.setVerdict('auth-realm', 'differs', failingDifference('a password is still required'));
   return { realm };
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { PendingApiCalls } from './flights.ts';
+import { PendingApiCalls } from './pending-api-calls.ts';
 
 it('aborts requests that were silent throughout an outage, but not those that received data or have just started', () => {
   const clock = new FakeClock();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FlappingProxies } from './unproven.ts';
+import { FlappingProxies } from './flapping-proxies.ts';
 
 /** Sessions of one second each, which begin at the given times. */
 function after(sessions: readonly number[], acknowledged: readonly number[] = []): FlappingProxies {

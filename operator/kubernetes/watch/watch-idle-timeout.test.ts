@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { FakeClock } from '#test/support/harness/fake-clock.ts';
-import { WatchIdleTimeout, stallMs } from './silence.ts';
+import { WatchIdleTimeout, stallMs } from './watch-idle-timeout.ts';
 
 /** Time passes and no timer runs, as while the process is stopped. */
 class StoppableClock {

@@ -65,8 +65,8 @@ function calledBy(
 }
 
 /** Key: the function's object key. */
-export const sideDoorCell: CellKind<readonly Diagnostic[]> = {
-  name: 'function-side-door',
+export const bypassedChecksCell: CellKind<readonly Diagnostic[]> = {
+  name: 'function-bypassed-checks',
   level: levels.hostTables,
   same: sameValue,
   compute(key, read) {
