@@ -14,6 +14,7 @@ import { objects, type Parsed } from '../engine/inputs.ts';
 import { judgeTargets, mayTarget, type TargetVerdict } from '../targets.ts';
 import { errorPageOwners } from './error-pages.ts';
 import { globalFilterCell, type GlobalFilterState, globalFilterStateCell } from './pipelines.ts';
+import { about } from '../tenancy/references.ts';
 
 /** The GlobalFilters of one target, sorted by name. Key: see targetKey(). */
 export const targetClaims: InputKind<Group<Origin> | null> = { name: 'target-claims', level: 0, absent: null };
@@ -45,7 +46,7 @@ export function covered(path: PathContent, cover: Cover): PathContent {
 export function coverFindings(cover: Cover, route: Origin): Diagnostic[] {
   return cover.flatMap(({ key, state }) => {
     const message = `${key.replace('/', ' ')} covers this route and has errors, so its requests get 503; correct that object`;
-    return state === 'sound' ? [] : [diagnostic('GlobalFilterNotFound', route, '', message)];
+    return state === 'sound' ? [] : [diagnostic('GlobalFilterNotFound', route, '', about(key, message))];
   });
 }
 
