@@ -72,7 +72,11 @@ interface OwnPool extends PoolSettings {
 const resilienceKinds = { retry: 'Retry', circuitBreaker: 'CircuitBreaker', timeLimiter: 'TimeLimiter' } as const;
 
 /** Returns null if no policy applies. Without a `scope`, the pool is one that a user has written. */
-export function applyPolicies(read: Reader, own: OwnPool, scope = scopeOfPool(read, own)): AppliedPolicies | null {
+export function applyPolicies(
+  read: Reader,
+  own: OwnPool,
+  scope = scopeOfPool(read, own.pool, own.origin),
+): AppliedPolicies | null {
   if (scope.targets.length === 0) return null;
   const { defaults = [], ignored = [] } = scope;
   const { settings, fields, sources } = mergedPolicies(read, scope.targets);
@@ -139,7 +143,7 @@ function generalSettings(read: Reader, targets: readonly string[]): SettingName[
  * All routes share a Pipeline, so its pool only gets the policies of the pool's Service, and only if that Service is in
  * the Pipeline's namespace.
  */
-function scopeOfPool(read: Reader, { pool: { service }, origin: { namespace } }: OwnPool): BackendScope {
+export function scopeOfPool(read: Reader, { service }: Pick<Pool, 'service'>, { namespace }: Origin): BackendScope {
   if (service === undefined || (service.namespace || namespace) !== namespace) return { targets: [] };
   return { targets: targetsWithPolicies(read, serviceTargets(read, service, namespace)) };
 }

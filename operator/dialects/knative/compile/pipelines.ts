@@ -16,6 +16,7 @@ import { portNamed } from '#operator/compile/tenancy/references.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { parseGenerated } from '#operator/compile/pipelines/generated.ts';
 import { unitName } from '#proxy/common/contract/units/names.ts';
+import { type BackendScope, scopeOfPool } from '#operator/compile/backend-policies/apply.ts';
 import { revisionHeaders } from './revisions.ts';
 
 type Filters = Readonly<Record<string, GeneratedFilter>>;
@@ -48,7 +49,8 @@ export class KnativePipelines {
         fields: { ...(host === '' ? {} : { host }), header: { set: headers } },
       };
       const title = `${this.source.origin.namespace}/${service}:${port}`;
-      return this.compile(adapts ? { adaptor, proxy } : { proxy }, { id, title, path: formatPath(backend.at) });
+      const scope: BackendScope = { ...scopeOfPool(this.read, pool, this.source.origin), defaults: ['idleTimeout'] };
+      return this.compile(adapts ? { adaptor, proxy } : { proxy }, { id, title, path: formatPath(backend.at) }, scope);
     });
   }
 
@@ -88,6 +90,7 @@ export class KnativePipelines {
   private compile(
     filters: Filters,
     { id, title, path }: { readonly id: string; readonly title: string; readonly path: string },
+    scope?: BackendScope,
   ): string | null {
     const { source } = this;
     const { origin } = source;
@@ -104,7 +107,8 @@ export class KnativePipelines {
     }
     const key = `${origin.kind}/${origin.namespace}/${origin.name}/${id}`;
     const spec = { flow: [], filters: entries, resilience: [], data: {}, refused: false };
-    const made = compilePipeline(this.read, { spec, key, title, source, imported: false, path });
+    const scopes = { proxy: scope };
+    const made = compilePipeline(this.read, { spec, key, title, source, imported: false, path, scopes });
     this.units.push(...made.units);
     this.diagnostics.push(...made.diagnostics.map((found) => ({ ...found, path })));
     return made.sound ? unitName('pipeline', key) : null;
