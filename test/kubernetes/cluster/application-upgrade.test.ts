@@ -9,9 +9,9 @@ import { KeptConnection } from '#test/support/clients/answers.ts';
 import { attaching } from '#test/support/fixtures/attached.ts';
 import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
-import { until } from '#test/support/gateway/fleet.ts';
 import { expectNothingLost, under } from '#test/support/kubernetes/cluster-load.ts';
 import { askAt, command, proxyAddress, TestSpace } from '#test/support/kubernetes/cluster.ts';
+import { until } from '#test/support/until.ts';
 
 const name = 'shop-{{ .Release.Revision }}';
 const site = (host: string, paths: Record<string, string>, meta = {}) =>

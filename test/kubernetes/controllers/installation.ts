@@ -8,12 +8,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { neighbour } from '#hack/cluster/images.ts';
 import { clusterFromKubeconfig } from '#operator/kubernetes/client/kubeconfig.ts';
-import { Fleet, until, type Member } from '#test/support/gateway/fleet.ts';
+import { Fleet, type Member } from '#test/support/gateway/fleet.ts';
 import { kubeconfigText, startApiServer } from '#test/support/kubernetes/api-server.ts';
 import { helmProgram, Workload, type ChartObject } from '#test/support/kubernetes/chart.ts';
 import { mountKey, PodTokens } from '#test/support/kubernetes/pod-tokens.ts';
 import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { Program } from '#test/support/program.ts';
+import { until } from '#test/support/until.ts';
 
 const programs = await neighbour('controllers');
 const operatorAddress = (n: number): string => `10.77.254.${n}`;

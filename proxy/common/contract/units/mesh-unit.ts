@@ -80,7 +80,7 @@ export type MeshContent = z.infer<typeof meshContent>;
 export type MeshPart<T extends MeshContent['type']> = Extract<MeshContent, { type: T }>;
 
 export const networksUnit = unitName('mesh', 'networks');
-export const destinationPrefix = unitName('mesh', 'to/');
+const destinationPrefix = unitName('mesh', 'to/');
 
 /** With `callers`: the unit that replaces the general one for the sidecars of that namespace, if it exists. */
 export function destinationUnit(address: string, callers = ''): string {
