@@ -167,6 +167,7 @@ describe('with --use-env-proxy', () => {
         `https://shop.example.com:${port}/service`,
       ]);
     await expect.poll(() => curl(443), { interval: 500 }).toBe(fromPod);
+    expect(logOf('on')).not.toContain('cannot reach acme');
     for (const authority of [other, company]) {
       const { certificate, key } = authority.client('ada');
       writeFileSync(file('client.pem'), certificate + key);

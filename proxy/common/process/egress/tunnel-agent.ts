@@ -20,9 +20,10 @@ export function withTunnels(agent: Agent): Agent {
     options
       .tunnel?.()
       .then((socket) => {
-        const overTunnel = { ...options, socket };
+        if (!(agent instanceof HttpsAgent)) return socket;
+        const overTunnel = { ...options, socket: connectingUntilNextTurn(socket) };
         try {
-          return agent instanceof HttpsAgent ? connect(overTunnel) : socket;
+          return connect(overTunnel);
         } catch (error) {
           socket.destroy();
           throw error;
@@ -32,6 +33,17 @@ export function withTunnels(agent: Agent): Agent {
     return undefined;
   };
   return agent;
+}
+
+/**
+ * Node ends a request whose new socket has unread bytes, and a quick server's part of the TLS handshake counts as such.
+ * TLS waits for a socket that is still connecting, so the handshake only starts once the request has taken the socket.
+ */
+function connectingUntilNextTurn(socket: Socket): Socket {
+  setImmediate(() => {
+    if (!socket.destroyed) Object.assign(socket, { connecting: false }).emit('connect');
+  });
+  return Object.assign(socket, { connecting: true });
 }
 
 /** A destroyed request emits nothing until it has a socket, so destroying it must also abort its tunnel. */
