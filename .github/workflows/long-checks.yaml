@@ -37,6 +37,7 @@ jobs:
           - day of failures
           - bench
           - oldest node
+          - company network
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:
