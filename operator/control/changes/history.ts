@@ -125,6 +125,13 @@ export class ChangeHistory implements Disposable {
     this.edited = [];
     this.hosts.take(delta, (name) => compiler.formerUnit(name));
     if (given.length === 0) return this.endpoints.published(delta);
+    // Endpoints that have changed by themselves can arrive together with an edit, for example if they had to wait for it.
+    const keys = new Set(given.map(keyOf));
+    const upserts = delta.upserts.filter(
+      ({ unit: { kind, name, origins } }) =>
+        kind === 'endpoints' && compiler.formerUnit(name) !== undefined && !origins.some((one) => keys.has(keyOf(one))),
+    );
+    this.endpoints.published({ ...delta, upserts });
     if (delta.upserts.length + delta.removes.length === 0) return;
     // Compare the compiler's copies of the objects. They lack unused annotations, and keep their identity if nothing
     // relevant was edited.
