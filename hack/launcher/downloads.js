@@ -17,7 +17,8 @@ import path from 'node:path';
 const nodePins = JSON.parse(fs.readFileSync(new URL('node-pins.json', import.meta.url), 'utf8'));
 
 const { env } = process;
-const cache = env['EASEGRESS_CACHE'] || path.join(env['XDG_CACHE_HOME'] || path.join(homeFolder(), '.cache'), 'easegress');
+const cache =
+  env['EASEGRESS_CACHE'] || path.join(env['XDG_CACHE_HOME'] || path.join(homeFolder(), '.cache'), 'easegress');
 const platform = `${process.platform}-${process.arch}`;
 const dayMs = 86_400_000;
 const isOff = !['', '0', 'false'].includes(env['EASEGRESS_NO_DOWNLOAD'] ?? '');
@@ -48,7 +49,10 @@ export function saferNode(isCrashable) {
  * Returns the path of the program. Throws an error with the remedy.
  * @param {string[]} npmFlags
  */
-export function pinnedNode(problem = `Node 24.12 or newer is needed, and this is Node ${process.versions.node}`, npmFlags = []) {
+export function pinnedNode(
+  problem = `Node 24.12 or newer is needed, and this is Node ${process.versions.node}`,
+  npmFlags = [],
+) {
   const remedy = 'install a newer Node from https://nodejs.org/en/download';
   if (isOff) throw new Error(`${problem}; ${remedy}, or unset EASEGRESS_NO_DOWNLOAD to have one fetched`);
   const pin = nodePins[platform];

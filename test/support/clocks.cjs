@@ -12,7 +12,7 @@ performance.now = () => now() + startMs;
 Object.defineProperty(performance, 'timeOrigin', { value: performance.timeOrigin - startMs, configurable: true });
 
 // Threads inherit the offset, because they compare these times through shared memory.
-const { bigint } = process.hrtime;
+const bigint = process.hrtime.bigint.bind(process.hrtime);
 const offset = BigInt(getEnvironmentData('hrtime offset') ?? BigInt(startMs) * 1_000_000n - bigint());
 setEnvironmentData('hrtime offset', offset);
 process.hrtime.bigint = () => bigint() + offset;

@@ -72,8 +72,14 @@ it('ends periods by the calendar and verdicts by either clock, and restores its 
   setClock(400);
   expect(await Promise.all(['lasting', 'forwarded'].map(status))).toEqual([401, 401]);
   await expect.poll(() => status('daily')).toBe(200);
-  await expect.poll(forgottenRequests).toBeGreaterThan(0);
-  const forgotten = await forgottenRequests();
+  // Requests that reach the leader only after the jump count in the new month, so the clock may have to jump again.
+  let [days, forgotten] = [400, 0];
+  const forgottenOrJump = async () => {
+    forgotten = await forgottenRequests();
+    if (!(forgotten > 0)) setClock((days += 40));
+    return forgotten;
+  };
+  await expect.poll(forgottenOrJump, { interval: 1000 }).toBeGreaterThan(0);
 
   setClock(0);
   await expect.poll(() => resetDays('daily')).toBeCloseTo(0.5, 1);

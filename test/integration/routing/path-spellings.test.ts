@@ -37,7 +37,8 @@ describe.each(guardedHosts)('the paths of %s', (host) => {
   it.each([
     'app /bucket/a//b/./c',
     'app /api/queues/%2F/q',
-    'app /a%2fb%7E%zz;v=1\\?X-Amz-Signature=a%2Fb',
+    // Like nginx, the class `nginx` refuses an invalid escape.
+    `app /a%2fb%7E${host === 'nginx' ? '' : '%zz'};v=1\\?X-Amz-Signature=a%2Fb`,
     'admin /admin/a//b%2Fc;d',
     'admin /%61dmin',
   ])('stay as they are if it does not: %s', async (expected) => {

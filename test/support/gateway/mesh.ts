@@ -14,7 +14,7 @@ import { startSidecar, type Sidecar } from '#proxy/features/mesh/sidecar/main.ts
 import { readSidecarSettings, sidecarSettingsSchema } from '#proxy/features/mesh/sidecar/settings.ts';
 import { loadRouter } from '../harness/router.ts';
 import { until } from '../until.ts';
-import { listen } from '../ports.ts';
+import { listen, reservePort } from '../ports.ts';
 
 export interface CallOptions {
   readonly method?: string;
@@ -104,12 +104,13 @@ export class Mesh implements AsyncDisposable {
 
   /** After `stopOperator()`, this reuses the same port. */
   async startOperator(): Promise<void> {
+    // While the operator is stopped, the kernel could give a port of its own choice to another socket.
+    this.pushPort ||= await reservePort();
     const folders = ['--files', join(this.dir, 'manifests'), '--state-dir', this.stateDir];
     const ports = ['--listen', `127.0.0.1:${this.pushPort}`, '--admin', '127.0.0.1:0'];
     const settings = readOperatorSettings([...folders, ...ports, ...this.operatorFlags], {});
     const print = (line: string): void => this.note(line);
     this.running = await startOperator(settings, { loadRouter, log: this.logOf('operator'), print });
-    this.pushPort = this.running.push.port;
   }
 
   async stopOperator(): Promise<void> {

@@ -15,7 +15,7 @@ HTTPServer/default/web:
       format
     - >-
       error CertificateInvalid spec.certs.mismatch: `certs` does not belong to the private key, but to another ec key;
-      use the key that it was issued for
+      use the matching key
     - >-
       error CertificateInvalid spec.certs.text: `certs` is not a certificate in PEM format, which begins with
       `-----BEGIN`

@@ -6,8 +6,8 @@ Ingress/default/web:
       or the default certificate; create it or correct the name
     - >-
       error SecretInvalid spec.tls[1].secretName: Secret default/mixed cannot be used: `tls.crt` does not belong to
-      the private key, but to another ec key; use the key that it was issued for; until this is corrected, clients get
-      the previous or the default certificate
+      the private key, but to another ec key; use the matching key; until this is corrected, clients get the previous
+      or the default certificate
     - >-
       error SecretInvalid spec.tls[2].secretName: Secret default/half has no `tls.key`; until this is corrected,
       clients get the previous or the default certificate

@@ -136,7 +136,7 @@ function inOrder(leaf: X509Certificate, chain: readonly X509Certificate[]): read
 function mismatch(chain: readonly X509Certificate[]): string {
   const [first] = chain;
   if (chain.length === 1) {
-    return `does not belong to the private key, but to another ${publicKeyOf(first)?.asymmetricKeyType ?? ''} key; use the key that it was issued for`;
+    return `does not belong to the private key, but to another ${publicKeyOf(first)?.asymmetricKeyType ?? ''} key; use the matching key`;
   }
   const shown = chain.slice(0, 3).map(({ subject }) => JSON.stringify(commonName(subject).slice(0, 64)));
   const more = chain.length > 3 ? ', …' : '';
