@@ -19,8 +19,11 @@ export class HeldBody extends BodyRelay {
   private room = 0;
   private isPaused = false;
   private isReleased = false;
-  /** Delivers the end or error of the source, if that arrived while the bytes were still buffered. */
-  private ending: (() => void) | null = null;
+  /**
+   * The end or error of the source, if that arrived while the bytes were still buffered. It is not a function, because V8
+   * would allocate that in the old generation, where it keeps the whole request alive until the next full collection.
+   */
+  private ending: { readonly trailers: HeaderList | null } | ProxyError | null = null;
 
   /** `done` is called once, possibly before this returns. */
   read(limit: number, done: OnHeld): void {
@@ -57,13 +60,13 @@ export class HeldBody extends BodyRelay {
 
   override end(trailers: HeaderList | null): void {
     if (this.isReleased) return super.end(trailers);
-    this.ending ??= () => super.end(trailers);
+    this.ending ??= { trailers };
     this.settle(null, trailers);
   }
 
   override error(cause: ProxyError): void {
     if (this.isReleased) return super.error(cause);
-    this.ending ??= () => super.error(cause);
+    this.ending ??= cause;
     this.chunks.length = 0;
     this.releaseMemory();
     this.settle(cause);
@@ -86,7 +89,8 @@ export class HeldBody extends BodyRelay {
     this.releaseMemory();
     this.isReleased = true;
     if (data.length > 0) super.chunk(data);
-    if (this.ending !== null) this.ending();
+    if (this.ending instanceof ProxyError) super.error(this.ending);
+    else if (this.ending !== null) super.end(this.ending.trailers);
     else if (!this.isPaused) super.resume();
   }
 
