@@ -49,6 +49,12 @@ describe('new calls', () => {
     ],
     ['are not refused at many small backends at first', { ...short, leastCalls: 10 }, { a: 5, b: 5, c: 5 }, []],
     [
+      'are refused at many small backends that together fill the memory',
+      { ...short, leastCalls: 4 },
+      { a: 5, b: 5, c: 5, d: 1 },
+      ['a', 'b', 'c'],
+    ],
+    [
       'are refused at many small backends just before the limit, also beside a large one',
       { ...short, leastCalls: 10, isCritical: true },
       { a: 3000, b: 5, c: 5, d: 5, e: 1 },

@@ -31,7 +31,7 @@ export interface PoolRefusals {
   count: number;
 }
 
-/** A backend with fewer calls is only refused in a critical shortage. */
+/** A backend with fewer calls is only refused in a critical shortage, or if all calls together hold a fifth of the memory. */
 const fewCalls = 16;
 
 /** Counts calls by backend, as of one sweep. */
@@ -96,10 +96,12 @@ function backendOf({ content, name }: CallHolder): string {
  * Backends give way from half of the calls of the largest backend, unless they together hold too little for refusals to
  * help. A critical shortage spares only the smallest backends, as far as they together hold that little.
  */
-function thresholdOf(counts: number[], { isCritical, leastCalls }: Shortage): number {
+function thresholdOf(counts: number[], { resource, isCritical, leastCalls }: Shortage): number {
   counts.sort((a, b) => a - b);
   const half = (counts.at(-1) ?? 0) / 2;
-  const least = isCritical ? 0 : Math.max(fewCalls, half);
+  // Heaps go on growing after the first refusal, so many small backends must give way before memory is critically short.
+  const fillMemory = resource === 'memory' && counts.reduce((sum, calls) => sum + calls, 0) >= 4 * leastCalls;
+  const least = isCritical ? 0 : Math.max(fillMemory ? 0 : fewCalls, half);
   let held = 0;
   for (const calls of counts) {
     if (calls >= least) held += calls;
