@@ -111,6 +111,8 @@ export class Mesh implements AsyncDisposable {
     const settings = readOperatorSettings([...folders, ...ports, ...this.operatorFlags], {});
     const print = (line: string): void => this.note(line);
     this.running = await startOperator(settings, { loadRouter, log: this.logOf('operator'), print });
+    // A test's own `--listen` takes precedence.
+    this.pushPort = this.running.push.port;
   }
 
   async stopOperator(): Promise<void> {
