@@ -301,9 +301,12 @@ describe('session tickets', () => {
       const again = await askTls({ port, servername: 'x.b.test', session: bare(session) });
       const [first, second] = harness.exchanges.map(({ peer }) => peer.tls);
       expect(first).toMatchObject({ servername: 'a.test', authorized: false, certificate: null });
+      expect(second).toMatchObject({ authorized: false, certificate: null });
+      // The older Node of some platforms, such as 26.10, resumes the session, which carries no client certificate.
+      if (process.versions.node.localeCompare('26.15.1', 'en', { numeric: true }) < 0) return;
       // Node refuses to resume a session under another name, so the client gets a full handshake with B's certificate.
       expect(again).toMatchObject({ error: '', resumed: false, names: '*.b.test' });
-      expect(second).toMatchObject({ servername: 'x.b.test', authorized: false, certificate: null });
+      expect(second).toMatchObject({ servername: 'x.b.test' });
     },
   );
 
