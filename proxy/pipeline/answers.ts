@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type Detail, prefixedDetail } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { FilterScope, RequestContext } from './filter.ts';
 
@@ -20,8 +20,8 @@ export function answerWith(
  * client. If the reason is known in advance, build the error in create(): it costs more than the response, and
  * rejections often come in bursts.
  */
-export function rejection({ name }: Pick<FilterScope, 'name'>, status: number, reason: string): ProxyError {
-  return new ProxyError('FilterRejected', `filter ${name}: ${reason}`, { status });
+export function rejection({ name }: Pick<FilterScope, 'name'>, status: number, reason: Detail): ProxyError {
+  return new ProxyError('FilterRejected', prefixedDetail(`filter ${name}: `, reason), { status });
 }
 
 /** Responds with the status of `error`, without a body. The filter must return the node's result itself. */

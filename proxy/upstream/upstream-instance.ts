@@ -265,10 +265,10 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
 
   private noUpgrade(): ProxyError {
     const pool = keyOfUnit(this.name);
-    return new ProxyError(
-      'UpgradeRefused',
-      `HTTP/2 does not support upgrades, and ${pool} only uses HTTP/2; set its \`protocol\` to \`auto\` or \`http1\``,
-    );
+    return new ProxyError('UpgradeRefused', {
+      problem: `HTTP/2 does not support upgrades, and ${pool} only uses HTTP/2`,
+      remedy: { field: 'protocol', text: 'set its `protocol` to `auto` or `http1`' },
+    });
   }
 
   /** Sets the addresses of the names in server URLs. Missing names keep their previous addresses. */

@@ -258,7 +258,9 @@ class ForwardAuth implements FilterInstance<Result> {
   private failCall(ctx: RequestContext, error: ProxyError): Result {
     if (error.code === 'Overloaded') return this.refuseForOverload(ctx, error);
     // The error's advice to raise a limit names a field that only the Proxy filter has.
-    const message = error.message.replace(/; [^;]*`serverMax.*/, '');
+    const { detail } = error;
+    const isAboutLimit = typeof detail !== 'string' && detail.remedy?.field.startsWith('serverMax') === true;
+    const message = isAboutLimit ? detail.problem : error.message;
     return this.fail(ctx, `the request to the authentication server failed: ${message}`);
   }
 

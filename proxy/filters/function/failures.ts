@@ -1,6 +1,6 @@
 // The ways in which a call can fail, each with its response, its metric, and its message for the log and live states.
 
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, prefixedDetail } from '#proxy/protocols/exchange/error.ts';
 import type { Gate } from './gate.ts';
 import type { FailureReason } from './metrics.ts';
 import type { Revision } from './revision.ts';
@@ -90,9 +90,8 @@ export const failures = {
   broken({ revision }: Place, cause: ProxyError, endpoint: string): Failure {
     if (cause.source === 'downstream') return { error: cause, reason: null, trouble: null };
     const at = endpoint === '' ? '' : ` at ${endpoint}`;
-    const error = new ProxyError(cause.code, `the call of ${revision.name}${at} failed: ${cause.message}`, {
-      status: cause.status,
-    });
+    const detail = prefixedDetail(`the call of ${revision.name}${at} failed: `, cause.detail);
+    const error = new ProxyError(cause.code, detail, { status: cause.status });
     return { error, reason: 'connection', trouble: 'failing' };
   },
 } as const;

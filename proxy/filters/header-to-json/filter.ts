@@ -62,7 +62,7 @@ function isEncoded(headers: HeaderList): boolean {
 }
 
 function unreadable(ctx: RequestContext, scope: FilterScope, error: ProxyError): Result {
-  reject(ctx, rejection(scope, error.status, error.message));
+  reject(ctx, rejection(scope, error.status, error.detail));
   return 'bodyReadErr';
 }
 

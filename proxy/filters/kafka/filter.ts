@@ -54,7 +54,7 @@ export const kafka = defineFilter({
         const key = keyOf(request.headers);
         return withRequestBody(ctx, (error, value) => {
           if (error !== null) {
-            reject(ctx, rejection(scope, error.status, error.message));
+            reject(ctx, rejection(scope, error.status, error.detail));
             return 'parseErr';
           }
           const message = key === '' ? { value } : { key: Buffer.from(key, 'latin1'), value };

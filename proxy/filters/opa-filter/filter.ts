@@ -62,7 +62,7 @@ export const opaFilter = defineFilter({
         if (!spec.readBody || ctx.request === null) return checkPolicy(ctx, empty);
         return withRequestBody(ctx, (error, data) => {
           if (error === null) return checkPolicy(ctx, data);
-          reject(ctx, rejection(scope, error.status, error.message));
+          reject(ctx, rejection(scope, error.status, error.detail));
           return 'opaDenied';
         });
       },

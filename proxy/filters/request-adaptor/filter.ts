@@ -124,7 +124,7 @@ class RequestAdaptor implements FilterInstance<Result> {
   }
 
   private refuse(ctx: RequestContext, error: ProxyError, result: Result): Result {
-    reject(ctx, rejection(this.scope, error.status, error.message));
+    reject(ctx, rejection(this.scope, error.status, error.detail));
     return result;
   }
 }

@@ -83,7 +83,7 @@ class Whole {
     this.readers = [reader];
     readWhole(this.source, maxWholeBody, (error, data, trailers) => {
       if (error === null) this.data = new BufferBody(data, trailers);
-      else this.failure = error.code === 'PayloadTooLarge' ? new ProxyError(this.tooLong, error.message) : error;
+      else this.failure = error.code === 'PayloadTooLarge' ? new ProxyError(this.tooLong, error.detail) : error;
       const readers = this.readers ?? [];
       this.readers = [];
       for (const each of readers) this.read(each);

@@ -21,7 +21,7 @@ export function wholeResponse(response: PipelineResponse, done: WholeBodyDone, l
   if (response.status === 101) return done(null, empty);
   whole(response, limit, (error, data) => {
     const tooLarge = error !== null && error.code === 'PayloadTooLarge';
-    done(tooLarge ? new ProxyError('UpstreamTooLarge', error.message) : error, data);
+    done(tooLarge ? new ProxyError('UpstreamTooLarge', error.detail) : error, data);
   });
 }
 

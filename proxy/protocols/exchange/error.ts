@@ -65,8 +65,36 @@ export const proxyErrors = {
 
 export type ProxyErrorCode = keyof typeof proxyErrors;
 
+/** The fields of HTTPServers and Pipelines that a remedy can tell the user to change. */
+export type RemedyField =
+  | 'clientMaxBodySize'
+  | 'serverMaxBodySize'
+  | 'limits.headerFields'
+  | 'serverMaxHeaderFields'
+  | 'protocol';
+
+/** What has happened, for the access log. It has parts if a higher layer may replace the remedy or add one. */
+export type Detail =
+  | string
+  | {
+      readonly problem: string;
+      readonly remedy?: { readonly field: RemedyField; readonly text: string };
+      /** `code` is the one of OpenSSL or Node. */
+      readonly tls?: { readonly code: string; readonly isAfterHandshake?: boolean };
+    };
+
+export function detailText(detail: Detail): string {
+  if (typeof detail === 'string') return detail;
+  return detail.remedy === undefined ? detail.problem : `${detail.problem}; ${detail.remedy.text}`;
+}
+
+export function prefixedDetail(prefix: string, detail: Detail): Detail {
+  return typeof detail === 'string' ? prefix + detail : { ...detail, problem: prefix + detail.problem };
+}
+
 export class ProxyError extends Error {
   readonly code: ProxyErrorCode;
+  readonly detail: Detail;
   readonly status: number;
   readonly source: ErrorSource;
   readonly layer: string;
@@ -75,13 +103,14 @@ export class ProxyError extends Error {
   /** `detail` is for the access log; it must not hold secrets. */
   constructor(
     code: ProxyErrorCode,
-    detail: string,
+    detail: Detail,
     options: { retry?: RetryAdvice; cause?: unknown; status?: number } = {},
   ) {
-    super(detail, options.cause === undefined ? undefined : { cause: options.cause });
+    super(detailText(detail), options.cause === undefined ? undefined : { cause: options.cause });
     const entry = proxyErrors[code];
     this.name = 'ProxyError';
     this.code = code;
+    this.detail = detail;
     this.status = options.status ?? entry.status;
     this.source = entry.source;
     this.layer = entry.layer;

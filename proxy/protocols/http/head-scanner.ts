@@ -7,6 +7,7 @@
 
 import { skipLetters, skipPrintable, wholeView } from '#proxy/common/primitives/text/printable-bytes.ts';
 import type { FieldName, ReceivedField } from '#proxy/protocols/exchange/headers.ts';
+import type { Detail } from '#proxy/protocols/exchange/error.ts';
 import { classes, COLON, CR, HTAB, isTarget, isToken, isValue, LF, SP } from './chars.ts';
 import { readFieldName } from './field-names.ts';
 import { type ParserLimits, targetTooLongMessage, tooManyBytesMessage, tooManyFieldsMessage } from './limits.ts';
@@ -58,7 +59,7 @@ export class HeadScanner {
   /** Where the caller continues to read in the last chunk. */
   offset = 0;
   failStatus = 0;
-  failText = '';
+  failText: Detail = '';
   /** After a failure: the bytes of the section that came before the last chunk, if any. */
   refusedStart: Buffer | null = null;
   limits: ParserLimits;
@@ -196,7 +197,7 @@ export class HeadScanner {
     return this.fail(431, tooManyBytesMessage(this.limits));
   }
 
-  private fail(status: number, text: string): Scan {
+  private fail(status: number, text: Detail): Scan {
     this.failStatus = status;
     this.failText = text;
     this.pending = null;
@@ -378,7 +379,7 @@ export class HeadScanner {
     }
   }
 
-  private refuse(status: number, text: string): -1 {
+  private refuse(status: number, text: Detail): -1 {
     this.fail(status, text);
     return -1;
   }

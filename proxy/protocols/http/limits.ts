@@ -1,5 +1,14 @@
 // Limits of an HTTP/1.1 connection. Listeners and pools can override the defaults.
 
+import type { Detail } from '#proxy/protocols/exchange/error.ts';
+
+/** The settings that raise the limits of a head, and where users find them. */
+const settingPlaces = {
+  'limits.headerFields': 'the HTTPServer (chart: in `proxy.ports`)',
+  serverMaxHeaderFields: 'the Proxy filter',
+};
+type LimitSetting = keyof typeof settingPlaces;
+
 export interface ParserLimits {
   /** Maximum size of a head in bytes, and separately of a trailer section. */
   readonly maxHeaderBytes: number;
@@ -8,8 +17,7 @@ export interface ParserLimits {
   readonly maxTargetBytes: number;
   /** `cookie` fields of HTTP/2, which are joined into one (RFC 9113 8.2.3). */
   readonly maxCrumbs: number;
-  /** Name of the setting that raises the limits, for the log. */
-  readonly setting: string;
+  readonly setting: LimitSetting;
 }
 
 export interface ConnectionLimits extends ParserLimits {
@@ -50,37 +58,49 @@ const leastTargetBytes = 16 * 1024;
 /** The target may take up a quarter of the head. */
 const targetBytesPerField = bytesPerField / 4;
 
-function headLimits(maxFields: number, setting: string): ParserLimits {
+function headLimits(maxFields: number, setting: LimitSetting): ParserLimits {
   const maxHeaderBytes = Math.max(leastHeaderBytes, maxFields * bytesPerField);
   const maxTargetBytes = Math.max(leastTargetBytes, maxFields * targetBytesPerField);
   return { maxHeaderBytes, maxFields, maxTargetBytes, maxCrumbs: maxFields * crumbsPerField, setting };
 }
 
 export function requestHeadLimits(maxFields: number): ParserLimits {
-  return headLimits(maxFields, '`limits.headerFields` of the HTTPServer (chart: in `proxy.ports`)');
+  return headLimits(maxFields, 'limits.headerFields');
 }
 
 export function answerHeadLimits(maxFields: number): ParserLimits {
-  return headLimits(maxFields, '`serverMaxHeaderFields` of the Proxy filter');
+  return headLimits(maxFields, 'serverMaxHeaderFields');
 }
 
 export const parserLimits: ParserLimits = requestHeadLimits(100);
 export const answerLimits: ParserLimits = answerHeadLimits(1000);
 
-export function tooManyFieldsMessage({ maxFields, setting }: ParserLimits): string {
-  return `more than ${maxFields} header fields; raise ${setting} to allow more`;
+export function tooManyFieldsMessage({ maxFields, setting }: ParserLimits): Detail {
+  return overLimit(`more than ${maxFields} header fields`, setting, ' to allow more');
 }
 
-export function tooManyBytesMessage({ maxHeaderBytes, setting }: ParserLimits): string {
-  return `header fields with more than ${maxHeaderBytes} bytes in total; raise ${setting}, which allows ${bytesPerField} bytes per field`;
+export function tooManyBytesMessage({ maxHeaderBytes, setting }: ParserLimits): Detail {
+  return overLimit(
+    `header fields with more than ${maxHeaderBytes} bytes in total`,
+    setting,
+    `, which allows ${bytesPerField} bytes per field`,
+  );
 }
 
-export function targetTooLongMessage({ maxTargetBytes, setting }: ParserLimits): string {
-  return `request target with more than ${maxTargetBytes} bytes; raise ${setting}, which allows ${targetBytesPerField} bytes per field`;
+export function targetTooLongMessage({ maxTargetBytes, setting }: ParserLimits): Detail {
+  return overLimit(
+    `request target with more than ${maxTargetBytes} bytes`,
+    setting,
+    `, which allows ${targetBytesPerField} bytes per field`,
+  );
 }
 
-export function tooManyCookiesMessage({ maxCrumbs, setting }: ParserLimits): string {
-  return `more than ${maxCrumbs} cookie fields; raise ${setting}, which allows ${crumbsPerField} per field`;
+export function tooManyCookiesMessage({ maxCrumbs, setting }: ParserLimits): Detail {
+  return overLimit(`more than ${maxCrumbs} cookie fields`, setting, `, which allows ${crumbsPerField} per field`);
+}
+
+function overLimit(problem: string, field: LimitSetting, result: string): Detail {
+  return { problem, remedy: { field, text: `raise \`${field}\` of ${settingPlaces[field]}${result}` } };
 }
 
 export const connectionLimits: ConnectionLimits = {

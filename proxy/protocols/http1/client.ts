@@ -428,8 +428,10 @@ export class ClientConnection implements WriteOwner {
     // The server has refused the upload and closed without reading the rest. Its response arrives before the reset.
     else if (exchange.refused && text === 'ECONNRESET' && this.held === null) this.finish();
     // With TLS 1.3, a server may reject the client certificate only after the handshake.
-    else if (text.startsWith('ERR_SSL_')) exchange.fail(new ProxyError('TlsFailed', `${text} after the handshake`));
-    else if (this.parser.idle && !exchange.headSeen) exchange.fail(exchange.lost(text));
+    else if (text.startsWith('ERR_SSL_')) {
+      const tls = { code: text, isAfterHandshake: true };
+      exchange.fail(new ProxyError('TlsFailed', { problem: `${text} after the handshake`, tls }));
+    } else if (this.parser.idle && !exchange.headSeen) exchange.fail(exchange.lost(text));
     else exchange.fail(new ProxyError('UpstreamReset', text));
   }
 }

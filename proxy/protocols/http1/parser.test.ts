@@ -204,17 +204,17 @@ describe('refused requests', () => {
 });
 
 describe('the parser with limits', () => {
-  const small = { maxHeaderBytes: 200, maxFields: 3, maxTargetBytes: 20, maxCrumbs: 6, setting: '`a`' };
+  const small = { maxHeaderBytes: 200, maxFields: 3, maxTargetBytes: 20, maxCrumbs: 6 };
   it('counts fields, including Host', () => {
     expect(parse('request', get('A: 1\r\nB: 1\r\n'), { limits: small })).toHaveLength(1);
     expect(parse('request', get('A: 1\r\nB: 1\r\nC: 1\r\n'), { limits: small })).toEqual([
-      'failed 431 more than 3 header fields; raise `a` to allow more',
+      'failed 431 more than 3 header fields; raise `limits.headerFields` of the HTTPServer (chart: in `proxy.ports`) to allow more',
     ]);
   });
 
   it('refuses a header block as soon as it exceeds the limit, without waiting for its end', () => {
     expect(parse('request', `GET / HTTP/1.1\r\nA: ${'x'.repeat(300)}`, { limits: small })).toEqual([
-      'failed 431 header fields with more than 200 bytes in total; raise `a`, which allows 256 bytes per field',
+      'failed 431 header fields with more than 200 bytes in total; raise `limits.headerFields` of the HTTPServer (chart: in `proxy.ports`), which allows 256 bytes per field',
     ]);
   });
 
@@ -236,7 +236,7 @@ describe('the parser with limits', () => {
 
   it('refuses a long target', () => {
     expect(parse('request', `GET /${'a'.repeat(20)} HTTP/1.1\r\n`, { limits: small })).toEqual([
-      'failed 414 request target with more than 20 bytes; raise `a`, which allows 64 bytes per field',
+      'failed 414 request target with more than 20 bytes; raise `limits.headerFields` of the HTTPServer (chart: in `proxy.ports`), which allows 64 bytes per field',
     ]);
   });
 

@@ -15,6 +15,7 @@
 // used after `failed`. Connection-level fields are not in `headers`; the parser has properties for their values.
 
 import { percentEncoded } from '#proxy/protocols/http/chars.ts';
+import { type Detail, detailText } from '#proxy/protocols/exchange/error.ts';
 import { ChunkReader, chunkStep } from './chunk-reader.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { readFields, readTrailers, saysUpgrade } from '#proxy/protocols/http/fields.ts';
@@ -87,7 +88,7 @@ export class MessageParser {
   trailers: HeaderList | null = null;
   /** Status for the client (requests only), and a text for the log. */
   failStatus = 0;
-  failText = '';
+  failText: Detail = '';
   /**
    * For responses: describes the first syntax error that was repaired on this connection, or is ``. A connection with
    * such an error must not be reused.
@@ -248,14 +249,14 @@ export class MessageParser {
   }
 
   /** Leaves the repaired section in the scanner. `flaw` is the reason why the section was not valid as it came. */
-  private scanRepaired(text: string, isHead: boolean, flaw: string): boolean {
+  private scanRepaired(text: string, isHead: boolean, flaw: Detail): boolean {
     const { scanner } = this;
     const repaired = repairSection(text, isHead);
     if (repaired === null) return this.refuse(400, flaw);
     scanner.reset(isHead ? section.response : section.trailers);
     if (scanner.feed(Buffer.from(repaired, 'latin1'), 0) !== scan.done)
       return this.refuse(scanner.failStatus, scanner.failText);
-    this.noteFlaw(flaw);
+    this.noteFlaw(detailText(flaw));
     return true;
   }
 
@@ -431,12 +432,12 @@ export class MessageParser {
     this.scanner.reset(this.role === 'request' ? section.request : section.response);
   }
 
-  private refuse(status: number, text: string): false {
+  private refuse(status: number, text: Detail): false {
     this.fail(status, text);
     return false;
   }
 
-  private fail(status: number, text: string): ParseEvent {
+  private fail(status: number, text: Detail): ParseEvent {
     this.failStatus = status;
     this.failText = text;
     this.phase = phase.failed;

@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { parserLimits } from '#proxy/protocols/http/limits.ts';
+import { detailText } from '#proxy/protocols/exchange/error.ts';
 import { MessageParser } from './parser.ts';
 import { type ReaderOwner, RequestReader } from './request-reader.ts';
 
@@ -16,7 +17,7 @@ it.each([false, true])('keeps nothing in the shared read buffer, wherever a read
       ready: () => !isPaused || seen.length === 0,
       onHead: () => seen.push(parser.target),
       onChunk: (chunk) => seen.push(chunk),
-      onFailed: () => expect.unreachable(parser.failText),
+      onFailed: () => expect.unreachable(detailText(parser.failText)),
       onRequestEnd() {},
       onNeedsMore() {},
       onStopped() {},

@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net';
 import type { ConnectionMemory } from '#proxy/protocols/exchange/client-memory.ts';
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
-import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type ProxyErrorCode, type Detail } from '#proxy/protocols/exchange/error.ts';
 import type { Peer } from '#proxy/protocols/exchange/exchange.ts';
 import { BodyPace } from '#proxy/protocols/http/body-pace.ts';
 import { clock, deadlineIn } from '#proxy/protocols/http/clock.ts';
@@ -158,7 +158,7 @@ export abstract class ServerLifetime {
   }
 
   /** Handles a client error: sends an error response unless a response is in progress, and closes the connection. */
-  protected refuse(code: ProxyErrorCode, detail: string): void {
+  protected refuse(code: ProxyErrorCode, detail: Detail): void {
     this.refuseFor(new ProxyError(code, detail));
   }
 

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import { deadlineIn } from '#proxy/protocols/http/clock.ts';
 import { LingeringClose } from '#proxy/protocols/http/lingering.ts';
 import { ownSocket, resetSocket, type SocketOwner, guarded } from '#proxy/protocols/http/socket-events.ts';
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type Detail, prefixedDetail } from '#proxy/protocols/exchange/error.ts';
 import type { FieldBlock } from './fields/field-block.ts';
 import { codeName, defaultWindow, drainPing, errorCode, frameType, lastStreamId } from './frames.ts';
 import type { StreamLimits } from './limits.ts';
@@ -379,10 +379,11 @@ export class Connection implements SocketOwner, SenderOwner, StreamOwner, Window
   }
 
   /** Handles a protocol error of the peer: sends GOAWAY and closes the connection. */
-  fail(code: number, text: string): void {
+  fail(code: number, detail: Detail): void {
     if (this.over) return;
     this.sender.writer.numbers(frameType.goaway << 8, 0, this.lastPeer, code);
-    this.finish(new ProxyError(this.role.server ? 'BadRequest' : 'UpstreamProtocol', `${codeName(code)}: ${text}`));
+    const cause = this.role.server ? 'BadRequest' : 'UpstreamProtocol';
+    this.finish(new ProxyError(cause, prefixedDetail(`${codeName(code)}: `, detail)));
   }
 
   /** Closes a connection that uses too much memory, at once if the peer would not read the GOAWAY. */

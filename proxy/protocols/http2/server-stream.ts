@@ -4,7 +4,7 @@
 //   waiting ── respond() ─▶ responding ── END_STREAM queued ─▶ ended: the rest of the request goes on, or is read away
 //      └──── reset, lost, abort() ────┴──────────────────────▶ gone
 
-import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type ProxyErrorCode, prefixedDetail } from '#proxy/protocols/exchange/error.ts';
 import type {
   Body,
   BodySink,
@@ -233,7 +233,7 @@ export class ServerStream extends Stream implements Exchange, BodySink, Incoming
 
   onBlock(block: FieldBlock): void {
     if (block.excess !== '' && (this.phase < phase.ended || this.body?.closed === false)) {
-      this.endWith(new ProxyError('HeadersTooLarge', `trailers: ${block.excess}`));
+      this.endWith(new ProxyError('HeadersTooLarge', prefixedDetail('trailers: ', block.excess)));
       return;
     }
     this.endOfRequest(block.headers.length === 0 ? null : block.headers);

@@ -3,7 +3,7 @@
 // called.
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type ProxyErrorCode, proxyErrors, type Detail } from '#proxy/protocols/exchange/error.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { Context } from '#proxy/pipeline/context.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
@@ -18,7 +18,7 @@ interface Decorators {
 export interface Refusal {
   readonly code: ProxyErrorCode;
   /** For the access log. */
-  readonly message?: string;
+  readonly detail?: Detail;
 }
 
 /**

@@ -1,8 +1,9 @@
 // Rewrites the detail of a failed request for the kind of object that the user has written. The layers below know only the
-// fields of HTTPServers and Pipelines, and the codes of OpenSSL. A detail has the form `what happened; remedy`.
+// fields of HTTPServers and Pipelines, and the codes of OpenSSL.
 
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
+import { type Detail, detailText, type RemedyField } from '#proxy/protocols/exchange/error.ts';
 
 /** `own` is for HTTPServers and Pipelines, and `route` for the Gateway API. Without an entry, there is no such setting. */
 type Remedies = Readonly<Partial<Record<'own' | 'Ingress' | 'route' | 'FunctionSpec', string>>>;
@@ -11,16 +12,16 @@ const nginx = (name: string): string => `the annotation \`nginx.ingress.kubernet
 const otherPort = 'use a port of the Service whose `appProtocol` is `kubernetes.io/ws` or `kubernetes.io/wss`';
 
 /** Key: the field of an HTTPServer or Pipeline that the original remedy mentions. */
-const fieldRemedies = Object.entries<Remedies>({
-  '`clientMaxBodySize`': { Ingress: `raise ${nginx('proxy-body-size')}` },
-  '`serverMaxBodySize`': { Ingress: 'raise the annotation `easegress.ingress.kubernetes.io/proxy-server-max-size`' },
-  '`serverMaxHeaderFields`': {},
-  '`protocol`': {
+const fieldRemedies: Partial<Record<RemedyField, Remedies>> = {
+  clientMaxBodySize: { Ingress: `raise ${nginx('proxy-body-size')}` },
+  serverMaxBodySize: { Ingress: 'raise the annotation `easegress.ingress.kubernetes.io/proxy-server-max-size`' },
+  serverMaxHeaderFields: {},
+  protocol: {
     Ingress: `${otherPort}, and no gRPC in \`backend-protocol\``,
     route: otherPort,
     FunctionSpec: 'set `protocol` of the function to `http1`',
   },
-});
+};
 
 const trust: Remedies = {
   own: 'put its CA into `mtls.rootCertBase64`',
@@ -58,7 +59,7 @@ const tlsFailures: readonly (readonly [code: RegExp, meaning: string, remedies?:
   ],
   [/LEGACY_RENEGOTIATION/, 'the server lacks secure renegotiation (RFC 5746); update its TLS library'],
   [
-    /HANDSHAKE_FAILURE after|NO_RENEGOTIATION/,
+    /NO_RENEGOTIATION/,
     'the server probably wants to renegotiate, which the gateway refuses; make it ask for client certificates in the first handshake',
   ],
   [/ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA)/, 'the server wants a client certificate that it trusts', clientCertificate],
@@ -69,22 +70,25 @@ const tlsFailures: readonly (readonly [code: RegExp, meaning: string, remedies?:
 ];
 
 export function withRemedy(
-  detail: string,
+  detail: Detail,
   { error, rule, upstreams }: Pick<RequestRecord, 'error' | 'rule' | 'upstreams'>,
 ): string {
-  const end = detail.indexOf('; ');
-  if (end === -1 && error !== 'TlsFailed') return detail;
+  if (typeof detail === 'string') return detail;
+  const { problem, remedy, tls } = detail;
   const kind = kindOf(error === 'PayloadTooLarge' ? rule : (upstreams.at(-1)?.upstream ?? ''));
   const joined = (fact: string, remedies: Remedies = {}): string => {
-    const remedy = kind === null ? undefined : remedies[kind];
-    return remedy === undefined ? fact : `${fact}; ${remedy}`;
+    const advice = kind === null ? undefined : remedies[kind];
+    return advice === undefined ? fact : `${fact}; ${advice}`;
   };
-  if (error === 'TlsFailed') {
-    const [, meaning, remedies] = tlsFailures.find(([code]) => code.test(detail)) ?? [];
-    return meaning === undefined ? detail : joined(`${detail}: ${meaning}`, remedies);
+  if (tls !== undefined) {
+    // After the first handshake, only a renegotiation can fail in this way.
+    const code =
+      tls.isAfterHandshake === true && tls.code.endsWith('HANDSHAKE_FAILURE') ? 'NO_RENEGOTIATION' : tls.code;
+    const [, meaning, remedies] = tlsFailures.find(([pattern]) => pattern.test(code)) ?? [];
+    return meaning === undefined ? problem : joined(`${problem}: ${meaning}`, remedies);
   }
-  const remedies = fieldRemedies.find(([field]) => detail.includes(field, end))?.[1];
-  return kind === 'own' || remedies === undefined ? detail : joined(detail.slice(0, end), remedies);
+  const remedies = remedy && fieldRemedies[remedy.field];
+  return kind === 'own' || remedies === undefined ? detailText(detail) : joined(problem, remedies);
 }
 
 function kindOf(unit: string): keyof Remedies | null {

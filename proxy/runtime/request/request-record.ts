@@ -1,6 +1,6 @@
 // Builds the record of a finished request, which feeds the access log, metrics and traces.
 
-import { type ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import { type ProxyError, type ProxyErrorCode, proxyErrors, type Detail } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, Outcome } from '#proxy/protocols/exchange/exchange.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import type { PipelineTrace } from '#proxy/pipeline/trace.ts';
@@ -32,7 +32,7 @@ interface FinishedRequest {
   readonly ctx: Context | null;
   readonly responseHeaders: HeaderList | null;
   readonly refusal: ProxyErrorCode | null;
-  readonly refusalDetail: string;
+  readonly refusalDetail: Detail;
   readonly ended: ProxyError | null;
   readonly grpcStatus: GrpcStatus | null;
   readonly translated: boolean;
@@ -91,7 +91,7 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
     isLogged: ctx?.isLogged ?? true,
     upstreams: ctx?.upstreamNotes ?? noNotes,
   };
-  const refusal = run.refusal === null ? null : { code: run.refusal, message: run.refusalDetail };
+  const refusal = run.refusal === null ? null : { code: run.refusal, detail: run.refusalDetail };
   const failure = ctx?.failure ?? null;
   // The cause of an abort takes precedence over the gateway's refusal: a client disconnect is never a server's fault.
   setError(
@@ -103,9 +103,9 @@ export function recordOf(run: FinishedRequest, outcome: Outcome): RequestRecord 
 
 function setError(record: RequestRecord, cause: Refusal | null): void {
   if (cause === null) return;
-  const { code, message = '' } = cause;
+  const { code, detail = '' } = cause;
   record.error = code;
   record.errorLayer = proxyErrors[code].layer;
-  record.errorDetail = withRemedy(message, record);
+  record.errorDetail = withRemedy(detail, record);
   if (code === 'PayloadTooLarge' || code === 'UpstreamTooLarge') record.tags = [...record.tags, 'bodyLimit'];
 }

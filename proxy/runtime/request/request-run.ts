@@ -9,7 +9,7 @@
 
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { requestOver } from '#proxy/protocols/exchange/body-size.ts';
-import { ProxyError, type ProxyErrorCode, proxyErrors } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type ProxyErrorCode, proxyErrors, type Detail } from '#proxy/protocols/exchange/error.ts';
 import type { Exchange, Outcome, RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
@@ -106,7 +106,7 @@ export class RequestRun implements OpenRequest {
   responseHeaders: HeaderList | null = null;
   /** Why the gateway responded itself. */
   refusal: ProxyErrorCode | null = null;
-  refusalDetail = '';
+  refusalDetail: Detail = '';
   /** Why the gateway aborted the request: the body limit, the route's timeout or the client's deadline. */
   ended: ProxyError | null = null;
   deadline: GrpcDeadline | null = null;
@@ -243,9 +243,9 @@ export class RequestRun implements OpenRequest {
     decorate(response, ctx, { pipelines, after });
   }
 
-  private refused({ code, message = '' }: Refusal): PipelineResponse {
+  private refused({ code, detail = '' }: Refusal): PipelineResponse {
     this.refusal = code;
-    this.refusalDetail = message;
+    this.refusalDetail = detail;
     return emptyResponse(proxyErrors[code].status);
   }
 
@@ -299,7 +299,7 @@ export class RequestRun implements OpenRequest {
     const limit = bodyLimitOf(maxBodySize, grpc);
     if (declaredOver(request.body, limit)) {
       const pipelines = [this.before, ...(this.attached?.through ?? []), this.main];
-      return this.respondEarly({ code: 'PayloadTooLarge', message: requestOver(limit) }, pipelines, request);
+      return this.respondEarly({ code: 'PayloadTooLarge', detail: requestOver(limit) }, pipelines, request);
     }
     if (request.body !== null) limitBody(this, request, limit);
     if (this.ctx === null) this.ctx = this.contextOf(request);
@@ -409,7 +409,7 @@ export class RequestRun implements OpenRequest {
     if (response === null) {
       // If a filter failed in another namespace, that is the reason.
       this.refusal = ctx.failure?.code ?? 'NoResponse';
-      this.refusalDetail = ctx.failure?.message ?? '';
+      this.refusalDetail = ctx.failure?.detail ?? '';
       response = emptyResponse(proxyErrors.NoResponse.status);
       if (this.refusal === 'Overloaded') response.headers.set('Retry-After', '1');
       ctx.answer = response;

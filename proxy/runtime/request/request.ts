@@ -311,7 +311,7 @@ function refuseForOwner(run: RequestRun, match: Match, refusal: ProxyErrorCode |
   if (refusal === 'IpDenied') return run.refuse(refusal);
   if (refusal === null) return;
   const before = pipelineOf(run.listener, content?.before ?? null);
-  run.respondEarly({ code: refusal, message: refusal === 'BadRequest' ? aboveRootMessage : '' }, [before]);
+  run.respondEarly({ code: refusal, detail: refusal === 'BadRequest' ? aboveRootMessage : '' }, [before]);
 }
 
 function redirectToHttps(run: RequestRun, match: Match, before: Before): void {
@@ -360,7 +360,7 @@ function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequ
         ? filtered
         : null;
   if (request === null) {
-    run.respondEarly({ code: 'BadRequest', message: prefixEscapeMessage }, pipelinesOf(before, match));
+    run.respondEarly({ code: 'BadRequest', detail: prefixEscapeMessage }, pipelinesOf(before, match));
   } else if (run.attached !== null && path?.rewritesLast === true) {
     request.target = match.target ?? target;
     run.attached.rewrite = laterRewrite(path, match, request.target);

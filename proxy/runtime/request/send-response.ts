@@ -2,7 +2,7 @@
 // the failure as a gRPC status, and the client of a sidecar gets a description. Other errors may get a page.
 
 import { reportUnexpected } from '#proxy/pipeline/unexpected-errors.ts';
-import { ProxyError, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, type ProxyErrorCode, type Detail, detailText } from '#proxy/protocols/exchange/error.ts';
 import type { Body, ResponseHead, BodySink, Exchange } from '#proxy/protocols/exchange/exchange.ts';
 import { grpcAnswer, grpcNotFound, isGrpc } from '#proxy/protocols/exchange/grpc.ts';
 import type { PipelineResponse } from '#proxy/pipeline/filter.ts';
@@ -20,7 +20,7 @@ interface RespondingRequest extends RoutedRequest {
   answered: boolean;
   responseHeaders: HeaderList | null;
   readonly refusal: ProxyErrorCode | null;
-  readonly refusalDetail: string;
+  readonly refusalDetail: Detail;
   readonly deadline: GrpcDeadline | null;
   grpcStatus: GrpcStatus | null;
   translated: boolean;
@@ -84,7 +84,7 @@ function failureBody(run: RespondingRequest, head: ResponseHead, code: ProxyErro
   const { describeFailure } = run.listener;
   if (describeFailure === undefined) return null;
   const { ctx, authority, pipelineTitle } = run;
-  const detail = run.refusal === null ? (ctx?.failure?.message ?? '') : run.refusalDetail;
+  const detail = run.refusal === null ? (ctx?.failure?.message ?? '') : detailText(run.refusalDetail);
   const endpoint = ctx?.upstreamNotes?.at(-1)?.endpoint ?? '';
   return describeFailure(head, { code, detail, peer: run.exchange.peer, authority, pipelineTitle, endpoint });
 }

@@ -22,7 +22,7 @@ import type { StepParts } from '#proxy/pipeline/assembly/create-step.ts';
 import type { Step } from '#proxy/pipeline/step.ts';
 import { type AbandonedWorkflows, Workflow } from '#proxy/pipeline/workflow.ts';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, prefixedDetail } from '#proxy/protocols/exchange/error.ts';
 import { type Bodies, BodyUse } from '#proxy/toolkit/template/http/template-bodies.ts';
 import { TemplateData } from '#proxy/toolkit/template/http/template-data.ts';
 import { ClientFault } from '#proxy/toolkit/template/http/template-http.ts';
@@ -292,8 +292,8 @@ export class StepNode implements Step {
       error?.code ?? (status === 504 ? 'UpstreamTimeout' : status === 502 ? 'UpstreamProtocol' : 'FilterRejected');
     const answered = `the server answered ${response.status}`;
     if (status >= 500) this.noteFailure(error === null ? answered : `it ended with ${code}`);
-    const message = `${this.title}${index === null ? '' : `, item ${index}`}: ${error?.message ?? answered}`;
-    return this.fail(ctx, result, new ProxyError(code, message, { status }));
+    const place = `${this.title}${index === null ? '' : `, item ${index}`}: `;
+    return this.fail(ctx, result, new ProxyError(code, prefixedDetail(place, error?.detail ?? answered), { status }));
   }
 
   /** Makes the failure the client's response, unless `jumpIf` handles it or the step is in a branch. */

@@ -345,7 +345,9 @@ class ConnectAttempt implements Deadline {
     // Running out of descriptors, ports or memory is a local failure, so another address would not help.
     const own = ownLack.has(error.code ?? '');
     const code = this.tcpDone ? 'TlsFailed' : own ? 'PoolExhausted' : 'ConnectFailed';
-    this.fail(new ProxyError(code, (error.code ?? error.message) + this.advice, { retry: 'unsent', cause: error }));
+    const reason = error.code ?? error.message;
+    const detail = { problem: reason + this.advice, ...(this.tcpDone && { tls: { code: reason } }) };
+    this.fail(new ProxyError(code, detail, { retry: 'unsent', cause: error }));
   };
 
   private readonly onClose = (): void => {

@@ -2,6 +2,7 @@
 
 import { parserLimits } from '#proxy/protocols/http/limits.ts';
 import { MessageParser, parseEvent } from '#proxy/protocols/http1/parser.ts';
+import { detailText } from '#proxy/protocols/exchange/error.ts';
 import type { Role } from './mutate.ts';
 
 export interface OwnMessage {
@@ -60,7 +61,7 @@ function feed(parser: MessageParser, data: Buffer, base: number, reading: OwnRea
     at = parser.offset;
     if (event === parseEvent.more) return;
     if (event === parseEvent.failed) {
-      reading.failure = parser.failText;
+      reading.failure = detailText(parser.failText);
       return;
     }
     const last = reading.messages.at(-1);

@@ -3,6 +3,7 @@
 import { expect } from 'vitest';
 import { parserLimits, type ParserLimits } from '#proxy/protocols/http/limits.ts';
 import { MessageParser, parseEvent, type Role } from '#proxy/protocols/http1/parser.ts';
+import { detailText } from '#proxy/protocols/exchange/error.ts';
 
 /** Returns the events as text. Adjacent chunks are joined, so that any split of the input gives the same list. */
 function events(role: Role, input: Buffer, cuts: readonly number[], setup: Setup = {}): string[] {
@@ -25,7 +26,7 @@ function events(role: Role, input: Buffer, cuts: readonly number[], setup: Setup
       else flush();
       if (event === parseEvent.head) out.push(describeHead(parser));
       if (event === parseEvent.end) out.push(`end ${fieldsOf(parser.trailers)}`.trim());
-      if (event === parseEvent.failed) return [...out, `failed ${parser.failStatus} ${parser.failText}`];
+      if (event === parseEvent.failed) return [...out, `failed ${parser.failStatus} ${detailText(parser.failText)}`];
     }
     if (parser.isTunnel) break;
   }
@@ -33,7 +34,7 @@ function events(role: Role, input: Buffer, cuts: readonly number[], setup: Setup
   if (setup.close === true) {
     const event = parser.finish();
     if (event === parseEvent.end) out.push('end');
-    if (event === parseEvent.failed) out.push(`failed ${parser.failText}`);
+    if (event === parseEvent.failed) out.push(`failed ${detailText(parser.failText)}`);
   }
   return out;
 }

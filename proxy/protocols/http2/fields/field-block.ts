@@ -11,6 +11,7 @@ import {
   tooManyFieldsMessage,
 } from '#proxy/protocols/http/limits.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
+import type { Detail } from '#proxy/protocols/exchange/error.ts';
 import type { FieldSink } from '../hpack/hpack-decoder.ts';
 import { fieldKind } from './field-kinds.ts';
 
@@ -38,7 +39,7 @@ export class FieldBlock implements FieldSink {
   /** Why the message is malformed (RFC 9113 8.1.1), or ``. */
   malformed = '';
   /** The exceeded limit, for the log, or ``. The header list is then incomplete. */
-  excess = '';
+  excess: Detail = '';
   private kind: number = blockOf.request;
   private limits: ParserLimits = parserLimits;
   private toleratedBytes = 0;

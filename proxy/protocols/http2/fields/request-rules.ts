@@ -1,7 +1,7 @@
 // Validates method, scheme, target and authority of a request (RFC 9113 8.3.1). If the message is otherwise valid, the
 // client gets an error response.
 
-import type { ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
+import type { ProxyErrorCode, Detail } from '#proxy/protocols/exchange/error.ts';
 import { sameName } from '#proxy/protocols/exchange/headers.ts';
 import { validAuthority } from '#proxy/protocols/http/authority.ts';
 import { classes, isTarget, percentEncoded, validToken } from '#proxy/protocols/http/chars.ts';
@@ -10,7 +10,7 @@ import type { FieldBlock } from './field-block.ts';
 
 export interface Refusal {
   readonly code: ProxyErrorCode;
-  readonly text: string;
+  readonly text: Detail;
 }
 
 /** Percent-encodes non-ASCII bytes in the path. */
@@ -37,7 +37,7 @@ export function validateRequest(block: FieldBlock, limits: ParserLimits): Refusa
   return null;
 }
 
-function refusal(code: ProxyErrorCode, text: string): Refusal {
+function refusal(code: ProxyErrorCode, text: Detail): Refusal {
   return { code, text };
 }
 

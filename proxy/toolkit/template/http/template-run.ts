@@ -1,7 +1,7 @@
 // Runs the template of a filter on the requests, responses and data of its pipeline.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
-import { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError, prefixedDetail } from '#proxy/protocols/exchange/error.ts';
 import { reject } from '#proxy/pipeline/answers.ts';
 import { keepBuilt, maxBuiltBytes, refusalToKeep } from '#proxy/pipeline/assembly/built-memory.ts';
 import type { FilterScope, RequestContext } from '#proxy/pipeline/filter.ts';
@@ -111,7 +111,8 @@ export function failBuild(
   { error, keepsResponse }: FailureOptions & { readonly error: Error },
 ): void {
   const { code, status } = classify(error);
-  const cause = new ProxyError(code, `filter ${scope.name}: ${error.message}`, { status });
+  const detail = error instanceof ProxyError ? error.detail : error.message;
+  const cause = new ProxyError(code, prefixedDetail(`filter ${scope.name}: `, detail), { status });
   if (ctx.response === null || !keepsResponse) reject(ctx, cause);
   else ctx.addTag(cause.message);
 }
