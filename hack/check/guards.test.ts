@@ -111,9 +111,15 @@ describe('the boundaries', () => {
     ['operator/control/x.ts', "const x = one.message.includes('did you mean');\n", 'searches in a message'],
     ['operator/control/x.ts', 'const x = /does not exist/.test(one.message);\n', 'searches in a message'],
     ['proxy/upstream/x.ts', "const x = error.message === 'no HTTP/2';\n", 'searches in a message'],
+    ['operator/control/x.ts', 'const x = /install the CRD/.test(line);\n', 'searches in a message'],
+    ['operator/control/x.ts', "const cut = '; ';\nconst x = message.indexOf(cut);\n", 'searches in a message'],
     ['elsewhere/x.ts', 'export {};\n', 'has no level'],
   ])('refuse %s', (file, code, message) => {
     expect(checkFile(file, code).join('\n')).toContain(message);
+  });
+
+  it('allow a search in a message for a value that is only known at run time', () => {
+    expect(checkFile('operator/control/x.ts', 'const x = (file) => message.startsWith(file);\n')).toEqual([]);
   });
 
   it('allow what the table lists', () => {

@@ -109,7 +109,8 @@ export interface SharedKind {
   isOurs(object: Pick<RawObject, 'spec' | 'annotations'>, find: FindObject, options: ReadOptions): boolean;
   /** The objects without which this one would not be compiled. */
   context(object: RawObject, find: FindObject): readonly RawObject[];
-  warning(text: string, object: RawObject, options: ReadOptions): string;
+  /** The text that begins each warning about the object, and a prefix of annotations that the warnings leave out. */
+  warningStyle(object: RawObject, options: ReadOptions): { readonly lead?: string; readonly impliedPrefix?: string };
 }
 
 export type FindObject = (key: string) => RawObject | undefined;

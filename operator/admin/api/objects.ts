@@ -5,13 +5,14 @@ import { nearest } from '#proxy/common/primitives/text/nearest.ts';
 import { errorsOf } from '#operator/control/admission/edit-validator.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { readDocument } from '#operator/resources/documents.ts';
-import { withoutEffect } from '#operator/resources/validation/finding.ts';
+import { aboutRefusedEdit } from '#operator/resources/validation/finding.ts';
 import type { ResourceKind, Kinds } from '#operator/resources/kind.ts';
 import { newFindings } from '#operator/resources/validation/new-findings.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { documentTexts, readYaml, writeYaml } from '#operator/resources/yaml/yaml.ts';
 import type { Store } from '#operator/control/store.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
+import { findingText } from '#operator/control/status/conditions.ts';
 import { placeOf, type ManifestFolder } from './folder.ts';
 import { isOwnKind, placeholderIn, storedForm, withStoredSecrets } from './forms.ts';
 import { type Call } from './route.ts';
@@ -107,9 +108,7 @@ export async function save(submitted: SubmittedObject, { store, folder, compilin
   // Easegress ignores misspelt fields, and its own examples have some. As in a new file, they only get a warning.
   const errors = known === undefined && object.imported ? found.filter(({ severity }) => severity === 'error') : found;
   if (errors.length > 0) {
-    const lines = errors.map(
-      ({ path, message }) => `${title}: ${path === '' ? '' : `${path}: `}${withoutEffect(message)}`,
-    );
+    const lines = errors.map((one) => `${title}: ${findingText(aboutRefusedEdit(one))}`);
     throw new Refusal(400, lines.join('\n'));
   }
   await folder.put(object, document);

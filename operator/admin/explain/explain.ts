@@ -87,7 +87,7 @@ function answerOf(deps: WhyDeps, answer: ListenerAnswer): WhyAnswer {
     url: answer.url,
     isServed: isServed(answer),
     status: answer.status,
-    summary: summaryOf(answer),
+    summary: summaryOf(answer, units),
     steps: stepsOf(answer, units),
     routes: answer.routes.map((route) => ({ ...route, objects: originsOf(units, [route.rule]) })),
     routesOmitted: answer.routesOmitted,

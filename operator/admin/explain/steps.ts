@@ -2,6 +2,8 @@
 // console can hide each step from viewers without permission.
 
 import type { ExplainedPipeline, ExplainedUpstream } from '#proxy/common/contract/reports/explanation.ts';
+import { portOfListener } from '#proxy/common/contract/units/names.ts';
+import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import { isServed, waitsFor, type ListenerAnswer } from './request.ts';
 import { effectiveSettings } from './backend-settings.ts';
 import { keyOf, titleOf } from '#operator/resources/object.ts';
@@ -16,8 +18,11 @@ type Step = Omit<WhyStep, 'objects' | 'details'> & { readonly of?: string; reado
 
 export function stepsOf(answer: ListenerAnswer, units: Units): WhyStep[] {
   const listener = answer.listener ?? '';
-  const text = `Port ${listener.slice(listener.lastIndexOf(':') + 1)} receives the request.`;
-  const steps: Step[] = [{ layer: 'listener', unit: listener, of: '', isOk: true, text }, ...afterListener(answer)];
+  const text = `Port ${portOfListener(listener)} receives the request.`;
+  const steps: Step[] = [
+    { layer: 'listener', unit: listener, of: '', isOk: true, text },
+    ...afterListener(answer, units),
+  ];
   return steps.flatMap(({ of, details = [], ...rest }) => {
     const step = { ...rest, details, objects: originsOf(units, [of ?? rest.unit]) };
     return step.layer === 'upstream' ? [step, ...settingSteps(step, units)] : [step];
@@ -41,11 +46,12 @@ function settingSteps({ unit, objects }: WhyStep, units: Units): WhyStep[] {
   });
 }
 
-export function summaryOf(answer: ListenerAnswer): string {
+export function summaryOf(answer: ListenerAnswer, units: Units): string {
   const { status, owner, pipeline, functions = [] } = answer;
   if (status === 404 && owner === null) return 'The gateway answers 404, because no object has this host.';
-  if (isPassedThrough(answer)) {
-    const connection = `The ${answer.answer.slice(0, 3)} connection`;
+  const protocol = relayedProtocol(answer, units);
+  if (protocol !== null) {
+    const connection = `The ${protocol} connection`;
     if (status === null) return `${connection} is passed through.`;
     return `${connection} is closed: ${status === 403 ? 'the address list refuses the client' : 'no server is ready'}.`;
   }
@@ -57,14 +63,14 @@ export function summaryOf(answer: ListenerAnswer): string {
   return 'The request reaches a server, unless a filter answers first.';
 }
 
-function afterListener(answer: ListenerAnswer): Step[] {
+function afterListener(answer: ListenerAnswer, units: Units): Step[] {
   const { owner, rule, path, pipeline, status } = answer;
   if (owner === null) {
     // Any other status means that the listener responded before it checked the host.
     const isUnknown = status === 404 || status === 503;
     return isUnknown ? [{ layer: 'host', unit: '', isOk: false, text: 'No object has this host.' }] : [];
   }
-  if (isPassedThrough(answer))
+  if (relayedProtocol(answer, units) !== null)
     return [{ layer: 'host', unit: owner, isOk: status === null, text: `${answer.answer}.` }];
   const host: Step = {
     layer: 'host',
@@ -73,7 +79,8 @@ function afterListener(answer: ListenerAnswer): Step[] {
     text: `The host belongs to ${answer.origins.join(', ')}.`,
   };
   const before = [...certificateSteps(answer, owner), host];
-  if (rule === null) return [...before, { layer: 'route', unit: '', of: owner, isOk: false, text: summaryOf(answer) }];
+  if (rule === null)
+    return [...before, { layer: 'route', unit: '', of: owner, isOk: false, text: summaryOf(answer, units) }];
   const taken = answer.routes.find(({ verdict }) => verdict === 'selected');
   const text = `Path ${path ?? 0}${taken === undefined ? '' : ` (${taken.match})`} ${taken?.reason ?? 'takes the request'}.`;
   const details = pipeline?.callsByStepsOnly === true ? [] : [`sent on as ${answer.target ?? ''}`];
@@ -137,9 +144,13 @@ export function shareText(share: number): string {
   return share === 1 ? 'gets this request' : `gets ${Number((share * 100).toPrecision(3))} % of such requests`;
 }
 
-/** No route is considered for a connection whose requests the gateway cannot see. */
-function isPassedThrough({ owner, routes, answer }: ListenerAnswer): boolean {
-  return owner !== null && routes.length === 0 && /^(?:TCP|UDP|TLS) /.test(answer);
+/** The protocol of a connection whose requests the gateway cannot see. No route is considered for it. Otherwise null. */
+function relayedProtocol({ owner, routes, url }: ListenerAnswer, units: Units): string | null {
+  const unit = units.get(owner ?? '')?.unit;
+  if (unit?.kind !== 'owner' || routes.length > 0 || url.startsWith('http:')) return null;
+  const { stream, tls } = unit.content;
+  if (stream !== undefined) return streamProtocolOf(stream);
+  return tls?.passthrough === undefined ? null : 'TLS';
 }
 
 function causeOf({ answer, owner, status }: ListenerAnswer): string {

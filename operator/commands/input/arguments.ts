@@ -47,6 +47,8 @@ export const commandFields = {
 type CommandSettings = z.infer<z.ZodObject<typeof commandFields>>;
 
 export interface CommandArguments<S = Omit<CommandSettings, 'output'>> {
+  /** The cluster may lack the operator and its CRDs, so their absence gets no note. */
+  readonly isBeforeInstall?: boolean;
   /** Files, folders, and `-` for standard input. */
   readonly files: readonly string[];
   /** Those of `files` that kustomize renders. */

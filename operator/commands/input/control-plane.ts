@@ -27,7 +27,7 @@ export async function controlPlaneTrouble({ debug, cluster }: TroubleSources, te
   ]);
   const all = found.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
   // The leader's Lease and its debug page state the same cause, with times that may differ by a second.
-  return [...new Map(all.filter(Boolean).map((line) => [line.replace(/since \S+/, ''), line])).values()];
+  return [...new Map(all.filter(Boolean).map((line) => [line.replace(/[\d-]+T[\d:]+Z/, ''), line])).values()];
 }
 
 /** The first lines of a command's text. */

@@ -45,12 +45,14 @@ interface ReadScope {
   readonly applied: readonly RawObject[];
   /** The operator watches all namespaces, and so also sees their labels. */
   readonly isClusterWide: boolean;
+  /** A missing CRD gets no note. */
+  readonly isBeforeInstall: boolean;
 }
 
 export async function readCluster(
   client: ApiClient,
   options: ReadOptions,
-  { named, applied, isClusterWide }: ReadScope,
+  { named, applied, isClusterWide, isBeforeInstall }: ReadScope,
 ): Promise<ClusterReading> {
   const { namespaces = [] } = options;
   const read = await Promise.all(
@@ -74,10 +76,11 @@ export async function readCluster(
   const raws = [...kept.map(({ raw }) => raw), ...(needsLabels ? found.filter((raw) => raw !== null) : [])];
   const keys = [...[...raws, ...applied].flatMap((raw) => referencesOf(raw, options)), ...(options.alwaysRead ?? [])];
   const referenced = await readReferenced(client, keys, namespaces);
+  const notes = read.flatMap(({ note, lacksCrd }) => (lacksCrd && isBeforeInstall ? [] : (note ?? [])));
   return {
     objects: [...raws, ...referenced.objects],
     observed: new Map(kept.flatMap(({ raw, observed }) => (observed === null ? [] : [[keyOf(raw), observed]]))),
-    notes: [...new Set(read.flatMap(({ note }) => note ?? [])), ...referenced.notes],
+    notes: [...new Set(notes), ...referenced.notes],
   };
 }
 
@@ -133,7 +136,7 @@ async function readKind(
   client: ApiClient,
   kind: ResourceKind & { readonly isRequired?: true },
   namespaces: readonly string[],
-): Promise<{ kept: KeptObject[]; note?: string }> {
+): Promise<{ kept: KeptObject[]; note?: string; lacksCrd?: true }> {
   try {
     const objects = await Promise.all(namespaces.map((namespace) => listObjects(client, kind, namespace)));
     return { kept: objects.flat().map((object) => readKept(kind, object)) };
@@ -143,7 +146,7 @@ async function readKind(
     if (trouble.kind === 'absent') {
       return {
         kept: [],
-        ...(kind.optional !== undefined ? {} : { note: `the cluster lacks ${what}; install the CRD` }),
+        ...(kind.optional !== undefined ? {} : { note: `the cluster lacks ${what}; install the CRD`, lacksCrd: true }),
       };
     }
     if (kind.foreign && !kind.isRequired)

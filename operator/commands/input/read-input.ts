@@ -94,7 +94,8 @@ async function readClusterOrExplain(
   using client = await openClientOrExplain(asked, terminal);
   const { flags, note, place, unreadable } = await readOperatorFlags(client, asked.settings.release);
   const printNote = (text: string): void => terminal.err(lines([`note: ${text}`]));
-  if (note !== '') printNote(note);
+  const { isBeforeInstall = false } = asked;
+  if (note !== '' && (unreadable !== undefined || !isBeforeInstall)) printNote(note);
   const { namespace: named } = asked.settings;
   const isTenant = unreadable !== undefined && named.length > 0;
   if (isTenant)
@@ -103,7 +104,7 @@ async function readClusterOrExplain(
   const applied = events.flatMap((event) => (event.type === 'upsert' ? [event.object] : []));
   const watched = namespacesIn(flags);
   const isClusterWide = !isTenant && watched.length === 0;
-  const reading = await readCluster(client, adopted.compiler, { named, applied, isClusterWide });
+  const reading = await readCluster(client, adopted.compiler, { named, applied, isClusterWide, isBeforeInstall });
   const unread = named.filter((name) => watched.length > 0 && !watched.includes(name));
   if (unread.length > 0)
     printNote(`the operator only reads ${watched.join(', ')}, so it serves nothing in ${unread.join(', ')}`);

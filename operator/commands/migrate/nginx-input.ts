@@ -18,8 +18,5 @@ export function readNginxInput(
   ];
   const adopt: CommandArguments['adopt'] = (flags) =>
     asked.adopt(flags.some((flag) => /^--nginx-class(=|$)/.test(flag)) ? flags : [...flags, ...usual, ...assumed]);
-  const err = (text: string): void => {
-    if (!/install the CRD|the cluster has no operator/.test(text)) terminal.err(text);
-  };
-  return readInput({ ...asked, adopt }, { ...terminal, err });
+  return readInput({ ...asked, adopt, isBeforeInstall: true }, terminal);
 }

@@ -27,16 +27,16 @@ export async function readApiFile(file: string, options: ApiOptions, stdin?: () 
     throw new Error(`cannot read ${file}: ${reason}`, { cause: error });
   }
   const text = fileText(bytes);
-  let api = readApi(text, options);
+  const asCommand = { ...options, skipPatternsName: '--skip-unsupported-patterns' };
+  let api = readApi(text, asCommand);
   const isConverted = 'fault' in api && api.isConvertible === true;
   if (isConverted) {
     const { joinDocument } = await import('./join-document.ts');
     api = await joinDocument(text, file === '-' ? null : file).then(
-      (joined) => readApi(joined, options),
+      (joined) => readApi(joined, asCommand),
       (error: unknown) => ({ fault: messageOf(error) }),
     );
   }
-  if ('fault' in api)
-    throw new Error(`${file}: ${api.fault.replace('`skipUnsupportedPatterns`', '--skip-unsupported-patterns')}`);
+  if ('fault' in api) throw new Error(`${file}: ${api.fault}`);
   return { ...api, isConverted };
 }

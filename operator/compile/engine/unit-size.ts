@@ -4,7 +4,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { maxUnitBytes } from '#proxy/common/contract/messages.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
-import { closes } from '#operator/resources/validation/finding.ts';
+import { closing } from '#operator/resources/validation/finding.ts';
 import type { CompiledUnit } from '../result.ts';
 
 export function isTooLarge({ bytes }: CompiledUnit): boolean {
@@ -17,6 +17,7 @@ export function sizeFinding(
   place: { readonly object: Origin; readonly path: string },
   { what, remedy }: { readonly what: string; readonly remedy: string },
 ): Diagnostic {
-  const message = `${what} has ${bytes} bytes when compiled; expected at most ${maxUnitBytes}${closes.unit}; ${remedy}`;
-  return diagnostic('InvalidField', place.object, place.path, message);
+  const problem = `${what} has ${bytes} bytes when compiled; expected at most ${maxUnitBytes}`;
+  const statement = closing('unit', problem, `; ${remedy}`);
+  return diagnostic('InvalidField', place.object, place.path, statement);
 }

@@ -1,11 +1,11 @@
 // Lets a filter run without a missing value that neither protects nor serves, such as the text of an error page or the
 // password of a health check. Any other missing value refuses the pipeline (values.ts).
 
-import { diagnostic, type Diagnostic, prefixed } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { FilterSchema, ReducedSpec } from '#proxy/common/contract/filter-schema.ts';
 import { type Mapping, memberOf } from '#proxy/common/primitives/mapping.ts';
 import { sourcesIn, type SourceUse } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { formatPath } from '#operator/resources/validation/finding.ts';
+import { formatPath, prefixed } from '#operator/resources/validation/finding.ts';
 import type { Reader } from '../engine/graph.ts';
 import { optionalText, takeValues } from './values.ts';
 

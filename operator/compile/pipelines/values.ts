@@ -15,7 +15,7 @@ import {
   sourcesIn,
   type ValueSource,
 } from '#proxy/common/primitives/schema/sourced-text.ts';
-import { formatPath, closesPipeline, withOtherEffect } from '#operator/resources/validation/finding.ts';
+import { formatPath, withOtherEffect, closing } from '#operator/resources/validation/finding.ts';
 import { type FolderValue, namedFileKey } from '#operator/resources/named-file.ts';
 import { keyOf, titleOf } from '#operator/resources/object.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
@@ -152,7 +152,7 @@ function takeReferences(read: Reader, filter: ValueFilter, isCompiled: boolean):
   const user: ValueUser = {
     origin: filter.source.origin,
     isCompiled,
-    withoutFiles: filter.schema.runsModule === true ? withoutModules : withoutFiles,
+    isModule: filter.schema.runsModule === true,
   };
   for (const { path, source, byText, holder } of uses) {
     const { object } = filter.place;
@@ -236,7 +236,7 @@ export function optionalText(
   decode: (bytes: Buffer) => string = String,
 ): string | { readonly missing: Statement; readonly placeholder?: string } {
   if (typeof field === 'string') return field;
-  const found = valueOf(read, field.valueFrom, { origin, withoutFiles }, { object: origin, path: '' });
+  const found = valueOf(read, field.valueFrom, { origin }, { object: origin, path: '' });
   if (!('cell' in found)) return { missing: withOtherEffect(found, '') };
   const { base64, placeholder } = found;
   if (placeholder === undefined) return decode(Buffer.from(base64, 'base64'));
@@ -246,8 +246,8 @@ export function optionalText(
 interface ValueUser {
   /** The object that contains the filter. */
   readonly origin: Origin;
-  /** Message for a file that is named in a cluster. */
-  readonly withoutFiles: string;
+  /** The value is the code of a custom filter. */
+  readonly isModule?: boolean;
   /** Proxies do not get the value itself, so it may be larger. */
   readonly isCompiled?: boolean;
 }
@@ -269,22 +269,23 @@ function entryNamed(
   const target = { kind, namespace: namespace === '' ? origin.namespace : namespace, name };
   const title = `${kind} ${target.namespace}/${name}`;
   const at = `${place.path}.${kind === 'Secret' ? 'secretKeyRef' : 'configMapKeyRef'}`;
-  const missing = (field: string, message: string): Diagnostic =>
-    diagnostic('ValueNotFound', place.object, `${at}.${field}`, about(keyOf(target), `${title} ${message}`));
+  const missing = (field: string, problem: string, remedy: string): Diagnostic => {
+    const fault = closing('pipeline', about(keyOf(target), `${title} ${problem}`), `; ${remedy}`);
+    return diagnostic('ValueNotFound', place.object, `${at}.${field}`, fault);
+  };
   const refused = refusal(read, origin, target, { object: place.object, path: `${at}.namespace` });
   if (refused !== null) return refused;
   const placeholder = placeholderFor(read, origin, target);
   if (placeholder !== null) return { base64: btoa(placeholder), cell: '', placeholder };
   const found = find(read, kind, target.namespace, name);
   if (found === null) {
-    const fault = notFound(keyOf(target), { effect: closesPipeline, remedy: missingRemedies[kind] });
+    const fault = notFound(keyOf(target), { closes: 'pipeline', remedy: missingRemedies[kind] });
     return diagnostic('ValueNotFound', place.object, `${at}.name`, fault);
   }
-  if (found.object === null) return missing('name', `cannot be read${closesPipeline}; correct it`);
+  if (found.object === null) return missing('name', 'cannot be read', 'correct it');
   const base64 = valueIn(found.object, key);
   // Does not list the Secret's keys, because not everyone who can read pipelines is allowed to see them.
-  if (base64 === null)
-    return missing('key', `has no key ${JSON.stringify(key)}${closesPipeline}; add it or correct the name`);
+  if (base64 === null) return missing('key', `has no key ${JSON.stringify(key)}`, 'add it or correct the name');
   return { base64, cell: `${keyOf(target)}/${key}` };
 }
 
@@ -297,13 +298,10 @@ export const missingRemedies = {
 function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }: Place): FoundValue | Diagnostic {
   const cell = keyOf(namedFileKey(keyOf(user.origin), file));
   const { data, path: absolute, error, fault, remedy } = read.get(namedFiles, cell) ?? {};
+  const missing = (problem: string, advice: string): Diagnostic =>
+    diagnostic('ValueNotFound', object, `${path}.file`, closing('pipeline', problem, `; ${advice}`));
   if (typeof data === 'string' && user.isCompiled !== true && Buffer.byteLength(data, 'base64') > maxFileBytes)
-    return diagnostic(
-      'ValueNotFound',
-      object,
-      `${path}.file`,
-      `${JSON.stringify(file)} has over ${sizeText(maxFileBytes)}${closesPipeline}; split it`,
-    );
+    return missing(`${JSON.stringify(file)} has over ${sizeText(maxFileBytes)}`, 'split it');
   if (typeof data === 'string')
     return {
       base64: data,
@@ -311,12 +309,8 @@ function fileNamed(read: Reader, file: string, user: ValueUser, { object, path }
       ...(typeof absolute === 'string' ? { file: absolute } : {}),
       ...(typeof error === 'string' ? { error } : {}),
     };
-  const message =
-    typeof fault === 'string'
-      ? `${JSON.stringify(file)} ${fault}${closesPipeline}; ${String(remedy)}`
-      : user.withoutFiles;
-  return diagnostic('ValueNotFound', object, `${path}.file`, message);
+  if (typeof fault === 'string') return missing(`${JSON.stringify(file)} ${fault}`, String(remedy));
+  const instead =
+    user.isModule === true ? 'apply the output of `easegress bundle` instead' : 'use a Secret or a ConfigMap';
+  return missing('files can only be named in a folder of manifests', instead);
 }
-
-const withoutFiles = `files can only be named in a folder of manifests${closesPipeline}; use a Secret or a ConfigMap`;
-const withoutModules = `files can only be named in a folder of manifests${closesPipeline}; apply the output of \`easegress bundle\` instead`;

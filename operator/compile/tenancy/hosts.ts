@@ -40,16 +40,16 @@ export function mayAnswerFor(read: Reader, namespace: string, name: string): boo
   return holder === null || holder === namespace;
 }
 
-/** The finding about a host that the object may not use; null if it is allowed. */
+/** The finding about a host that the object may not use; null if it is allowed. `shownHost` names it in the message. */
 export function hostRefusal(
   read: Reader,
-  { object, createdAt }: Claimant,
+  { object, createdAt, shownHost }: Claimant & { readonly shownHost?: string },
   match: HostMatch | null,
   path: string,
 ): Diagnostic | null {
   if (!isStrict(read)) return null;
   const area = areaOf(match);
-  const text = match === null ? 'any host' : hostText(match);
+  const text = shownHost ?? (match === null ? 'any host' : hostText(match));
   if (area === null) {
     const message = `${text} overlaps with hosts of every namespace, so it is not served with \`tenancy: strict\`; use host names, or a wildcard such as *.example.com`;
     return diagnostic('HostNotGranted', object, path, message);

@@ -1,11 +1,12 @@
 // Resolves references between objects, or returns a finding. References to other namespaces need a ReferenceGrant
 // (grants.ts).
 
-import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement, type Closed } from '#proxy/common/contract/diagnostics.ts';
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import { keyOf, parseKey, titleOf } from '#operator/resources/object.ts';
+import { closing, prefixed } from '#operator/resources/validation/finding.ts';
 import { refusal } from './grants.ts';
 import { type CellKind, levels, type Reader } from '../engine/graph.ts';
 import { find, type Parsed, type Place } from '../engine/inputs.ts';
@@ -35,9 +36,11 @@ export function about(key: string, message: string): Statement {
 }
 
 /** States that the object with this key does not exist. `effect` continues the sentence, as in `, so …`. */
-export function notFound(key: string, { effect = '', remedy = 'create it or correct the name' } = {}): Statement {
-  const message = `${titleOf(parseKey(key))} does not exist${effect}; ${remedy}`;
-  return { message, facts: { related: key, isMissing: true } };
+export function notFound(key: string, result: { effect?: string; closes?: Closed; remedy?: string } = {}): Statement {
+  const { effect = '', closes, remedy = 'create it or correct the name' } = result;
+  const message = `${titleOf(parseKey(key))} does not exist${effect}`;
+  const problem = { message, facts: { related: key, isMissing: true } };
+  return closes === undefined ? prefixed('', problem, `; ${remedy}`) : closing(closes, problem, `; ${remedy}`);
 }
 
 /** States that a referenced object has errors, and quotes the first, so that the reader need not look it up. */
@@ -48,8 +51,8 @@ export function hasErrors(title: string, diagnostics: readonly Diagnostic[], eff
 }
 
 export function quoting(lead: string, cause: Diagnostic): Statement {
-  const message = `${lead}: ${cause.path === '' ? '' : `${cause.path}: `}${cause.message}`;
-  return { message, facts: { ...cause.facts, cause } };
+  const { message, facts } = prefixed(`${lead}: ${cause.path === '' ? '' : `${cause.path}: `}`, cause);
+  return { message, facts: { ...facts, cause } };
 }
 
 export function filterNamed(read: Reader, name: string, place: Place): Resolved<Parsed<'Filter'>> {

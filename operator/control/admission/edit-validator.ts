@@ -8,7 +8,7 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
 import { classNameOf, hasClass, isOurs } from '#operator/resources/class-name.ts';
-import { withoutEffect } from '#operator/resources/validation/finding.ts';
+import { aboutRefusedEdit } from '#operator/resources/validation/finding.ts';
 import { isMisspeltOrMisplaced } from '#operator/resources/validation/inspect.ts';
 import { newFindings } from '#operator/resources/validation/new-findings.ts';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
@@ -25,11 +25,7 @@ export function editValidator(compiling: CompilerOptions): EditValidator {
     const { kind, namespace, name } = edited;
     const message =
       'the last edit has errors, so the previous version is served until the next restart; correct the errors, or delete the object to stop serving it';
-    const refusals = errors.map((one): Diagnostic => ({
-      ...one,
-      severity: 'error',
-      message: withoutEffect(one.message),
-    }));
+    const refusals = errors.map((one): Diagnostic => ({ ...aboutRefusedEdit(one), severity: 'error' }));
     return [...refusals, diagnostic('EarlierVersionServed', { kind, namespace, name }, '', message)];
   };
   return (known, edited) => {

@@ -52,9 +52,8 @@ export function validateAdmission(request: AdmissionRequest, deps: ValidationDep
   const found = findingsOf(read, deps);
   const { shared } = kind;
   if (shared !== undefined) {
-    const adapted = (text: string): string =>
-      read.object === null ? text : shared.warning(text, read.object, deps.compiler);
-    return { errors: [], warnings: warningsOf(read.object, found, deps).map(adapted) };
+    const { lead = '', impliedPrefix } = read.object === null ? {} : shared.warningStyle(read.object, deps.compiler);
+    return { errors: [], warnings: warningsOf(read.object, found, deps, impliedPrefix).map((text) => lead + text) };
   }
   const denying = found.own.filter(denies);
   const earlier =
@@ -163,10 +162,11 @@ function warningsOf(
   object: RawObject | null,
   found: Findings,
   { find, compiler, compiled, mayRevealNames }: ValidationDeps,
+  impliedPrefix?: string,
 ): string[] {
   const { own, dependent, strays, errors = [] } = found;
   const texts = (all: readonly Diagnostic[]): string[] =>
-    newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one)]));
+    newFindings(all, errors).flatMap((one) => (one.severity === 'info' ? [] : [warningOf(one, impliedPrefix)]));
   if (object === null || !mayRevealNames) return texts(own);
   // The operator only knows the Secrets and ConfigMaps that are in use. Other missing objects get a milder message.
   const isKnown = ({ facts }: Diagnostic): boolean =>

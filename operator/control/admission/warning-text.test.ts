@@ -23,7 +23,7 @@ describe('a warning', () => {
   it.each(samples)('fits in full on one line of kubectl: %s', (file) => {
     const objects = objectsFromYaml(readFileSync(join(root, file), 'utf8'));
     for (const options of [{ portMode: 'files' }, { portMode: 'fleet', fleet }] as const) {
-      const lines = [...compile(objects, options).diagnostics.values()].flat().map(warningOf);
+      const lines = [...compile(objects, options).diagnostics.values()].flat().map((one) => warningOf(one));
       expect(lines.filter((line) => line.length > 256)).toEqual([]);
     }
   });

@@ -7,11 +7,14 @@ import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 const maxWarningLength = 256;
 const maxRemedyLength = 200;
 
-export function warningOf({ code, path, message }: Diagnostic): string {
+/** An annotation that begins with `impliedPrefix` is only named by the rest. */
+export function warningOf({ code, path, message }: Diagnostic, impliedPrefix?: string): string {
   // No path is needed if the message starts with the annotation's name.
   const [, annotation] = /^metadata\.annotations\["(.+)"\]$/.exec(path) ?? [];
   const namesField = path === '' || (annotation !== undefined && message.startsWith(annotation));
-  return visible(`${namesField ? '' : `${path}: `}${message} [${code}]`);
+  const isImplied = impliedPrefix !== undefined && annotation?.startsWith(impliedPrefix) === true;
+  const field = isImplied ? annotation.slice(impliedPrefix.length) : path;
+  return visible(`${namesField ? '' : `${field}: `}${message} [${code}]`);
 }
 
 /** Shortens a long text before its remedy, never in the middle of a character. */

@@ -56,12 +56,17 @@ export const conditionReasons = {
 /** States that are not errors: an unreferenced object, and a function that is idle or stopped. */
 export const intendedReasons: ReadonlySet<string> = new Set(['Unused', 'ScaledToZero', 'Stopped']);
 
+/** A symbol, so that the field is not written to the status. */
+export const rejectionText = Symbol('rejectionText');
+
 export interface Condition {
   readonly type: ConditionType;
   readonly status: 'True' | 'False' | 'Unknown';
   readonly reason: ConditionReason;
   readonly message: string;
   readonly observedGeneration: number;
+  /** If proxies have rejected the object: the message without the number of those proxies. */
+  readonly [rejectionText]?: string;
 }
 
 export interface ConditionInput {
@@ -176,7 +181,8 @@ export function programmed(input: ConditionInput, errors: readonly Diagnostic[])
     const { diagnostics, by } = rejection;
     const [first] = diagnostics;
     const why = first === undefined ? conditionReasons.of('BuildFailed') : conditionReasons.of(first.code);
-    return no(why, `${formatFindings(diagnostics)} (${by} of ${counted(proxies, 'proxy', 'proxies')})`);
+    const text = formatFindings(diagnostics);
+    return { ...no(why, `${text} (${by} of ${counted(proxies, 'proxy', 'proxies')})`), [rejectionText]: text };
   }
   const current = sizeOf(relevant.filter(({ first }) => runsAll(first, units)));
   if (proxies > 0 && current === proxies) {
@@ -250,9 +256,4 @@ const maxMessageLength = 4_096;
 
 export function shortened(message: string): string {
   return truncated(message, maxMessageLength);
-}
-
-/** Removes the number of rejecting proxies from the end of the message of `Programmed`. */
-export function withoutProxyCount(message: string): string {
-  return message.replace(/ \(\d+ \D+ \d+ \D+\)$/, '');
 }

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { memberOf } from '#proxy/common/primitives/mapping.ts';
+import { nginxPrefix } from '#operator/dialects/ingress/nginx/annotations/catalogue.ts';
 import { closedIngress } from './resources/closed-ingress.ts';
 import { ingressOfFiles } from './compile/options.ts';
 import { parseObjectName } from './nginx/annotations/keys.ts';
@@ -34,7 +35,9 @@ const shared: SharedKind = {
     const known = typeof named === 'string' ? find(`IngressClass//${named}`) : undefined;
     return known === undefined ? [] : [known];
   },
-  warning: (text, object, { ingress }) => (hasNginxClass(object, ingress?.nginx) ? aboutNginxClass(text) : text),
+  // Names the gateway, because the reader may only know of ingress-nginx, where the paths still work.
+  warningStyle: (object, { ingress }) =>
+    hasNginxClass(object, ingress?.nginx) ? { lead: 'easegress: ', impliedPrefix: nginxPrefix } : {},
 };
 
 const ingressSpec = z.object({
@@ -115,9 +118,4 @@ function ofBackend(backend: unknown, at: string): Iterable<NamedObject> {
     path: `${at}.service.name`,
     result: 'its paths answer 503',
   });
-}
-
-/** Names the gateway, because the reader may only know of ingress-nginx, where the paths still work. */
-function aboutNginxClass(warning: string): string {
-  return `easegress: ${warning.replace(/^metadata\.annotations\["nginx\.ingress\.kubernetes\.io\/([^"]+)"\]/, '$1')}`;
 }

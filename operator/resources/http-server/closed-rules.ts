@@ -6,7 +6,7 @@ import { regexpField } from '#proxy/common/primitives/schema/fields.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import { isMapping, listOf } from '#proxy/common/primitives/mapping.ts';
 import { writtenOut } from '#proxy/common/primitives/text/regexp.ts';
-import { closes, type Finding } from '../validation/finding.ts';
+import { type Finding, closing } from '../validation/finding.ts';
 import { isHostText, maxHosts, maxRules, ruleSchema, type RuleSpec } from './http-server.ts';
 import { regexpBounds } from '../validation/regexp-bounds.ts';
 
@@ -21,8 +21,9 @@ export function rulesFault(rules: unknown): Finding | null {
   const hosts = listOf(rules).reduce((sum: number, rule) => sum + countHosts(rule), 0);
   if (length <= maxRules && hosts <= maxHosts) return null;
   const [count, what, max] = hosts > maxHosts ? [hosts, 'hosts in total', maxHosts] : [length, 'entries', maxRules];
-  const message = `\`rules\` has ${count} ${what}; expected at most ${max}${closes.hosts}; split them into several HTTPServers`;
-  return { code: 'InvalidField', path: ['spec', 'rules'], message };
+  const problem = `\`rules\` has ${count} ${what}; expected at most ${max}`;
+  const statement = closing('hosts', problem, '; split them into several HTTPServers');
+  return { code: 'InvalidField', path: ['spec', 'rules'], ...statement };
 }
 
 /** Regular expressions and prefix patterns are matched one by one, so only as many are kept as an object may have. */

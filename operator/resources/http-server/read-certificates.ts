@@ -33,7 +33,11 @@ export interface CertificateReading {
 type Fields = Pick<
   HttpServerFields,
   'https' | 'certBase64' | 'keyBase64' | 'certs' | 'keys' | 'caCertBase64' | 'tls' | 'autoCert' | 'certificateRefs'
-> & { readonly http3?: boolean };
+> & {
+  readonly http3?: boolean;
+  /** The fields of a certificate and its key, for an object that has no `certs` and `keys` of its own. */
+  readonly placesOf?: (label: string) => Pick<Pair, 'certificateAt' | 'keyAt'>;
+};
 
 /**
  * `unreadable`: names of invalid fields, which need no further findings.
@@ -119,7 +123,7 @@ function pairsOf(fields: Fields, unreadable: ReadonlySet<string>, findings: Find
     const [at, certificate, key] = [['spec', 'certs', label], certs[label] ?? '', keysByLabel.get(label)];
     if (key !== undefined) {
       const pair = { label: `certs/${label}`, certificate: plain(certificate), key: plain(key) };
-      pairs.push({ ...pair, certificateAt: at, keyAt: ['spec', 'keys', label] });
+      pairs.push({ ...pair, certificateAt: at, keyAt: ['spec', 'keys', label], ...fields.placesOf?.(label) });
     } else if (!unreadable.has('keys')) {
       findings.push(lacking(at, 'the certificate has no private key; add it to `keys` under the same label'));
     }
@@ -143,7 +147,8 @@ function usable({ label, certificate, key, certificateAt, keyAt }: Pair, finding
   const read = validateKeyPair(certificate, key);
   if (!('part' in read)) return [{ label, ...read }];
   const path = read.part === 'key' ? keyAt : certificateAt;
-  const field = String(path[1]);
+  // The path is `spec.FIELD`, `spec.FIELD.LABEL` or `spec.LIST[INDEX].FIELD`.
+  const field = String(path[3] ?? path[1]);
   findings.push({ code: 'CertificateInvalid', path, message: `\`${field}\` ${read.message}` });
   return [];
 }

@@ -7,6 +7,8 @@ import {
   type Diagnostic,
   type DiagnosticCode,
   type Statement,
+  type Closed,
+  statementOf,
 } from '#proxy/common/contract/diagnostics.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { abridged } from '#proxy/common/primitives/text/wording.ts';
@@ -34,12 +36,8 @@ export function toDiagnostics(object: ObjectKey, findings: readonly Finding[]): 
   const worst =
     rest.find((finding) => isError(finding)) ?? rest.find(({ code }) => code === 'MisspeltRestriction') ?? rest[0];
   if (worst !== undefined) {
-    shown.push(
-      diagnostic(worst.code, origin, formatPath(worst.path), {
-        ...worst,
-        message: `${worst.message} (and ${rest.length - 1} more)`,
-      }),
-    );
+    const last = prefixed('', worst, ` (and ${rest.length - 1} more)`);
+    shown.push(diagnostic(worst.code, origin, formatPath(worst.path), last));
   }
   return shown;
 }
@@ -70,24 +68,39 @@ export function causesFirst(a: Pick<ObjectKey, 'kind'>, b: Pick<ObjectKey, 'kind
   return referredKinds.indexOf(b.kind) - referredKinds.indexOf(a.kind);
 }
 
-/** Texts for the effect of an error on a new object. */
-export const closes = {
+/** Puts a text before the message, and optionally one after it. Keeps the facts. */
+export function prefixed(prefix: string, what: string | Statement, suffix = ''): Statement {
+  const { message, facts } = statementOf(what);
+  const effect = facts?.effect && {
+    ...facts.effect,
+    before: prefix + facts.effect.before,
+    after: facts.effect.after + suffix,
+  };
+  return statementOf({ message: prefix + message + suffix, facts: effect ? { ...facts, effect } : facts });
+}
+
+const effects: Readonly<Record<Closed, string>> = {
   hosts: ', so all of its hosts answer 503',
   paths: ', so the paths answer 503',
   unit: ', so it answers 503',
+  pipeline: ', so the pipeline answers 503',
 };
 
-/** Removes the effect where it does not occur, as for a refused edit, whose previous version is still served. */
-export function withoutEffect(message: string): string {
-  return Object.values(closes).reduce((text, effect) => text.replace(effect, ''), message);
+/** States a problem that makes something answer 503. `after` continues the sentence, as in `; correct it`. */
+export function closing(closes: Closed, problem: string | Statement, after = ''): Statement {
+  const { message: before, facts } = statementOf(problem);
+  return { message: before + effects[closes] + after, facts: { ...facts, effect: { closes, before, after } } };
 }
 
-/** The effect of a missing value on its pipeline. */
-export const closesPipeline = ', so the pipeline answers 503';
+/** For a problem that closes nothing in this place, but has another effect or none. */
+export function withOtherEffect<S extends Statement>(found: S, clause: string): S {
+  const { effect, ...facts } = found.facts ?? {};
+  return effect === undefined ? found : { ...found, message: effect.before + clause + effect.after, facts };
+}
 
-/** For a missing value that does not close a pipeline, but has another effect or none. */
-export function withOtherEffect<S extends Statement>(found: S, effect: string): S {
-  return { ...found, message: found.message.replace(closesPipeline, effect) };
+/** A refused edit closes no routes, because the previous version is still served. */
+export function aboutRefusedEdit<S extends Statement>(found: S): S {
+  return found.facts?.effect?.closes === 'pipeline' ? found : withOtherEffect(found, '');
 }
 
 export function isError(finding: Finding): boolean {

@@ -429,6 +429,8 @@ export const diagnosticCodes = {
 } as const satisfies Record<string, CatalogueEntry>;
 export type DiagnosticCode = keyof typeof diagnosticCodes;
 
+export type Closed = 'hosts' | 'paths' | 'unit' | 'pipeline';
+
 /** What code may know of a finding besides its code and path. Objects are given by key: `Kind/namespace/name`. */
 export interface Facts {
   /** The other object that the finding is about. */
@@ -453,6 +455,8 @@ export interface Facts {
   readonly failsRequests?: boolean;
   /** The host whose certificate was not issued. */
   readonly host?: string;
+  /** What answers 503 because of the finding, and the text before and after the clause that says so. */
+  readonly effect?: { readonly closes: Closed; readonly before: string; readonly after: string };
   /** For a finding about a file: its file and line, and the message without them. */
   readonly inFile?: { readonly location: string; readonly message: string };
 }
@@ -481,12 +485,6 @@ export function statementOf(what: string | Statement): Statement {
   if (typeof what === 'string') return { message: what };
   const { message, facts } = what;
   return facts === undefined ? { message } : { message, facts };
-}
-
-/** Puts a text before the message, and keeps the facts. */
-export function prefixed(prefix: string, what: string | Statement): Statement {
-  const statement = statementOf(what);
-  return { ...statement, message: prefix + statement.message };
 }
 
 /** Facts are internal, so commands and APIs leave them out of their output. */

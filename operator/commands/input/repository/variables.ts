@@ -49,6 +49,7 @@ function isOfVariable({ code, path, message }: Diagnostic, object: RawObject | u
   if (/^Unknown|Protection|Snippet/.test(code)) return false;
   const { spec, annotations } = object;
   const value = parsePath(path).reduce<unknown>(memberOf, { ...spec, spec, metadata: { annotations } });
+  // A finding about a whole mapping is only excused by a variable that it quotes, since its other fields can be checked.
   if (typeof value === 'object' && !Array.isArray(value))
     return variablesOf(object).some((text) => message.includes(text));
   // Filters have templates of their own, and code has its own `${…}`.

@@ -7,7 +7,7 @@ import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
 import { apiVersionOf, type Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
-import { type Condition, conditionReasons, conditionTypes, withoutProxyCount } from '../conditions.ts';
+import { type Condition, conditionReasons, conditionTypes, rejectionText } from '../conditions.ts';
 import type { ObjectStatus } from '../status.ts';
 import {
   eventBody,
@@ -221,7 +221,7 @@ function eventsOf(
   const programmed = conditions.find(({ type }) => type === conditionTypes.programmed);
   if (programmed !== undefined && isRejection(programmed)) {
     // The count of rejecting proxies changes as acks arrive, and must not create another Event.
-    const note = noteOf(withoutProxyCount(programmed.message));
+    const note = noteOf(programmed[rejectionText] ?? programmed.message);
     events.push({ about, reason: programmed.reason, action: 'Program', note });
   }
   return events.slice(0, maxPerObject);

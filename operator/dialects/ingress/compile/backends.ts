@@ -2,8 +2,9 @@
 // Ingress has its own pipelines, because its annotations configure them. If the backend is invalid, there is no
 // pipeline, and the path responds with 503.
 
-import { diagnostic, type Diagnostic, prefixed } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
+import { prefixed } from '#operator/resources/validation/finding.ts';
 import type { IngressBackend, IngressSpec } from '../resources/ingress.ts';
 import { externalTarget } from '#operator/compile/upstreams/external-name.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';

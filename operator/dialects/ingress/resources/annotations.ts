@@ -9,7 +9,7 @@ import { autoCertAnnotation } from '#operator/resources/auto-cert.ts';
 import { nginxPrefix, protectingKeyOf } from '../nginx/annotations/catalogue.ts';
 import type { Translation } from '../nginx/annotations/translate.ts';
 import { accessLogAnnotations } from '#operator/resources/http-server/access-log.ts';
-import { closes, type Finding, isError } from '#operator/resources/validation/finding.ts';
+import { type Finding, isError, closing } from '#operator/resources/validation/finding.ts';
 import { canaryAnnotation, foreignAnnotations, isForeign, purposeOf, replacements } from './foreign-annotations.ts';
 import { counterpartsOf, withoutGroups } from './foreign-counterparts.ts';
 import { resemblesFilters } from './filters-annotation.ts';
@@ -236,8 +236,9 @@ function foreignFinding(annotations: Readonly<Record<string, string>>, nginx: Tr
   // `ignore-foreign` would also switch off the annotations of ingress-nginx.
   const ignore = nginx === null ? 'ignore-foreign: "true"' : `ignore: ${guard ?? first}`;
   if (guard !== undefined) {
-    const message = `${list(protecting)} ${protecting.length === 1 ? 'restricts' : 'restrict'} access under another controller, but not here${closes.paths}; ${protectionFor(guard)} \`${ingressPrefix}${ignore}\``;
-    return { code: 'ForeignProtection', path: at(guard), message };
+    const problem = `${list(protecting)} ${protecting.length === 1 ? 'restricts' : 'restrict'} access under another controller, but not here`;
+    const statement = closing('paths', problem, `; ${protectionFor(guard)} \`${ingressPrefix}${ignore}\``);
+    return { code: 'ForeignProtection', path: at(guard), ...statement };
   }
   const remove = `remove ${names.length === 1 ? 'it' : 'them'}, or set \`${ingressPrefix}${ignore}\``;
   const remedies = [remove, ...counterpartsOf(names, annotations, ingressPrefix)].join('; ');

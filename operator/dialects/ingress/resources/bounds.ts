@@ -3,7 +3,7 @@
 // costs no more than the largest valid Ingress.
 
 import { listOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
-import { closes, type Finding } from '#operator/resources/validation/finding.ts';
+import { type Finding, closing } from '#operator/resources/validation/finding.ts';
 
 export const ingressBounds = { rules: 1000, paths: 2000, tls: 1000, tlsHosts: 2000 };
 
@@ -28,8 +28,9 @@ export function ingressFaults(spec: unknown): Finding[] {
   ];
   return counts.flatMap(({ field, what, count, maxEntries }): Finding[] => {
     if (count <= maxEntries) return [];
-    const message = `${what} ${count} entries; expected at most ${maxEntries}${closes.hosts}; split the Ingress into several`;
-    return [{ code: 'InvalidField', path: ['spec', field], message }];
+    const problem = `${what} ${count} entries; expected at most ${maxEntries}`;
+    const statement = closing('hosts', problem, '; split the Ingress into several');
+    return [{ code: 'InvalidField', path: ['spec', field], ...statement }];
   });
 }
 

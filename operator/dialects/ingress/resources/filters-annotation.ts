@@ -3,7 +3,7 @@
 
 import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import { nearest } from '#proxy/common/primitives/text/nearest.ts';
-import { closes, type Finding } from '#operator/resources/validation/finding.ts';
+import { type Finding, closing } from '#operator/resources/validation/finding.ts';
 
 export const filtersAnnotation = 'easegress.ingress.kubernetes.io/filters';
 export const maxAttached = 16;
@@ -31,8 +31,8 @@ export function readFilters(
   findings: Finding[],
 ): readonly FilterReference[] | null {
   const invalid = (name: string, what: string, remedy: string): null => {
-    const message = `${what}${closes.paths}; ${remedy}`;
-    findings.push({ code: 'InvalidAnnotation', path: ['metadata', 'annotations', name], message });
+    const statement = closing('paths', what, `; ${remedy}`);
+    findings.push({ code: 'InvalidAnnotation', path: ['metadata', 'annotations', name], ...statement });
     return null;
   };
   const [misspelt] = Object.keys(annotations)

@@ -4,7 +4,7 @@ import { type CellKind, levels, type Reader } from '#operator/compile/engine/gra
 import { find, withMetadata, type Parsed } from '#operator/compile/engine/inputs.ts';
 import { valueIn } from '#operator/compile/pipelines/value-units.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
-import { diagnostic, type Diagnostic, prefixed, type Statement } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import {
   budgetLimits,
   type ConsumerContent,
@@ -16,6 +16,7 @@ import { placeholdersIn } from '#proxy/common/contract/units/unread.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { fileText } from '#proxy/common/primitives/text/file-text.ts';
+import { prefixed } from '#operator/resources/validation/finding.ts';
 import { type ConsumerSpec, expiryOf, maxKeys } from '../resources/kinds.ts';
 import { placeholderFor } from '#operator/compile/unread.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';

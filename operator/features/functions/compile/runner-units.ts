@@ -1,9 +1,10 @@
 // The units that runners get for an inline function: one for each revision that may be called, with its code and environment.
 
-import { diagnostic, type Diagnostic, prefixed, type Facts } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Facts } from '#proxy/common/contract/diagnostics.ts';
 import { type FunctionContent, functionUnitName } from '#proxy/common/contract/units/function-unit.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
+import { prefixed } from '#operator/resources/validation/finding.ts';
 import { codeFault } from '../resources/code.ts';
 import { templateOf } from '../resources/read-function.ts';
 import { revisionName, revisionNumber } from '../resources/revision.ts';

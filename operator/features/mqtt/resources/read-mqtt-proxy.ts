@@ -90,24 +90,22 @@ function storeFaults({ store }: MqttProxyFields): Finding[] {
   return [wrong(['store', 'redis', 'ca'], '`ca` requires TLS; set `tls: true`')];
 }
 
-/** Reads the certificates as if they belonged to an HTTPServer, and translates the findings back. */
+/** Reads the certificates as if they belonged to an HTTPServer. */
 function tlsOf({ useTLS, certificate, certificateRefs, caCertBase64, tls }: MqttProxyFields): CertificateReading {
   const byLabel = (part: 'cert' | 'key'): Record<string, string> =>
     // Labels are sorted as text, and the first certificate is the default one.
     Object.fromEntries(useTLS ? certificate.map((pair, index) => [String(index).padStart(2, '0'), pair[part]]) : []);
   const pairs = { certs: byLabel('cert'), keys: byLabel('key') };
+  const placesOf = (label: string) => {
+    const entry = ['spec', 'certificate', Number(label)];
+    return { certificateAt: [...entry, 'cert'], keyAt: [...entry, 'key'] };
+  };
   const reading = readCertificates(
-    { https: useTLS, autoCert: false, ...pairs, certificateRefs, caCertBase64, tls },
+    { https: useTLS, autoCert: false, ...pairs, placesOf, certificateRefs, caCertBase64, tls },
     new Set(),
     true,
   );
-  const findings = reading.findings.map((finding): Finding => {
-    const [, field, label] = finding.path;
-    if (field !== 'certs' && field !== 'keys') return finding;
-    const part = field === 'certs' ? 'cert' : 'key';
-    const message = finding.message.replace(`\`${field}\``, `\`${part}\``);
-    return { ...finding, path: ['spec', 'certificate', Number(label), part], message };
-  });
+  const findings = [...reading.findings];
   if (useTLS && certificate.length === 0 && certificateRefs.length === 0) {
     const message = 'no certificate is configured, so clients get one that they do not trust; set `certificateRefs`';
     findings.push({ code: 'CertificateMissing', path: ['spec', 'useTLS'], message });

@@ -21,6 +21,8 @@ import { SchemaReferences } from './schema-references.ts';
 
 export interface SchemaOptions {
   readonly skipUnsupportedPatterns?: boolean | undefined;
+  /** How messages name `skipUnsupportedPatterns`, if the user sets it with a flag. */
+  readonly skipPatternsName?: string;
   readonly skipFormats?: boolean | readonly string[] | undefined;
 }
 
@@ -215,8 +217,9 @@ export class SchemaTable {
     const pattern = getOrInsert(this.patterns, configured, () => this.translate(configured));
     if (typeof pattern === 'string') return pattern;
     const fault = `the pattern ${quoted(configured)} cannot be run in linear time (${abridged(pattern.reason, 100)})`;
-    if (this.options.skipUnsupportedPatterns !== true)
-      throw new DocumentError(at, `${fault}; rewrite it, or leave it to the server with \`skipUnsupportedPatterns\``);
+    const { skipUnsupportedPatterns, skipPatternsName = '`skipUnsupportedPatterns`' } = this.options;
+    if (skipUnsupportedPatterns !== true)
+      throw new DocumentError(at, `${fault}; rewrite it, or leave it to the server with ${skipPatternsName}`);
     this.document.noteUnchecked(at, `${fault}, and is skipped`);
     return null;
   }

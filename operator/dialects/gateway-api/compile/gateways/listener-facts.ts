@@ -98,6 +98,5 @@ export function lostHostname(
   const holder = holderAgainst(read, { object, order: seniority(object, createdAt) }, name);
   if (holder === null) return null;
   if (read.get(attachmentCell, keyOf(holder)).parents.some(({ parent }) => parent === served.parent)) return null;
-  const found = hostRefusal(read, { object, createdAt }, hostMatchOf(name), path);
-  return found === null ? null : { ...found, message: found.message.replace(name, served.hostname) };
+  return hostRefusal(read, { object, createdAt, shownHost: served.hostname }, hostMatchOf(name), path);
 }

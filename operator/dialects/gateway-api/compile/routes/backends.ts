@@ -1,7 +1,7 @@
 // Resolves a backendRef of a route: a port of a Service, a Pipeline or a FunctionSpec. It creates no pipeline. The caller
 // builds the rule's pipeline around the result.
 
-import { diagnostic, type Diagnostic, prefixed } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { StreamContent } from '#proxy/common/contract/units/stream-unit.ts';
 import type { Origin, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
@@ -12,6 +12,7 @@ import { ownGroup } from '#operator/resources/index.ts';
 import type { FilterEntry } from '#operator/resources/pipeline/pipeline.ts';
 import type { ServiceSpec } from '#operator/resources/builtin/service.ts';
 import type { Source } from '#operator/compile/engine/emit.ts';
+import { prefixed } from '#operator/resources/validation/finding.ts';
 import type { Fault, RouteReference } from '../facts.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';

@@ -9,6 +9,7 @@ import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { lostByAge } from '#operator/compile/routes/age-warnings.ts';
 import { isService } from '#operator/dialects/gateway-api/resources/shared.ts';
 import { emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
+import { closing } from '#operator/resources/validation/finding.ts';
 import type { RouteFacts, ParentFacts } from '../facts.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { objects, type Parsed } from '#operator/compile/engine/inputs.ts';
@@ -110,8 +111,9 @@ function excessOf({ source }: ParsedRoute, route: RouteObject, { listeners }: Ro
   const backends = matchesOf(route).matches.map(({ rule }) => route.spec.rules[rule]?.backendRefs.length || 1);
   const paths = backends.reduce((sum, count) => sum + count, 0) * listeners.length;
   if (paths <= maxRoutePaths) return null;
-  const message = `the route has ${paths} combinations of match, backend and listener; expected at most ${maxRoutePaths}, so it answers 503; split it into several routes`;
-  return diagnostic('InvalidField', source.origin, 'spec.rules', message);
+  const problem = `the route has ${paths} combinations of match, backend and listener; expected at most ${maxRoutePaths}`;
+  const statement = closing('unit', problem, '; split it into several routes');
+  return diagnostic('InvalidField', source.origin, 'spec.rules', statement);
 }
 
 function portUnits(compiling: Compiling, unit: string, listeners: readonly AttachedListener[]): CompiledUnit[] {

@@ -1,12 +1,12 @@
 // The annotations of one Ingress while features read them: typed values in, verdicts out. A getter returns undefined for a
 // key that is absent, empty or invalid, and records the verdict for an invalid one.
 
-import { type DiagnosticCode, prefixed, type Statement, statementOf } from '#proxy/common/contract/diagnostics.ts';
+import { type DiagnosticCode, type Statement, statementOf } from '#proxy/common/contract/diagnostics.ts';
 import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import type { NginxOptions } from './options.ts';
 import { isNetwork, parseCount, parseFlag, parseList, parseSize, parseTime, quoted } from './values.ts';
 import { placeholdersIn } from '#proxy/common/contract/units/unread.ts';
-import { withoutEffect } from '#operator/resources/validation/finding.ts';
+import { withOtherEffect, prefixed } from '#operator/resources/validation/finding.ts';
 
 export type Annotations = Readonly<Record<string, string>>;
 
@@ -178,7 +178,7 @@ export class Keys {
     this.needsObjects = true;
     const found = this.context.lookup?.(kind, name, !this.has(key));
     if (found === undefined || 'entries' in found) return found?.entries;
-    if (optional) this.setVerdict(key, 'invalid', { ...found, message: withoutEffect(found.message) }, false);
+    if (optional) this.setVerdict(key, 'invalid', withOtherEffect(found, ''), false);
     else this.verdicts.push({ key, verdict: 'invalid', closes: true, ...found });
     return undefined;
   }

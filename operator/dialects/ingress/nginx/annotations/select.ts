@@ -6,7 +6,7 @@ import { nginxPrefix } from './catalogue.ts';
 import type { Annotations, Verdict } from './keys.ts';
 import { isNginxClass, type NginxOptions } from './options.ts';
 import { translate, type Translation } from './translate.ts';
-import { closes, type Finding, formatPath } from '#operator/resources/validation/finding.ts';
+import { type Finding, formatPath, closing, prefixed } from '#operator/resources/validation/finding.ts';
 import { ignoredAnnotations, ingressPrefix } from '#operator/dialects/ingress/resources/annotations.ts';
 
 /** Returns null for an Ingress that is unrelated to ingress-nginx. */
@@ -93,27 +93,20 @@ export function nginxPath(key: string): Finding['path'] {
 }
 
 export function findingOf(verdict: Verdict): Finding {
-  return { ...describeVerdict(verdict), facts: verdict.facts };
-}
-
-function describeVerdict(verdict: Verdict): Finding {
-  const { key, message, code } = verdict;
+  const { key, message, code, facts } = verdict;
   const path = nginxPath(key);
-  if (code !== undefined) return { code, path, message };
+  if (code !== undefined) return { code, path, message, facts };
   if (verdict.verdict === 'differs')
-    return { code: 'AnnotationDiffers', path, message: `works differently: ${message}` };
+    return { code: 'AnnotationDiffers', path, ...prefixed('works differently: ', verdict) };
   if (verdict.verdict === 'meaningless')
-    return { code: 'AnnotationWithoutMeaning', path, message: `has no meaning here: ${message}` };
+    return { code: 'AnnotationWithoutMeaning', path, ...prefixed('has no meaning here: ', verdict) };
   if (verdict.verdict === 'invalid') {
     return verdict.closes
-      ? { code: 'InvalidAnnotation', path, message: `${message}; it restricts access${closes.paths}` }
-      : { code: 'AnnotationNotApplied', path, message: `${message}; the paths are served without it` };
+      ? { code: 'InvalidAnnotation', path, ...closing('paths', prefixed('', verdict, '; it restricts access')) }
+      : { code: 'AnnotationNotApplied', path, ...prefixed('', verdict, '; the paths are served without it') };
   }
-  if (!verdict.closes) return { code: 'AnnotationNotApplied', path, message: `is not supported: ${message}` };
+  if (!verdict.closes) return { code: 'AnnotationNotApplied', path, ...prefixed('is not supported: ', verdict) };
   const otherwise = `if the paths are protected in another way, set \`${ingressPrefix}ignore: ${key.slice(0, 80)}\``;
-  return {
-    code: 'ForeignProtection',
-    path,
-    message: `restricts access and is not supported${closes.paths}: ${message}; ${otherwise}`,
-  };
+  const problem = { message: 'restricts access and is not supported', facts };
+  return { code: 'ForeignProtection', path, ...closing('paths', problem, `: ${message}; ${otherwise}`) };
 }

@@ -1,6 +1,5 @@
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import type { Lookup } from '../annotations/keys.ts';
-import { closes } from '#operator/resources/validation/finding.ts';
 import { refusal } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { find } from '#operator/compile/engine/inputs.ts';
@@ -19,7 +18,7 @@ export function lookupFor(read: Reader, ingress: Origin): Lookup {
     if (object === null) {
       return {
         code: 'ValueNotFound',
-        ...notFound(`${kind}/${namespace}/${name}`, { effect: closes.paths, remedy: missingRemedies[kind] }),
+        ...notFound(`${kind}/${namespace}/${name}`, { closes: 'paths', remedy: missingRemedies[kind] }),
       };
     }
     const others = object.kind === 'Secret' ? object.spec.stringData : object.spec.binaryData;

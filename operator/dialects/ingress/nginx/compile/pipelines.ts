@@ -6,7 +6,7 @@ import { needsOf, pipelineOf, type Place } from '../annotations/pipeline.ts';
 import { type Route, timeoutsOf } from '../annotations/route.ts';
 import { alwaysResponds } from '../snippets/model.ts';
 import type { PlaceVariable } from '../annotations/variables.ts';
-import { closes, formatPath, isError, type Reading } from '#operator/resources/validation/finding.ts';
+import { formatPath, isError, type Reading, closing } from '#operator/resources/validation/finding.ts';
 import type { IngressBackend, IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
 import { nginxPath } from '../annotations/select.ts';
 import type { PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
@@ -88,8 +88,13 @@ export class NginxPipelines {
     const { route, backend, canary } = wanted;
     const access = accessPlace(route, wanted.host, wanted.path);
     if (access?.host?.includes('*') === true) {
-      const message = `on a rule without an exact host, \`$host\` would let clients choose the authentication server${closes.paths}; name the server, as in \`http://oauth2-proxy.auth.svc.cluster.local/oauth2/auth\``;
-      this.report([diagnostic('InvalidAnnotation', this.source.origin, formatPath(nginxPath('auth-url')), message)]);
+      const problem = 'on a rule without an exact host, `$host` would let clients choose the authentication server';
+      const statement = closing(
+        'paths',
+        problem,
+        '; name the server, as in `http://oauth2-proxy.auth.svc.cluster.local/oauth2/auth`',
+      );
+      this.report([diagnostic('InvalidAnnotation', this.source.origin, formatPath(nginxPath('auth-url')), statement)]);
       return null;
     }
     if (this.spec.settings.mesh === true) {
@@ -138,8 +143,9 @@ export class NginxPipelines {
     const { backend, canary, at } = wanted;
     const fault = findings.find(isError);
     if (spec === null || fault !== undefined) {
-      const message = `the annotations do not give a valid pipeline${closes.paths}: ${fault?.message}`;
-      this.report([diagnostic('InvalidAnnotation', source.origin, 'metadata.annotations', message)]);
+      const problem = 'the annotations do not give a valid pipeline';
+      const statement = closing('paths', problem, `: ${fault?.message}`);
+      this.report([diagnostic('InvalidAnnotation', source.origin, 'metadata.annotations', statement)]);
       return null;
     }
     const { namespace, name } = source.origin;

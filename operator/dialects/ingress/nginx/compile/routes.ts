@@ -6,7 +6,7 @@ import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import { nginxPrefix } from '../annotations/catalogue.ts';
 import type { Verdict } from '../annotations/keys.ts';
 import { translate, type Translation } from '../annotations/translate.ts';
-import { closes, type Finding, toDiagnostics } from '#operator/resources/validation/finding.ts';
+import { type Finding, toDiagnostics, closing, withOtherEffect } from '#operator/resources/validation/finding.ts';
 import { ignoredAnnotations } from '#operator/dialects/ingress/resources/annotations.ts';
 import type { IngressSpec } from '#operator/dialects/ingress/resources/ingress.ts';
 import { findingOf, nginxPath } from '../annotations/select.ts';
@@ -198,8 +198,11 @@ function shareFindings(host: string, { overruled, unreached, lostAliases, backen
     return { code: 'AnnotationOverruled', path: nginxPath(key), message };
   });
   for (const { key, of, closes: isClosed } of unreached) {
-    const message = `Ingress ${of} protects ${host} with \`${key}\`, which does not reach other namespaces${isClosed ? closes.paths : ''}; set it here too`;
-    findings.push({ code: isClosed ? 'ForeignProtection' : 'AnnotationDiffers', path: ['spec', 'rules'], message });
+    const problem = `Ingress ${of} protects ${host} with \`${key}\`, which does not reach other namespaces`;
+    const found = { path: ['spec', 'rules'], ...closing('paths', problem, '; set it here too') };
+    findings.push(
+      isClosed ? { code: 'ForeignProtection', ...found } : { code: 'AnnotationDiffers', ...withOtherEffect(found, '') },
+    );
   }
   if (backendTlsOf !== '') {
     const message = `ingress-nginx applies \`proxy-ssl-*\` of Ingress ${backendTlsOf} to all of ${host}; here these backends are not verified and get no client certificate, so set the annotations on this Ingress too`;

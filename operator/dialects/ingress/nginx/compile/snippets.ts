@@ -1,6 +1,6 @@
 // What snippets need from other objects: the backends that they name, and the paths that compete with their locations.
 
-import { diagnostic, type Diagnostic, prefixed, type Statement } from '#proxy/common/contract/diagnostics.ts';
+import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { Route } from '../annotations/route.ts';
@@ -8,7 +8,7 @@ import { type Backend, reroutes } from '../snippets/model.ts';
 import { searches } from '../snippets/phases.ts';
 import type { PathLocation } from '../snippets/search.ts';
 import { regexpProblem } from '../annotations/values.ts';
-import { formatPath } from '#operator/resources/validation/finding.ts';
+import { formatPath, prefixed } from '#operator/resources/validation/finding.ts';
 import type { IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
 import { nginxPath } from '../annotations/select.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';

@@ -2,7 +2,8 @@
 // quote header values or URLs, because they may contain credentials.
 
 import { variablesIn } from '#proxy/filters/schemas.ts';
-import { prefixed, type Statement, statementOf } from '#proxy/common/contract/diagnostics.ts';
+import { type Statement, statementOf } from '#proxy/common/contract/diagnostics.ts';
+import { prefixed } from '#operator/resources/validation/finding.ts';
 import type { Keys, Verdict } from '../annotations/keys.ts';
 import { quoted } from '../annotations/values.ts';
 import { unknownVariable } from '../annotations/variables.ts';
