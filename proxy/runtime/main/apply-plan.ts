@@ -8,6 +8,7 @@ import type { Log } from '#proxy/common/process/log.ts';
 import type { PrepareStep } from '#proxy/runtime/threads/thread-messages.ts';
 import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
 import { reject } from '#proxy/runtime/worker/read-unit.ts';
+import { rejectRestOfGroups } from './pipeline-groups.ts';
 import type { UpdatePlan } from './plan.ts';
 import type { UnitTable } from './unit-table.ts';
 
@@ -26,10 +27,12 @@ export async function applyPlan(plan: UpdatePlan, deps: ApplyDeps): Promise<read
   const suspects = new Set<string | null>();
   const accept = (rejected: readonly Rejection[]): void =>
     deps.units.apply(plan.change, [...plan.rejected, ...refused.values(), ...rejected]);
+  const dependents = (rejected: readonly Rejection[]): Rejection[] =>
+    rejectRestOfGroups(plan.change.upserts, [...plan.rejected, ...refused.values(), ...rejected], deps.units);
   for (let attempt = 0; ; attempt++) {
     // With no thread running to refuse it, any change would be accepted.
     if (attempt > 0 || threads.serving === 0) await threads.started();
-    const outcome = await threads.apply((index) => withoutUnits(plan.step(index), refused, deps), accept);
+    const outcome = await threads.apply((index) => withoutUnits(plan.step(index), refused, deps), accept, dependents);
     if (!outcome.died) return [...plan.rejected, ...refused.values(), ...outcome.rejected];
     const { unit: culprit } = outcome;
     if (!suspects.has(culprit)) {

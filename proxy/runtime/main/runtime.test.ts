@@ -161,6 +161,38 @@ async function occupied(): Promise<{ unit: AnyUnit; port: number; free: () => Pr
   return { unit, port, free: () => other.release(unit.name) };
 }
 
+describe('a pipeline and its pool', () => {
+  const [pipeline, pool, otherPool] = [
+    'pipeline/shop/a',
+    'upstream/shop/a/proxy/pools[0]',
+    'upstream/shop/a/b/proxy/pools[0]',
+  ];
+  const version = (name: string, timeout: number): WireUnit =>
+    name.startsWith('pipeline') ? mockPipeline(name, String(timeout)) : wire(upstreamUnit(name, null, { timeout }));
+
+  it.each([
+    [pipeline, pool],
+    [pool, pipeline],
+  ])('both keep their version until %s is corrected', async (faulty, sound) => {
+    const world = await World.start();
+    const edit = async (number: number, ...edited: string[]) =>
+      names(
+        await world.apply(
+          String(number),
+          edited.map((name) => version(name, number)),
+        ),
+      );
+    await edit(1, pipeline, pool, 'pipeline/shop/a/b', otherPool);
+    world.rejects.add(faulty);
+    expect(await edit(2, pipeline, pool, otherPool)).toEqual([faulty, sound].toSorted());
+    expect(await edit(3, sound)).toHaveLength(2);
+    expect(world.runtime.units.accepted.get(sound)).toEqual(version(sound, 1));
+    world.rejects.clear();
+    expect(await edit(4, faulty)).toEqual([]);
+    expect(world.runtime.units.accepted.get(sound)).toEqual(version(sound, 3));
+  });
+});
+
 describe('a change', () => {
   it('sends the threads only what is new', async () => {
     const world = await World.start();

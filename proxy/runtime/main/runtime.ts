@@ -28,6 +28,7 @@ import { containEach, unitOwner } from '#proxy/common/process/contain.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
 import { addressText } from '#proxy/runtime/threads/bind-rejection.ts';
 import { Addresses } from './addresses.ts';
+import { withWholeGroups } from './pipeline-groups.ts';
 import { applyPlan } from './apply-plan.ts';
 import { ChangeQueue, type QueuedChange } from './change-queue.ts';
 import { Fleet } from './fleet/fleet.ts';
@@ -350,7 +351,7 @@ class MainRuntime implements Runtime {
     // Too late: data threads are closing their listeners. The operator sees that this version is not the one it sent.
     if (this.ending) return this.verdict();
     const resolved = this.unread.resolve({ ...change, version: change.version ?? this.units.version });
-    const news = this.units.news(this.units.lasting(resolved, Date.now()));
+    const news = withWholeGroups(this.units.news(this.units.lasting(resolved, Date.now())), this.units);
     if (news.upserts.length === 0 && news.removes.length === 0) {
       this.units.apply(news, []);
       this.journal?.append({ version: this.units.lastGoodVersion, upserts: [], removes: [] });

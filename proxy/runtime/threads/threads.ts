@@ -51,6 +51,8 @@ export interface ThreadGroupOptions {
   readonly answerTimeoutMs?: number;
 }
 
+type Dependents = (rejected: readonly Rejection[]) => readonly Rejection[];
+
 interface Thread {
   readonly index: number;
   /** This thread replaces one that exited. */
@@ -118,16 +120,18 @@ export class ThreadGroup implements AsyncDisposable {
 
   /**
    * Applies one change in two phases. `step` gives each thread its part. `accepted` is called before the group does
-   * anything else, so that a thread started later gets a table that includes the change.
+   * anything else, so that a thread started later gets a table that includes the change. `dependents` returns the units
+   * that must not be committed without those that the threads have rejected.
    */
   apply(
     step: (index: number) => PrepareStep,
     accepted: (rejected: readonly Rejection[]) => void,
+    dependents?: Dependents,
   ): Promise<ApplyOutcome> {
     return this.enqueue(async () => {
       this.applying = true;
       const serving = this.threads.filter((thread) => thread.serving);
-      const outcome = await this.runTwoPhases(serving, step).finally(() => (this.applying = false));
+      const outcome = await this.runTwoPhases(serving, step, dependents).finally(() => (this.applying = false));
       if (!outcome.died) accepted(outcome.rejected);
       return outcome;
     });
@@ -219,7 +223,11 @@ export class ThreadGroup implements AsyncDisposable {
     return result;
   }
 
-  private async runTwoPhases(threads: readonly Thread[], step: (index: number) => PrepareStep): Promise<ApplyOutcome> {
+  private async runTwoPhases(
+    threads: readonly Thread[],
+    step: (index: number) => PrepareStep,
+    dependents: Dependents = () => [],
+  ): Promise<ApplyOutcome> {
     const id = ++this.lastId;
     const steps = threads.map((thread) => step(thread.index));
     const answers = await Promise.all(
@@ -232,7 +240,8 @@ export class ThreadGroup implements AsyncDisposable {
       for (const thread of threads) thread.port.post({ type: 'abort', id });
       return { died: true, unit: this.culprit(threads, steps, answers) };
     }
-    const rejected = union(answers.flatMap((answer) => (answer?.type === 'prepared' ? answer.rejected : [])));
+    const failed = union(answers.flatMap((answer) => (answer?.type === 'prepared' ? answer.rejected : [])));
+    const rejected = [...failed, ...dependents(failed)];
     // One thread commits first, so that a change which crashes on commit takes down only that thread.
     const [ahead, ...others] = threads;
     const commits = ahead === undefined ? [] : [await this.commit(ahead, id, rejected)];

@@ -77,6 +77,12 @@ export function isUpstreamOf(upstream: string, pipeline: string): boolean {
   return upstream.startsWith(`upstream/${keyOfUnit(pipeline)}/`);
 }
 
+/** The names that the pipeline of an upstream could have, the longest first. The upstream's key ends with `FILTER/POOL`. */
+export function possiblePipelinesOf(upstream: string): string[] {
+  const parts = keyOfUnit(upstream).split('/').slice(0, -2);
+  return parts.map((_, dropped) => unitName('pipeline', parts.slice(0, parts.length - dropped).join('/')));
+}
+
 /** `endpoints/NAMESPACE/SERVICE/PORT`. The names for UDP, Knative, registries and sidecars have further parts. */
 export function parseEndpoints(unit: string): QualifiedName & { readonly port: string; readonly isPlain: boolean } {
   const [, namespace = '', name = '', port, ...more] = unit.split('/');
