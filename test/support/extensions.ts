@@ -76,6 +76,7 @@ const rulesOf = (wanted?: string): AccessRule[] => added.filter(({ feature }) =>
 
 /** The rules without those of optional dialects and features. */
 export const accessRules = accessRulesOf(kinds, rulesOf());
+export const gatewayRules = rulesOf('gatewayAPI');
 export const knativeRules = rulesOf('knative');
 export const registryRules = rulesOf('registries');
 export const mqttRules = rulesOf('mqtt');

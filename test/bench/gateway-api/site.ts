@@ -1,15 +1,13 @@
 // The fixture of the Gateway API benchmarks: one Gateway on the benchmark's API server, served by the shared proxies, with
 // its routes and ListenerSets in the same namespace. Also has the clients that send traffic to these routes.
 
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gatewayApiRules } from '#operator/dialects/gateway-api/rbac.ts';
 import { ingressController } from '#operator/dialects/ingress/resources/class.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { get, KeptConnection } from '#test/support/clients/answers.ts';
 import type { Member } from '#test/support/gateway/fleet.ts';
-import { clusterPrograms } from '#test/support/kubernetes/api-server.ts';
+import { installGatewayCrds } from '#test/support/kubernetes/gateway-crds.ts';
 import { queueOf } from '#test/support/kubernetes/written-status.ts';
 import { until } from '#test/support/until.ts';
 import { type Bench, Gateway } from '../cluster/gateway.ts';
@@ -156,22 +154,4 @@ const gatewayApi = 'gateway.networking.k8s.io/v1';
 
 function apiOf(kind: Kind): string {
   return kind === 'BackendPolicy' ? 'easegress.megaease.com/v1alpha1' : gatewayApi;
-}
-
-async function installGatewayCrds(kubeconfig: string): Promise<void> {
-  const cwd = join(import.meta.dirname, '../../../hack/cluster/tools/gateway-api');
-  const folder = execFileSync('go', ['list', '-m', '-f', '{{.Dir}}', 'sigs.k8s.io/gateway-api'], {
-    cwd,
-    encoding: 'utf8',
-  });
-  const kubectl = join(await clusterPrograms('kubectl'), 'kubectl');
-  execFileSync(kubectl, [
-    '--kubeconfig',
-    kubeconfig,
-    'apply',
-    '--server-side',
-    '-f',
-    join(folder.trim(), 'config/crd/standard'),
-  ]);
-  execFileSync(kubectl, ['--kubeconfig', kubeconfig, 'wait', '--for=condition=Established', 'crd', '--all']);
 }

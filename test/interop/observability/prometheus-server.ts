@@ -1,4 +1,4 @@
-// A real Prometheus on loopback that scrapes every second and has the project's alert rules.
+// A real Prometheus on loopback with the project's alert rules. By default it scrapes every second.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,10 +33,11 @@ export function prometheusProgram(name: 'prometheus' | 'promtool'): string {
 /** `targets` maps jobs to admin ports on loopback, or to `host:port`. The API is ready a moment after this resolves. */
 export async function startPrometheus(
   targets: Readonly<Record<string, readonly (number | string)[]>>,
+  intervals = { scrape_interval: '1s', evaluation_interval: '2s' },
 ): Promise<Prometheus> {
   const dir = mkdtempSync(path.join(tmpdir(), 'easegress-prometheus-'));
   const config = {
-    global: { scrape_interval: '1s', evaluation_interval: '2s' },
+    global: intervals,
     rule_files: [path.join(monitoringFolder, 'alerts.yaml')],
     scrape_configs: Object.entries(targets).map(([job, ports]) => ({
       job_name: job,

@@ -47,6 +47,9 @@ export class Leavers {
 }
 
 export class MixedOrigin implements AsyncDisposable {
+  /** The number of requests so far, without WebSockets. */
+  requests = 0;
+  inProgress = 0;
   /** The number of requests for /hostile so far. */
   hostile = 0;
   /** Responses that wait for their client to leave. */
@@ -82,10 +85,11 @@ export class MixedOrigin implements AsyncDisposable {
     }
   }
 
-  static async start(leavers: Leavers, address = '127.0.0.1'): Promise<MixedOrigin> {
+  /** `ports` are those of HTTP/1.1 and of HTTP/2. */
+  static async start(leavers: Leavers, address = '127.0.0.1', ports = [0, 0]): Promise<MixedOrigin> {
     const origin = new MixedOrigin(leavers);
-    for (const server of [origin.http1, origin.http2]) {
-      await new Promise<void>((resolve) => server.listen(0, address, 1024, resolve));
+    for (const [index, server] of [origin.http1, origin.http2].entries()) {
+      await new Promise<void>((resolve) => server.listen(ports[index], address, 1024, resolve));
     }
     return origin;
   }
@@ -112,6 +116,9 @@ export class MixedOrigin implements AsyncDisposable {
   private answer(request: Request, response: Response): void {
     request.on('error', () => {});
     response.on('error', () => {});
+    this.requests++;
+    this.inProgress++;
+    response.on('close', () => this.inProgress--);
     if (this.hangs) return;
     const [, verb = '', value = '', more = ''] = (request.url ?? '').split('/');
     if (verb === 'k') {

@@ -19,6 +19,8 @@ export interface FleetOptions {
   /** Flags that tell the operator where its objects are. Default: the folder of manifests. */
   readonly objects?: readonly string[];
   readonly nodeFlags?: readonly string[];
+  /** Returns the words before Node in the command of a process, such as `env A=1`. */
+  readonly prefixOf?: (name: string) => readonly string[];
   /** The bundle that Node runs. Default: the file from command.ts. */
   readonly command?: string;
   /** Default true; a process without debug pages is 20 MB smaller. */
@@ -132,7 +134,7 @@ export class Fleet {
     const log = openSync(logFile, 'a');
     watchLogFile(logFile);
     const ports = ['--admin', `127.0.0.1:${adminPort}`, ...(debug ? ['--debug-port', String(debugPort)] : [])];
-    const node = [process.execPath, ...nodeFlags, command, ...args, ...ports];
+    const node = [...(this.options.prefixOf?.(name) ?? []), process.execPath, ...nodeFlags, command, ...args, ...ports];
     const [program = '', ...rest] = core === null ? node : ['taskset', '-c', String(core), ...node];
     const child = spawn(program, rest, { stdio: ['ignore', log, log] });
     this.members.add(child);

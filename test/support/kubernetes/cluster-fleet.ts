@@ -21,7 +21,7 @@ export const pushAudience = 'easegress-push';
 const peerAudience = 'easegress-peer';
 
 /** How Node is started. Default: from the sources, with debug pages. */
-type ProcessOptions = Pick<FleetOptions, 'command' | 'debug' | 'nodeFlags'>;
+type ProcessOptions = Pick<FleetOptions, 'command' | 'debug' | 'nodeFlags' | 'prefixOf'>;
 
 interface ClusterFleetOptions {
   readonly pods?: boolean;
@@ -46,7 +46,8 @@ export class ClusterFleet implements AsyncDisposable {
   private readonly kubeconfig: string;
   /** Flags for every replica that is started from here on. */
   readonly flags: string[];
-  private readonly mount: AsyncDisposable;
+  /** Keeps `caFile` current by polling the API server. A long run ends this early to save CPU. */
+  readonly mount: AsyncDisposable;
 
   private constructor(deps: {
     readonly namespace: TestNamespace;
@@ -171,8 +172,12 @@ export class ClusterFleet implements AsyncDisposable {
 
   /**
    * Listens on the objects' ports plus 10,000·(n−1). `via` lists operator ports to use instead of the replicas' own.
+   * `flags` override the default flags.
    */
-  async startProxy(n: number, { account = `${release}-proxy`, via = this.ports } = {}): Promise<Member> {
+  async startProxy(
+    n: number,
+    { account = `${release}-proxy`, via = this.ports, flags = [] as readonly string[] } = {},
+  ): Promise<Member> {
     const pod = `${release}-proxy-${n}`;
     await this.podOf(pod, account);
     await this.writeToken(n, await this.tokens.token({ account, pod, audience: pushAudience }));
@@ -198,6 +203,7 @@ export class ClusterFleet implements AsyncDisposable {
       '1s',
       '--deadline',
       '5s',
+      ...flags,
     ]);
     await this.ready(`proxy-${n}`, member);
     return member;

@@ -1,0 +1,112 @@
+// The patient clients of the live routes. None of them retries, and every response is checked.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { smallRequests } from '../chaos/http1-clients.ts';
+import { answerOf, bidiCalls, Http2Link, smallStreams, unaryCalls } from '../chaos/http2-clients.ts';
+import { MixedLoad } from '../chaos/mixed-load.ts';
+import { Leavers } from '../chaos/mixed-origin.ts';
+import { expectedBody } from '../chaos/origin.ts';
+import { patternAt } from '../chaos/pattern.ts';
+import { eventStreams, webSockets } from '../chaos/stream-clients.ts';
+import { Pace } from '../chaos/tally.ts';
+import { type Activities, demandEqual } from './activities.ts';
+import { balance, type Proxies, type ProxyClient, type Reply } from './proxy-client.ts';
+import { hosts, type Shop } from './shop.ts';
+
+/** The requests of a proxy's steady clients together. */
+const steadyPerSecond = 20;
+/** Browsers load a page's files over HTTP/2, while other clients each open a connection. */
+const burst = { browsers: 10, files: 100, connections: 100 };
+const upload = { pieces: 32, pieceBytes: 16_384, pauseMs: 250 };
+
+export function runClients(activities: Activities, shop: Shop, proxies: Proxies): Promise<void>[] {
+  return [
+    ...proxies.map((proxy) => runSteadyClients(activities, proxy)),
+    activities.repeat('bursts', 23, (round) => sendBurst(activities, balance(proxies, round))),
+    ...[`https://${hosts.site}`, `http://${hosts.api}`].map((site) =>
+      activities.repeat(`slow uploads to ${site}`, 9, async (round) => {
+        const { text } = await balance(proxies, round).ask(`${site}/sum`, { body: slowBody() });
+        demandEqual('uploaded bytes', text, String(upload.pieces * upload.pieceBytes));
+      }),
+    ),
+    activities.repeat('logins with their sessions', 6, (round) => logInAndBrowse(shop, proxies, round)),
+    activities.repeat('requests with external authorization', 0.5, async (round) => {
+      const { text } = await balance(proxies, round).ask(`http://${hosts.api}/k/${round}`);
+      demandEqual('the body', text, expectedBody(round));
+    }),
+    activities.repeat('workflows', 0.5, async (round) => {
+      const { text } = await balance(proxies, round).ask(`http://${hosts.workflow}/orders/${round}`);
+      demandEqual('the merged body', text, `{"order":"${round}","paid":"${round}"}`);
+    }),
+  ];
+}
+
+async function runSteadyClients(activities: Activities, proxy: ProxyClient): Promise<void> {
+  const load = loadOn(proxy, activities);
+  const link = new Http2Link(load, true);
+  await Promise.all([
+    smallRequests(load, activities.tally('HTTP/1.1 requests', 100), true, false),
+    smallRequests(load, activities.tally('requests on new TLS connections', 100), false, true),
+    smallStreams(load, activities.tally('HTTP/2 requests', 100), link, ''),
+    unaryCalls(load, activities.tally('gRPC calls', 100), link),
+    bidiCalls(load, activities.tally('gRPC streams', 10), link),
+    eventStreams(load, activities.tally('server-sent events', 300), true, 100),
+    webSockets(load, activities.tally('messages on short WebSockets', 100), false, 20),
+    webSockets(load, activities.tally('messages on month-long WebSockets', 100), true, Number.POSITIVE_INFINITY),
+  ]);
+  link.close();
+}
+
+function loadOn({ plain, secure, ca }: ProxyClient, { signal }: Activities): MixedLoad {
+  return new MixedLoad({ plain, secure, ca, pace: new Pace(steadyPerSecond, signal), leavers: new Leavers() });
+}
+
+async function sendBurst(activities: Activities, proxy: ProxyClient): Promise<void> {
+  const tally = activities.tally('requests in bursts', 1000);
+  const began = performance.now();
+  const sendAll = (count: number, get: (path: string) => Promise<string>): Promise<unknown> => {
+    const check = async (n: number) =>
+      demandEqual(`the response of ${proxy.name}`, await get(`/k/${n}`), expectedBody(n));
+    return Promise.all(Array.from({ length: count }, (_, n) => activities.attempt(tally, () => check(n))));
+  };
+  const load = loadOn(proxy, activities);
+  const browse = async (): Promise<void> => {
+    const link = new Http2Link(load, true);
+    await sendAll(burst.files, async (path) => String((await answerOf(link.open(path, {}, true))).body));
+    link.close();
+  };
+  const connect = async (path: string) =>
+    (await proxy.ask(`http://${hosts.site}${path}`, { hasOwnConnection: true })).text;
+  await Promise.all([...Array.from({ length: burst.browsers }, browse), sendAll(burst.connections, connect)]);
+  activities.note(`the burst at ${proxy.name} took ${Math.round(performance.now() - began)} ms`);
+}
+
+async function* slowBody(): AsyncGenerator<Buffer> {
+  for (let piece = 0; piece < upload.pieces; piece++) {
+    yield patternAt(piece * upload.pieceBytes, upload.pieceBytes);
+    await sleep(upload.pauseMs);
+  }
+}
+
+/** The session moves between the proxies, and outlasts its first tokens. Being sent to log in again is a failure. */
+async function logInAndBrowse({ login }: Shop, proxies: Proxies, round: number): Promise<void> {
+  const jar = new Map<string, string>();
+  const get = async (turn: number, url: string, status: number): Promise<Reply> => {
+    const headers = { cookie: [...jar.values()].join('; ') };
+    const reply = await balance(proxies, round + turn).ask(url, { headers, statuses: [status] });
+    for (const cookie of reply.headers['set-cookie'] ?? []) {
+      const name = cookie.replace(/=.*/, '');
+      if (cookie.includes('Max-Age=0')) jar.delete(name);
+      else jar.set(name, cookie.replace(/;.*/, ''));
+    }
+    return reply;
+  };
+  const page = `https://${hosts.login}/k/${round}`;
+  const { headers } = await get(0, page, 302);
+  await get(1, await login.logIn(headers.location ?? ''), 302);
+  for (let turn = 0; turn < 5; turn++) {
+    await sleep(1000);
+    const replies = await Promise.all([1, 2, 3].map(() => get(turn, page, 200)));
+    for (const { text } of replies) demandEqual('the page after the login', text, expectedBody(round));
+  }
+}
