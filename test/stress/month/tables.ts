@@ -38,7 +38,8 @@ const expiringTables = [
 
 /** The longest retention is that of the clients of a daily limit. */
 const retentionMs = 3 * 86_400_000;
-const waitMs = 70_000;
+/** A proxy sweeps its series once a minute. One sweep notices a series' last request, and the next one frees it. */
+const waitMs = 130_000;
 
 type Sizes = Map<string, number>;
 
@@ -61,13 +62,19 @@ export class Tables {
   }
 
   /**
-   * Moves the proxies' clocks past every retention. That is no ordinary event, so everything else must be judged before.
+   * Moves the clocks past every retention, again and again. That is no ordinary event, so everything else must be judged before.
    * Only the totals of the `consumers` stay, because a deleted Consumer can be billed until its place is needed.
    */
   async expiringFigures(consumers: number): Promise<Figure[]> {
-    const { proxies } = this.gateway;
+    const { all, proxies } = this.gateway;
     for (const proxy of proxies) this.start.get(proxy)?.set(totals, consumers);
-    await Promise.all(proxies.map((each) => each.setClocks({ wall: retentionMs, monotonic: retentionMs })));
+    let skipped = 0;
+    const skip = (): void => {
+      skipped += retentionMs;
+      for (const each of all) void each.setClocks({ wall: skipped, monotonic: skipped });
+    };
+    skip();
+    using _skips = setInterval(skip, 30_000);
     return (await Promise.all(proxies.map((proxy) => this.compare(proxy, expiringTables, 'expired')))).flat();
   }
 
