@@ -7,9 +7,13 @@ import { isMapping, memberOf } from '#proxy/common/primitives/mapping.ts';
 
 /** Like JSON.parse(), for a text that may hold Pipelines or GlobalFilters. */
 export function parseObjects(text: string): unknown {
-  return keepLongNumbers(JSON.parse(text), text, () =>
-    JSON.parse(text, (_, value: unknown, { source = '' } = {}) => (typeof value === 'number' ? source : value)),
-  );
+  return keepLongNumbers(JSON.parse(text), text, () => JSON.parse(withQuotedNumbers(text)));
+}
+
+/** A reviver could read the digits too, but it is recursive: one deeply nested object would fail the list of all others. */
+function withQuotedNumbers(json: string): string {
+  const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+  return json.replaceAll(stringOrNumber, (token) => (token.startsWith('"') ? token : `"${token}"`));
 }
 
 /** `parseAsWritten` parses `text` again, with numbers as strings. It is only called if a step may have a long number. */
@@ -20,9 +24,13 @@ export function keepLongNumbers(parsed: unknown, text: string, parseAsWritten: (
 
 const inStepBody = /\/flow\/\d+(?:\/parallel\/branches\/\d+\/\d+)?\/request\/body(?:\/|$)/;
 
-function restored(value: unknown, written: unknown, path: string): unknown {
+/** Protects the stack. Objects are cut off before this depth anyway (kubernetes/watch/read-object.ts). */
+const maxDepth = 300;
+
+function restored(value: unknown, written: unknown, path: string, depth = 0): unknown {
+  if (depth > maxDepth) return value;
   const inner = (member: unknown, key: string | number): unknown =>
-    restored(member, memberOf(written, key), `${path}/${key}`);
+    restored(member, memberOf(written, key), `${path}/${key}`, depth + 1);
   if (Array.isArray(value)) return value.map(inner);
   if (isMapping(value))
     return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, inner(member, key)]));
