@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { shortDigest } from '#proxy/common/primitives/crypto/digest.ts';
-import { type Mapping, mappingsIn, pick, textOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingsIn, pick, textOf, mappingOf } from '#proxy/common/primitives/mapping.ts';
 import type { Field } from './field.ts';
 import type { Exposure, Plan } from './plan.ts';
 import type { Part, Scope, Section } from './sections.ts';
@@ -48,7 +48,7 @@ function forwardedFor(field: Field, scope: Scope): Part {
   }
   return onAllListeners(hops, scope, ['clientIPDetection'], {
     trust: { realIpFrom: allPeers, trustedHops },
-    difference: `${narrowing('realIpFrom')}; \`X-Forwarded-Proto\` and \`-Host\` are only believed from its \`proxy.trustedPeers\``,
+    difference: `${adviceToNarrow('realIpFrom')}; \`X-Forwarded-Proto\` and \`-Host\` are only believed from its \`proxy.trustedPeers\``,
   });
 }
 
@@ -59,30 +59,34 @@ function proxyProtocol(field: Field, scope: Scope): Part {
   const hasTcp = targetsIn(scope.object, scope.objects).some(({ found }) =>
     mappingsIn(found?.spec['listeners']).some(({ protocol }) => protocol === 'TCP'),
   );
-  const ofTcp =
+  const tcpWarning =
     isOptional && hasTcp
       ? '; TCP listeners take no optional PROXY header, so list the peers that send one in `proxy.proxyProtocolFrom`'
       : '';
-  const part = { trust: { [list]: allPeers }, difference: narrowing(list) + ofTcp };
+  const part = { trust: { [list]: allPeers }, difference: adviceToNarrow(list) + tcpWarning };
   return onAllListeners(field, scope, ['proxyProtocol', 'enableProxyProtocol'], part);
 }
 
-function narrowing(list: string): string {
+function adviceToNarrow(list: string): string {
   return `as in Envoy, any peer can state the client's address; narrow \`proxy.${list}\` of the Gateway's fleet to your load balancers`;
 }
 
 /** A fleet's settings apply to all listeners, so `part` is dropped unless the policies of all listeners agree in `sections`. */
 function onAllListeners(field: Field, { object, objects }: Scope, sections: readonly string[], part: Part): Part {
-  const policies = objects.filter(({ kind, namespace }) => kind === object.kind && namespace === object.namespace);
+  const policies = objects.filter(({ kind }) => kind === object.kind);
   const attached = policies.flatMap((policy) => targetsIn(policy, objects).map((target) => ({ ...target, policy })));
   const isUniform = (gateway: RawObject): boolean => {
-    const own = attached.filter(({ found }) => found === gateway);
+    const own = attached.filter(({ found, policy }) => found === gateway && policy.namespace === gateway.namespace);
+    const ofListenerSets = attached.filter(({ found }) => found !== undefined && isListenerSetOf(gateway, found));
     const isCovered = ({ name, protocol }: Mapping): boolean =>
       protocol === 'UDP' || own.some(({ section }) => section === '' || section === name);
-    const ofListenerSets = gateway.spec['allowedListeners'] === undefined ? [] : [{}];
+    // A listener without a name stands for those of ListenerSets, which only a policy for the whole Gateway covers.
+    const unnamed = gateway.spec['allowedListeners'] === undefined ? [] : [{}];
     return (
-      [...mappingsIn(gateway.spec['listeners']), ...ofListenerSets].every(isCovered) &&
-      own.every(({ policy }) => isDeepStrictEqual(pick(policy.spec, ...sections), pick(object.spec, ...sections)))
+      [...mappingsIn(gateway.spec['listeners']), ...unnamed].every(isCovered) &&
+      [...own, ...ofListenerSets].every(({ policy }) =>
+        isDeepStrictEqual(pick(policy.spec, ...sections), pick(object.spec, ...sections)),
+      )
     );
   };
   const targets = targetsIn(object, objects);
@@ -95,6 +99,11 @@ function onAllListeners(field: Field, { object, objects }: Scope, sections: read
     'it must be the same for all listeners of a Gateway in the input; let the policy target the whole Gateway',
   );
   return {};
+}
+
+function isListenerSetOf(gateway: RawObject, candidate: RawObject): boolean {
+  const { name, namespace = candidate.namespace } = mappingOf(candidate.spec['parentRef']);
+  return candidate.kind === 'ListenerSet' && name === gateway.name && namespace === gateway.namespace;
 }
 
 /** If the Gateway's policy widens trust, moves the Gateway to a fleet that only serves the Gateways of that policy. */

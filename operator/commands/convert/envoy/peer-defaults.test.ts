@@ -65,6 +65,21 @@ describe('trust in every peer', () => {
     expect([isClosed, fleets === undefined]).toEqual([isLost, isLost]);
   });
 
+  it.each<[string, Mapping, boolean]>([
+    ['its own', { name: 'edge', namespace: 'default' }, true],
+    ["another Gateway's", { name: 'edge' }, false],
+  ])('is not carried over to a ListenerSet whose policy lacks it: %s', async (_, parentRef, isLost) => {
+    const team = { namespace: 'team' };
+    const { isClosed, fleets } = await convert(
+      gateway('edge', { allowedListeners: { namespaces: { from: 'All' } } }),
+      gatewayApiObject('ListenerSet', 'extra', { parentRef, listeners }, team),
+      envoyPolicy('ClientTrafficPolicy', 'ListenerSet/extra', {}, team),
+      client(hops(1)),
+      officeOnly,
+    );
+    expect([isClosed, fleets === undefined]).toEqual([isLost, isLost]);
+  });
+
   it('keeps the restrictions of the Service, also those of an earlier conversion', async () => {
     const envoyService = { type: 'ClusterIP' };
     const first = await convert(...tuned({ provider: { kubernetes: { envoyService } } }), client(hops(1)));
