@@ -4,6 +4,7 @@
 
 import { peerSettings } from '#operator/resources/http-server/peers.ts';
 import type { AccessFields, AccessGroup } from '#proxy/common/contract/access.ts';
+import { allNodes } from '#proxy/common/contract/units/flow.ts';
 import { type AnyUnit, type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { filterSchemas, upstreamAccess } from '#proxy/filters/schemas.ts';
@@ -94,6 +95,11 @@ function restrictionsOf({ owner, rule, path, pipelines }: Route, lookup: UnitLoo
     const pipeline = pipelineOf(lookup, name);
     return pipeline?.filters.some(isGuard) === true ? [pipeline.flow] : [];
   });
+  // A step may be a permission check. Its `if` and `accept` decide which requests it stops.
+  const steps = pipelines
+    .flatMap((name) => allNodes(pipelineOf(lookup, name)?.flow ?? []))
+    .filter(({ request }) => request !== undefined)
+    .map((step) => [step.if, step.accept]);
   const addresses = [
     owner.content.ipFilter,
     rule.content.ipFilter,
@@ -102,8 +108,8 @@ function restrictionsOf({ owner, rule, path, pipelines }: Route, lookup: UnitLoo
   ];
   const encryption = [port?.tls, owner.content.tls, owner.content.certificates, path.redirect];
   const bodyLimit = path.clientMaxBodySize || owner.content.clientMaxBodySize;
-  const order = [listenerPipelinesOf(rule, lookup), flows, owner.content.fallthrough];
-  return [addresses, encryption, path.callers, bodyLimit, order];
+  const order = [listenerPipelinesOf(rule, lookup), flows, owner.content.fallthrough, path.matchOrder];
+  return [addresses, encryption, path.callers, bodyLimit, order, steps];
 }
 
 function filterDiffers(kind: string, old: Filter | undefined, now: Filter | undefined, units: UnitVersions): boolean {

@@ -341,6 +341,14 @@ describe('a change', () => {
   const nginx = (keys: Record<string, string>, to = 'app') => nginxIngress('web', keys, { paths: { '/': to } });
   const removing = (del: string[]) => pipeline('login', [{ name: 'strip', kind: 'RequestAdaptor', header: { del } }]);
 
+  const workflow = (...steps: Fields[]) => {
+    const calls = steps.map((step) => ({ filter: 'call', namespace: 'check', request: { path: '/allowed' }, ...step }));
+    const filters = [{ name: 'call', kind: 'Proxy', pools: [{ servers: [{ url: 'http://127.0.0.1:3000' }] }] }];
+    return [web(), object('Pipeline', 'app', { flow: [...calls, { filter: 'call' }], filters })];
+  };
+  const metadata = { name: 'edge', annotations: { 'easegress.megaease.com/match-order': 'envoy-gateway' } };
+  const inEnvoyOrder = [{ ...edgeGateway(10_080), metadata }, ...routed('app').slice(1)];
+
   it.each<[string, boolean, Fields[], Fields[]]>([
     ['another Service', false, [site()], [swapped]],
     ['another Service behind the same guard', false, [guarded('app'), login(['a'])], [guarded('next'), login(['a'])]],
@@ -388,6 +396,11 @@ describe('a change', () => {
     ['a rewrite of the class nginx', false, [nginx({})], [nginx({ 'rewrite-target': '/v2' })]],
     ['a limit of the class nginx', true, [nginx({})], [nginx({ 'limit-rps': '5' })]],
     ['an allow list of the class nginx', true, [nginx({})], [nginx({ 'whitelist-source-range': '10.0.0.0/8' })]],
+    ['a new step', true, workflow(), workflow({})],
+    ['a step that loses its condition', true, workflow({ if: 'eq .req.Method "POST"' }), workflow({})],
+    ['a step that no longer accepts 403', true, workflow({ accept: [403] }), workflow({})],
+    ['another path in a step', false, workflow({}), workflow({ request: { path: '/v2/allowed' } })],
+    ['another order of matches', true, routed('app'), inEnvoyOrder],
     ['a deleted backend', true, [web(), app], [web()]],
   ])('with %s is protective: %s', (_, isProtective, before, after) => {
     const { apply, latest } = gateway(...before);
