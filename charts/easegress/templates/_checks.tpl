@@ -66,6 +66,12 @@
 {{- if ternary .https .gatewayNamespace (not (empty .stream)) -}}
 {{- include "easegress.refuse" (printf "port %s: gatewayNamespace requires stream, which excludes https; remove one of them" .name) -}}
 {{- end -}}
+{{- if and .stream .optionalProxyProtocolFrom -}}
+{{- include "easegress.refuse" (printf "port %s: stream excludes optionalProxyProtocolFrom, because the server may speak first; use proxyProtocolFrom" .name) -}}
+{{- end -}}
+{{- if and .trustedHops (not (hasKey . "realIpFrom")) -}}
+{{- include "easegress.refuse" (printf "port %s has trustedHops, but no peer may state hops; set realIpFrom of that port to your load balancers" .name) -}}
+{{- end -}}
 {{- $ofHttp := omit . "name" "port" "bindPort" "nodePort" "hostPort" "appProtocol" "expose" "mqttNamespace" -}}
 {{- if and .mqttNamespace $ofHttp -}}
 {{- include "easegress.refuse" (printf "port %s is for MQTT and takes its settings from the MQTTProxy; move %s there" .name (keys $ofHttp | sortAlpha | join ", ")) -}}

@@ -14,6 +14,20 @@ const combinations: readonly (readonly [title: string, values: Values, remedy: s
     { proxy: { ports: [http, { ...https, name: 'http' }] } },
     'two entries of proxy.ports have name http',
   ],
+  [
+    'hops of a port without its peers',
+    { proxy: { realIpFrom: ['10.0.0.0/8'], ports: [http, { ...https, trustedHops: 2 }] } },
+    'set realIpFrom of that port',
+  ],
+  [
+    'an optional PROXY header for TCP',
+    {
+      proxy: {
+        ports: [http, https, { name: 'db', port: 5432, stream: 'tcp', optionalProxyProtocolFrom: ['10.0.0.0/8'] }],
+      },
+    },
+    'use proxyProtocolFrom',
+  ],
   ['one place twice', { proxy: { ports: [http, { ...https, bindPort: 80 }] } }, 'have bindPort 80'],
   [
     'one node port twice',
