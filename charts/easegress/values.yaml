@@ -137,7 +137,7 @@ httpProxy:
   url: ''
   # A Secret with the keys `username` and `password`, in the namespace of the release.
   credentialsSecret: ''
-  # The same for runners and sidecars, which read the Secret in their own namespace. Tenants can read it too.
+  # Such a Secret for runners and sidecars. Each reads it in its own namespace, where tenants can read it too.
   tenantCredentialsSecret: ''
   # Domains, addresses and CIDRs that are reached directly. Names of Services need no entry.
   noProxy: []
@@ -650,7 +650,8 @@ proxy:
   autoscaling:
     # Create a HorizontalPodAutoscaler. It starts from the current number of proxies and replaces replicaCount.
     enabled: false
-    # Leave the number of proxies to another autoscaler, such as KEDA's. The chart then creates none, and ignores replicaCount.
+    # Leave the number of proxies to another autoscaler, such as KEDA's. The chart then creates no autoscaler,
+    # and ignores replicaCount.
     external: false
     # Minimum number of proxies.
     minReplicas: 2

@@ -10,7 +10,8 @@ pins=$(grep -F "\"version\":\"$version\"" "$root/hack/launcher/node-pins.json" |
 
 found=$(if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi <"$root/node_modules/node/bin/node")
 found=${found%% *}
-# Under Rosetta, npm installs the program of another architecture than `uname` reports, so any of the digests passes.
+# Under Rosetta, npm installs the program of another architecture than `uname` reports, and a platform without the tested
+# version gets an earlier one. So every pinned digest passes.
 if grep -qF "\"sha256\":\"$found\"" "$root/hack/launcher/node-pins.json"; then exit 0; fi
 
 platform=$(uname -sm | tr 'A-Z ' 'a-z-' | sed 's/x86_64/x64/; s/aarch64/arm64/')

@@ -419,7 +419,8 @@ const alerts: readonly Alert[] = [
   },
   {
     alert: 'EasegressWatchFailing',
-    // A restart of a single API server takes minutes and needs nobody, whereas a refused token stays refused.
+    // A restart of the only API server takes minutes and ends by itself, so the alert waits for ten minutes. A refused
+    // token needs a person, so it fires the alert once it has lasted for a minute.
     expr:
       `max by (${pod}, kind, reason) (easegress_operator_watch_failing_seconds{} > 600 or ` +
       `easegress_operator_watch_failing_seconds{reason="unauthorized"} > ${staleAfterMs / 1000} and ` +

@@ -202,7 +202,7 @@ function withoutLateFields(node: Structural, fields: Readonly<Record<string, z.Z
 /** Leaves out the nested fields that were added in version 1.23 of the push protocol or later, to keep the CRD within its size. */
 function withoutLateNestedFields(node: Structural, schema: z.ZodType | undefined, since = 23): Structural {
   const shape = schema && shapeOf(schema);
-  // The CRD was released with the fields that list items had in 1.23.
+  // A released CRD already lists the fields that list items got in 1.23, so in lists only later fields are left out.
   if (shape?.type === 'list' && node['items'] !== undefined)
     return { ...node, items: withoutLateNestedFields(node['items'] as Structural, shape.item, 24) };
   if (shape?.type !== 'object' || node['properties'] === undefined) return node;

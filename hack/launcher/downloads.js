@@ -24,13 +24,13 @@ const dayMs = 86_400_000;
 const isOff = !['', '0', 'false'].includes(env['EASEGRESS_NO_DOWNLOAD'] ?? '');
 
 /**
- * For a Node that can run the gateway, but that clients can crash. Returns the path of a safe one, or null if there is none.
+ * Fetches a replacement for a Node that clients can crash. Returns its path, or null if no safe Node can be fetched.
  * @param {(version: string) => boolean} isCrashable
  */
 export function saferNode(isCrashable) {
   const pin = nodePins[platform];
   if (isOff || pin === undefined || isCrashable(pin.version)) return null;
-  // Without a registry, every command would otherwise wait for npm.
+  // A failed download is remembered for a day. Otherwise every command on an offline machine would wait for npm.
   const failure = path.join(cache, `node-${pin.version}-${platform}.failed`);
   if (fs.existsSync(failure) && Date.now() - fs.statSync(failure).mtimeMs < dayMs) return null;
   const problem = `any client can crash the TLS servers of Node ${process.versions.node}`;
@@ -166,7 +166,7 @@ function moveIntoPlace(from, to) {
   }
 }
 
-/** A user without `HOME` and without an entry in /etc/passwd has none. */
+/** homedir() throws for a user who has neither `HOME` nor an entry in /etc/passwd. */
 function homeFolder() {
   try {
     return homedir();

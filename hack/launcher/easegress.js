@@ -2,7 +2,7 @@
 // The installed command. It is JavaScript, because it must start on the user's Node, however old, and without a build.
 //
 //   Node is too old?  ─▶ fetch the pinned one (downloads.js), and run this file with it as a child
-//   crashable?        ─▶ the same, if a safe one can be fetched
+//   Node is unsafe?   ─▶ the same, but the user's Node stays if no safe one can be fetched
 //   no bundle?        ─▶ build it; npm makes none when it installs from git with scripts turned off
 //   then              ─▶ import the bundle
 

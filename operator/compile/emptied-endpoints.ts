@@ -3,11 +3,12 @@
 //
 // Only a compile can tell what an edit changes, so any edit in the namespace of the Service or of one of its users counts.
 
+import { parseKey } from '#operator/resources/object.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { changedKey, type CompileChange } from './bugs.ts';
 import type { CompiledUnit } from './result.ts';
 
-/** Returns the changes, other than live ones, that are not compiled yet. There may be thousands, so it is rarely called. */
+/** Lists the edits that are not compiled yet, without changes of endpoints. A function, because the list may be long. */
 export type WaitingEdits = () => readonly CompileChange[];
 
 /** Returns those of the `offered` units that would take the last endpoint from a route which may be about to change. */
@@ -20,7 +21,7 @@ export function emptiedTooEarly(
     (each) => each.unit.kind === 'endpoints' && !canServe(each) && canServe(published.get(each.unit.name)),
   );
   if (emptied.length === 0) return [];
-  const edited = new Set(waitingEdits().map((change) => changedKey(change).split('/')[1]));
+  const edited = new Set(waitingEdits().map((change) => parseKey(changedKey(change)).namespace));
   if (edited.size === 0) return [];
   const affected = new Set<string>();
   for (const { unit } of published.values()) {

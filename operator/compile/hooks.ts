@@ -155,7 +155,10 @@ export const portOpeners: Hook<(read: Reader, port: string) => { title: string; 
   name: 'port-openers',
 };
 
-/** The hosts for which the certificate of a Secret is served. `secret` is `namespace/name`. */
+/**
+ * The hosts for which the certificate of a Secret is the first choice (`names`), or a substitute for a certificate that
+ * has expired or that a client does not support (`fallbackNames`). `secret` is `namespace/name`.
+ */
 export const certificateHosts: Hook<
   (read: Reader, secret: string) => Readonly<Record<'names' | 'fallbackNames', readonly string[]>>
 > = {

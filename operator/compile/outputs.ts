@@ -18,7 +18,7 @@ export function createOutputs() {
    * after an update that started without units, such as the first.
    */
   let replaced: Map<string, CompiledUnit | undefined> | null = null;
-  /** For each unit that the table has in a newer or older version than the graph, the version of the graph. */
+  /** The compiled version of each endpoints unit that `units` has in another version: one that went ahead, or a former one. */
   const overtaken = new Map<string, CompiledUnit>();
 
   /** Writes to the table, and returns the units that differ from their previous versions, sorted by name. */

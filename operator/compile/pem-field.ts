@@ -2,7 +2,7 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import { type PemKind, readPem } from '#proxy/common/primitives/crypto/pem.ts';
 import type { Place } from './engine/inputs.ts';
 
-/** The text of an optional field as canonical PEM. If `faults` gets a finding, the caller must not use the result. */
+/** Returns the text of an optional field as canonical PEM. For invalid text, adds a finding to `faults` and returns ``. */
 export function pemField(text: string, kind: PemKind, { object, path }: Place, faults: Diagnostic[]): string {
   const pem = text === '' ? '' : readPem(text, kind);
   if (typeof pem === 'string') return pem;

@@ -24,8 +24,9 @@ export async function openTelemetry(deps: TelemetryDeps): Promise<Telemetry> {
 }
 
 /**
- * The SDK's exporters read the proxy variables themselves, but know nothing of Services, and that of gRPC only reads
- * lower case. This adds the gateway's decision for each endpoint to the variables.
+ * The SDK's exporters read the proxy variables themselves, but would also send calls to Services through the HTTP proxy,
+ * and the gRPC exporter ignores names in upper case. So this function writes the gateway's choice for each endpoint into
+ * the lower-case variables.
  */
 async function routeExporters(env: NodeJS.ProcessEnv): Promise<void> {
   for (const signal of ['TRACES', 'METRICS']) {

@@ -7,15 +7,15 @@
 {{- end -}}
 {{- end -}}
 
-{{- /* Marks a Deployment whose revision states no number, because a template cannot read the previous revision.
-It is no annotation, since `kubectl rollout undo` restores old annotations. */ -}}
+{{- /* This label marks a Deployment whose Helm revision omits `replicas`, because a template cannot read the previous
+revision. An annotation would not do, since `kubectl rollout undo` restores old annotations. */ -}}
 {{- define "easegress.autoscaledLabel" -}}
 easegress.megaease.com/autoscaled
 {{- end -}}
 
-{{- /* Takes {root, name}, and gives the number to state, or nothing. With an autoscaler the chart should state none, because
-a rollback would restore it. But a Deployment falls to one Pod when its release stops stating a number. So if the previous
-revision may have stated one, this revision copies the live number. */ -}}
+{{- /* Takes {root, name}, and gives the value of `replicas`, or nothing to omit the field. With an autoscaler the chart should
+omit it, because a rollback would restore an old number. But a Deployment falls to one Pod when an upgrade removes the field.
+So if the previous revision may have had the field, this revision copies the live number. */ -}}
 {{- define "easegress.proxyReplicas" -}}
 {{- $proxy := .root.Values.proxy -}}
 {{- if not (or (include "easegress.autoscaled" .root) (kindIs "invalid" $proxy.replicaCount)) -}}
@@ -24,13 +24,14 @@ revision may have stated one, this revision copies the live number. */ -}}
 {{- $namespace := include "easegress.namespace" .root -}}
 {{- $live := lookup "apps/v1" "Deployment" $namespace .name | default dict -}}
 {{- $wasStated := not (dig "metadata" "labels" (include "easegress.autoscaledLabel" .) "" $live) -}}
-{{- /* Charts up to 0.6 set no label. Their first revision stated no number if it had an autoscaler. */ -}}
+{{- /* Charts up to 0.6 set no label. Their first revision omitted `replicas` if it had an autoscaler, which then
+has the same chart label as the Deployment. */ -}}
 {{- if and $wasStated $proxy.autoscaling.enabled (eq .root.Release.Revision 2) -}}
 {{- $autoscaler := lookup "autoscaling/v2" "HorizontalPodAutoscaler" $namespace .name | default dict -}}
 {{- $wasStated = ne (dig "metadata" "labels" "helm.sh/chart" "none" $autoscaler) (dig "metadata" "labels" "helm.sh/chart" "" $live) -}}
 {{- end -}}
-{{- /* Server-side apply only resets a field that Helm still owns. Flux also corrects drift that way in releases that it
-upgrades with client-side patches, which show as the operation Update. */ -}}
+{{- /* Server-side apply only resets a field that Helm still owns. That only helps if Helm never patches on the client
+side (the operation Update). Flux may do both: it upgrades with patches, and corrects drift with server-side apply. */ -}}
 {{- $ownsNumber := dict -}}
 {{- range dig "metadata" "managedFields" list $live -}}
 {{- if hasPrefix "helm" .manager }}{{ $_ := set $ownsNumber .operation (hasKey (dig "fieldsV1" "f:spec" dict .) "f:replicas") }}{{ end -}}

@@ -2,7 +2,7 @@
 // validity of certificates and tokens. Measure a duration with `performance.now()`, and give a remembered verdict or
 // token an `Expiry` (proxy/common/process/expiry.ts). Add a file to the list if it needs a date.
 
-/** Lines of comments do not count. */
+/** Whether source code calls `Date.now` or `new Date()` outside a comment line. */
 export function readsWallClock(text: string): boolean {
   return /^(?! *(?:\/\/|\/?\*)).*\b(?:Date\.now\b|new Date\(\))/m.test(text);
 }

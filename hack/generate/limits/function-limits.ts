@@ -8,11 +8,11 @@ import { runnerSettingsSchema } from '#proxy/features/functions/settings.ts';
 import { defaultMaxReplicas } from '#operator/features/functions/controller/manifests.ts';
 import { functionSpecSchema } from '#operator/features/functions/resources/spec.ts';
 import { maxCodeLength } from '#operator/features/functions/resources/template.ts';
+import { count } from '../amounts.ts';
 
 export function functionRows(size: (bytes: number) => string): (readonly [string, string, string, string])[] {
   const { timeout, coldStart, async } = functionSpecSchema.parse({ runtime: 'inline' });
   const { functionMemory } = runnerSettingsSchema.parse({});
-  const count = (value: number): string => value.toLocaleString('en');
   return [
     ['duration of a call of a function', timeout, '`timeout`, up to 15m', '504'],
     ['pause in the response of a function', 'within `timeout`', '`streamIdleTimeout`, up to 24h', 'it is aborted'],

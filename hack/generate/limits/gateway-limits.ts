@@ -9,8 +9,7 @@ import { maxNamesPerObject } from '#operator/features/acme/compile/certificates.
 import { maxJobsPerManager } from '#operator/features/acme/renewer.ts';
 import { maxAttached } from '#operator/dialects/ingress/resources/filters-annotation.ts';
 import { maxPageBytes, maxPageRequests, pageTimeoutMs } from '#proxy/filters/error-pages/schema.ts';
-
-const count = (value: number): string => value.toLocaleString('en-US');
+import { count } from '../amounts.ts';
 
 export const gatewayRows = [
   ['objects in the annotation `filters`', count(maxAttached), 'none', '`InvalidAnnotation`: the Ingress answers 503'],

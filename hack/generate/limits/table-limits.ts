@@ -6,8 +6,8 @@ import { maxBusyInstances } from '#proxy/filters/function/slots.ts';
 import { maxClientLimiters } from '#proxy/limits/rate/client-table.ts';
 import { maxFleetCounters } from '#proxy/limits/rate/fleet-counter-table.ts';
 import { arenaBlocks } from '#proxy/runtime/threads/shared-arena.ts';
+import { count } from '../amounts.ts';
 
-const count = (value: number): string => value.toLocaleString('en-US');
 const fill = (table: string): string => `\`easegress_proxy_table_fill_ratio{table="${table}"}\``;
 const crowded = '`easegress_filter_events_total{event="crowded"}`';
 
@@ -37,7 +37,7 @@ export const tableRows = [
     `further clients share one allowance; ${crowded}, ${fill('clients')}`,
   ],
   [
-    "tables of a proxy for quotas and budgets: of Consumers; of an AIGatewayController's `consumers`",
+    'totals that a proxy holds for the quotas and budgets of Consumers; for the `consumers` of AIGatewayControllers',
     `${count(ledgers.usage.rows)}; ${count(ledgers.tokens.rows)}`,
     'none',
     `503 for further ones; ${fill('usage')}, ${fill('tokens')}`,

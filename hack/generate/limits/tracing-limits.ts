@@ -4,8 +4,7 @@ import { traceBounds } from '#operator/telemetry/change-traces.ts';
 import { largestBatchLimits, proxyBatchLimits, usualBatchLimits } from '#proxy/common/contract/units/tracing.ts';
 import { maxWaitingSpans } from '#proxy/telemetry/tracing/span-exports.ts';
 import { maxAttemptSpans } from '#proxy/telemetry/tracing/traced-request.ts';
-
-const count = (value: number): string => value.toLocaleString('en-US');
+import { count } from '../amounts.ts';
 
 export const tracingRows = [
   [

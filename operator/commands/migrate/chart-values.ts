@@ -132,8 +132,8 @@ function isOn(data: Annotations, option: string): boolean {
   return parseFlag(data[option]?.trim() ?? '') === true;
 }
 
-/** `ofOthers`: how peers outside `proxy-real-ip-cidr` are treated differently than in ingress-nginx. */
-function peers(draft: Draft, field: string, ofOthers?: string): KeyFacts {
+/** Sets a list of peers to `proxy-real-ip-cidr`. `difference` says how we treat other peers, if ingress-nginx differs. */
+function peers(draft: Draft, field: string, difference?: string): KeyFacts {
   const configured = parseList(draft.data['proxy-real-ip-cidr'] ?? '');
   if (!configured.every(isNetwork))
     return unsupported('`proxy-real-ip-cidr` is not a list of networks; correct it', protects);
@@ -142,10 +142,12 @@ function peers(draft: Draft, field: string, ofOthers?: string): KeyFacts {
     return works(
       `${note}; as in ingress-nginx, any peer can set the client address, so narrow it to your load balancer`,
     );
-  return ofOthers === undefined ? works(note) : differs(`${note} must contain your load balancer, because ${ofOthers}`);
+  return difference === undefined
+    ? works(note)
+    : differs(`${note} must contain your load balancer, because ${difference}`);
 }
 
-/** With either of the other options, ingress-nginx ignores `enable-real-ip` for HTTP. */
+/** With `use-forwarded-headers` or `use-proxy-protocol`, ingress-nginx ignores `enable-real-ip` for HTTP. */
 function readRealIp(draft: Draft): KeyFacts {
   const other = ['use-forwarded-headers', 'use-proxy-protocol'].find((option) => isOn(draft.data, option));
   return other === undefined ? peers(draft, 'realIpFrom') : works(`\`${other}\` decides the client address`);

@@ -3,6 +3,7 @@
 
 import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { CertificateContent } from '#proxy/common/contract/units/units.ts';
+import { fromBase64 } from '#proxy/common/primitives/crypto/pem.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { validateKeyPair } from '#operator/resources/http-server/read-certificates.ts';
 import type { SecretSpec } from '#operator/resources/builtin/secret.ts';
@@ -62,8 +63,7 @@ export function secretFault(reading: SecretReading, { object, path }: Place): Di
 
 /** Like other controllers, this accepts Secrets of type Opaque that have both entries. */
 export function pairOf({ type, data, stringData }: SecretSpec): SecretPair | { readonly fault: string } {
-  const textOf = (name: string): string =>
-    stringData[name] ?? Buffer.from(data[name] ?? '', 'base64').toString('latin1');
+  const textOf = (name: string): string => stringData[name] ?? fromBase64(data[name] ?? '');
   if (type !== 'kubernetes.io/tls' && type !== 'Opaque') return { fault: `is of type ${type}, not kubernetes.io/tls` };
   const certificate = textOf('tls.crt');
   const key = textOf('tls.key');

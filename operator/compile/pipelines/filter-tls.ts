@@ -1,5 +1,6 @@
 // Writes the inline certificates and keys of a filter anew, so that a private key travels only in the field for the key.
-// Values from Secrets and files are redacted as a whole, and one of them may serve several fields. The filter reads those.
+// Values from Secrets and files stay unchanged: they are redacted as a whole, and one value may serve several fields.
+// The filter takes the blocks that it needs out of such a value.
 
 import { filterTlsFields, filterTlsPaths } from '#proxy/common/contract/units/filter-tls.ts';
 import { fromBase64, readPem } from '#proxy/common/primitives/crypto/pem.ts';

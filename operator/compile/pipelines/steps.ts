@@ -175,7 +175,7 @@ function* templateFindings(node: BranchNode, filled: ReadonlySet<string> | null)
       const reason = `a step escapes each value itself, so this one is escaped twice; remove \`${functionOf(escaping)}\``;
       yield [field, placed(reason, escaping.at), 'SuspiciousValue'];
     }
-    // A path refuses empty text by itself.
+    // The path needs no warning, because a step fails if a value in its path is empty.
     const [lookup] = /^request\.(?!path)/.test(field) ? uncheckedLookups(tree, trees.get('if')) : [];
     if (lookup !== undefined) yield [field, placed(mayBeAbsent, lookup.at), 'SuspiciousValue'];
   }
@@ -185,7 +185,7 @@ const mayBeAbsent =
   'if this header or parameter is absent, the step sends empty text, which a server may read as "no filter"; add `| coalesce` to require a value, or `| default ""` to allow empty text';
 
 function* reuseFindings({ request, each }: BranchNode, trees: RequestTemplate['trees']): Generator<Finding> {
-  // A long number in `body` has become an action by now, although the user wrote no template.
+  // long-numbers.ts has turned each long number in `body` into `{{ NUMBER }}`, which is the same for all clients.
   const hasAction = ({ source }: Tree): boolean => source.includes('{{') && !/^\{\{ [-+.\de]+ \}\}$/i.test(source);
   const [varying] = [
     ...(each === undefined ? [] : ['`each`']),

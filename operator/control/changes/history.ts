@@ -5,6 +5,7 @@
 //
 //   compile ─▶ effects.ts: edits and hosts by namespace ─▶ change.ts ─▶ host-watch.ts ◀─ question `hostTraffic`
 
+import { changedKey } from '#operator/compile/bugs.ts';
 import {
   hostTrafficAnswer,
   hostTrafficQuestion,
@@ -18,7 +19,7 @@ import type { CompileChange, Compiler } from '#operator/compile/compile.ts';
 import type { CompileDelta } from '#operator/compile/result.ts';
 import { type AskFleet, readAnswers } from '#operator/fleet/publish/ask-fleet.ts';
 import type { Kinds } from '#operator/resources/kind.ts';
-import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
+import { keyOf, type ObjectKey, parseKey } from '#operator/resources/object.ts';
 import { RecentChanges } from '../recent-changes.ts';
 import { AffectedHosts } from './affected-hosts.ts';
 import { Change, changeLimits } from './change.ts';
@@ -109,12 +110,12 @@ export class ChangeHistory implements Disposable {
   compiling(changes: readonly CompileChange[]): void {
     const { compiler } = this.deps;
     this.edited = (this.startedAt === null ? [] : changes).flatMap((change) => {
-      const key = change.type === 'upsert' ? keyOf(change.object) : change.key;
-      const [kind = '', namespace = '', ...name] = key.split('/');
+      const key = changedKey(change);
+      const { kind, namespace, name } = parseKey(key);
       // A Secret without a namespace holds a certificate that the operator has ordered by ACME. Nobody can roll that
       // certificate back, and counting it as an edit would end the watch of the change that asked for it.
       if (compiler.isLive(kind) || (kind === 'Secret' && namespace === '')) return [];
-      return [{ kind, namespace, name: name.join('/'), before: compiler.object(key) }];
+      return [{ kind, namespace, name, before: compiler.object(key) }];
     });
   }
 
@@ -125,7 +126,7 @@ export class ChangeHistory implements Disposable {
     this.edited = [];
     this.hosts.take(delta, (name) => compiler.formerUnit(name));
     if (given.length === 0) return this.endpoints.published(delta);
-    // Endpoints that have changed by themselves can arrive together with an edit, for example if they had to wait for it.
+    // The delta of an edit may also have endpoints that the edit did not change, such as those that had to wait for it.
     const keys = new Set(given.map(keyOf));
     const upserts = delta.upserts.filter(
       ({ unit: { kind, name, origins } }) =>

@@ -10,6 +10,7 @@
 // Nothing is compiled before the initial sync completes, so that no proxy gets half a folder. This file only schedules
 // the stages.
 
+import { changedKey } from '#operator/compile/bugs.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import type { CompileChange } from '#operator/compile/compile.ts';
 import type { WaitingEdits } from '#operator/compile/emptied-endpoints.ts';
@@ -18,7 +19,6 @@ import type { ChangeObserver } from './change-observer.ts';
 import { SlicedCompile, type Slices } from './sliced-compile.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';
-import { keyOf } from '#operator/resources/object.ts';
 import type { ObjectSource } from '#operator/control/sources/object-event.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
 import type { StatusChange } from '#operator/control/status/status.ts';
@@ -185,7 +185,7 @@ class ReconcileLoop implements Loop {
     const live: ObjectChange[] = [];
     let held = false;
     for (const change of store.takeChanges()) {
-      const key = keyIn(change);
+      const key = changedKey(change);
       const kind = key.slice(0, key.indexOf('/'));
       if (this.parts.isLive(kind)) {
         live.push(change);
@@ -204,7 +204,7 @@ class ReconcileLoop implements Loop {
     const { store } = this.parts;
     this.taken = store.sequence;
     const changes = store.takeChanges();
-    for (const change of changes) this.pending.set(keyIn(change), change);
+    for (const change of changes) this.pending.set(changedKey(change), change);
     turn.take(changes);
   }
 
@@ -311,7 +311,7 @@ class ReconcileLoop implements Loop {
     status(result);
     if (changes.length === 0) return;
     const times = { ...start, compiled, published, ended: clock.now() };
-    contain(tracing, () => this.parts.observer?.turned({ objects: changes.map(keyIn), delta, times }));
+    contain(tracing, () => this.parts.observer?.turned({ objects: changes.map(changedKey), delta, times }));
     const fields = { objects: changes.length, units: delta.upserts.length, removed: delta.removes.length };
     log.debug({ ...fields, durationMs: Math.round((clock.now() - start.begun) * 10) / 10 }, 'compiled');
   }
@@ -340,8 +340,4 @@ function drain(changes: Map<string, ObjectChange>): ObjectChange[] {
   const all = [...changes.values()];
   changes.clear();
   return all;
-}
-
-function keyIn(change: ObjectChange): string {
-  return change.type === 'delete' ? change.key : keyOf(change.object);
 }

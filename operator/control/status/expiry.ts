@@ -115,12 +115,12 @@ function ingressCertificates(unit: AnyUnit | null | undefined): readonly string[
   return unit.content.certificates ?? [];
 }
 
-/** The Secret of a certificate that has no other origin. */
+/** Returns the Secret if it is the unit's only origin, as for the certificates of Ingresses and the default certificate. */
 function soleSecretOf(unit: AnyUnit | null | undefined): Origin | undefined {
   return unit?.origins.length === 1 ? unit.origins.find(({ kind }) => kind === 'Secret') : undefined;
 }
 
-/** Revocation lists and the certificates of cert-manager may last only days, and must not warn all the time. */
+/** Revocation lists and cert-manager's certificates may last only days, so their warning waits until the renewal is overdue. */
 function noticesOf({ unit, expiring }: Watched, now: number): Notice[] {
   if (unit?.kind !== 'certificate') {
     const overdue = expiring.filter((each) => isRenewalOverdue(each, now));
@@ -141,7 +141,7 @@ function endNotice({ notAfter }: Period, now: number, { title, path }: { title: 
     : { code: 'CertificateExpired', path, message: `${title} expired on ${dateOf(notAfter)}; renew it` };
 }
 
-/** The rejections of other units are part of the condition Programmed, which leaves live units out. */
+/** A rejected certificate needs a finding of its own, because the condition Programmed ignores certificate units. */
 function rejectionsOf(unit: AnyUnit | null | undefined, sessions: AckState['sessions']): Notice[] {
   if (unit?.kind !== 'certificate') return [];
   return sessions

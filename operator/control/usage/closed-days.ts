@@ -1,6 +1,6 @@
 // Protects the ledger's totals from a clock that is wrong for a moment. Such a clock ends a day or a month, which clears
 // its totals. The totals that a budget had before its day ended are therefore kept for an hour, in memory. When the
-// clock is set again, the budget continues from those that fit the new time best.
+// clock is set again, the budget continues from the kept totals whose day fits the new time best.
 
 import type { BudgetUse } from '#proxy/common/contract/reports/budgets.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
@@ -14,11 +14,12 @@ interface Totals {
 interface ClosedDay extends Totals {
   /** Monotonic milliseconds. */
   readonly closedAt: number;
+  /** The use since the day was closed, which is added if the day is reopened. */
   usedSince: number;
 }
 
 export const closedDayMs = 3_600_000;
-/** For each budget. A clock that keeps jumping must not fill the memory. */
+/** The most closed days of one budget. A clock that keeps jumping must not fill the memory. */
 const maxDays = 8;
 
 const dayOf = (time: number): number => Math.floor(time / 86_400_000);
@@ -32,7 +33,7 @@ export class ClosedDays {
     this.now = now;
   }
 
-  /** Call it before `amount` is added to a budget's totals at the wall-clock `time`. */
+  /** Keeps a budget's totals if the wall-clock `time` is on another day. Call it before `amount` is added to them. */
   record(id: string, { use, previous }: Totals, time: number, amount: number): void {
     if (dayOf(use[0]) !== dayOf(time)) {
       const days = getOrInsert(this.byBudget, id, () => []);

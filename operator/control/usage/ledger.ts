@@ -189,7 +189,7 @@ export class Ledger {
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
     const unused = idle.filter(([id, { consumer }]) => {
       const { use, lastMonth } = this.useOf(id);
-      // By a wrong clock, every budget looks unused.
+      // The clock may be wrong after a jump, and every budget would then look unused.
       if (this.deps.now() - this.clockSetAt < closedDayMs) return false;
       return use[1] === 0 && (lastMonth === 0 || consumer === '');
     });
@@ -223,7 +223,7 @@ export class Ledger {
     };
   }
 
-  /** Returns the time of day. If the clock was set, first restores the totals that a wrong time has cleared. */
+  /** Returns the wall-clock time. If the clock was set, first restores the totals that a wrong time has cleared. */
   private readClock(): number {
     const [time, now] = [this.deps.wallClock(), this.deps.now()];
     const step = time - now - this.clockOffset;
@@ -236,7 +236,7 @@ export class Ledger {
     for (const [id, budget] of this.budgets) {
       const day = this.closedDays.toReopen(id, budget, time);
       if (day === undefined) continue;
-      // The new time may be the wrong one.
+      // The new time may be the wrong one, so the current totals are kept too.
       this.closedDays.record(id, budget, time, 0);
       budget.previous = lastMonthAt(time, day.use, day.previous);
       budget.use = useAt(time, day.use, [time, day.usedSince, day.usedSince, 0]);

@@ -1,6 +1,6 @@
 // Explains which objects of the Gateway API are left to another controller, and why.
 
-import { classAdvice } from './compile/gateways/classes.ts';
+import { classAdvice, isChartClass } from './compile/gateways/classes.ts';
 import { adoptedController } from './compile/options.ts';
 import { ingressOfFiles } from '#operator/dialects/ingress/compile/options.ts';
 import { easegressGatewayController } from './resources/gateway-class.ts';
@@ -44,11 +44,12 @@ export function whyNotOurGatewayApi(objects: readonly RawObject[], options: Read
     if (typeof name !== 'string') return null;
     const gatewayClass = parents.get(`GatewayClass//${name}`);
     if (gatewayClass !== undefined) return ofClass(gatewayClass);
-    // The chart's additional classes are named this way.
-    if (namespaces.length > 0)
-      return `${name}-`.startsWith(`${ours.className}-`) ? null : `its class is ${quotedClass(name)}`;
     // If one of the chart's classes is missing, the Gateway has a finding with the remedy.
-    return `${name}-`.startsWith(`${ours.className}-`) ? null : `there is no GatewayClass ${quotedClass(name)}`;
+    if (isChartClass(name, ours.className)) return null;
+    // An operator that only watches some namespaces cannot tell whether a class exists.
+    return namespaces.length > 0
+      ? `its class is ${quotedClass(name)}`
+      : `there is no GatewayClass ${quotedClass(name)}`;
   };
 
   const ofListenerSet = ({ namespace: own, spec }: RawObject): string | null => {

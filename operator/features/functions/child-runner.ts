@@ -26,8 +26,9 @@ const ownPrefix = 'EASEGRESS_RUNNER_';
 /** The rest of the operator's environment may hold credentials. */
 const inherited =
   /^(PATH|TZ|LANG|LC_ALL|MALLOC_ARENA_MAX|SystemRoot|NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA|SSL_CERT_(FILE|DIR))$/;
-/** The runner sends the requests of functions, which cannot read its environment. */
-const forEgress = /^((HTTPS?|NO|NODE_USE_ENV)_PROXY|EASEGRESS_(USE_ENV_PROXY|ENV_PROXY_TENANT_HOSTS|EXTRA_CA_CERTS))$/i;
+/** The runner makes the outgoing calls of functions. Functions cannot read its environment, with the HTTP proxy's password. */
+const egressVariables =
+  /^((HTTPS?|NO|NODE_USE_ENV)_PROXY|EASEGRESS_(USE_ENV_PROXY|ENV_PROXY_TENANT_HOSTS|EXTRA_CA_CERTS))$/i;
 
 export interface ChildRunnerOptions {
   /** The operator's environment. `EASEGRESS_RUNNER_MEMORY` becomes the runner's `--memory`, and so on. */
@@ -46,7 +47,7 @@ interface ChildDeps extends ChildRunnerOptions {
 
 export class ChildRunner implements AsyncDisposable {
   private readonly deps: ChildDeps;
-  /** By the name of a function's unit. */
+  /** The namespace of each inline function, by the name of the function's unit. */
   private readonly namespaces = new Map<string, string>();
   /** The namespaces that have the runner's Service. */
   private announced = new Set<string>();
@@ -166,7 +167,7 @@ export class ChildRunner implements AsyncDisposable {
 function environmentOf(env: ChildRunnerOptions['env']): Record<string, string> {
   const chosen: Record<string, string> = { EASEGRESS_LISTEN: '127.0.0.1:0', EASEGRESS_ADMIN: '127.0.0.1:0' };
   // The flags for the HTTP proxy are stored in the process's environment, of which `env` may be an earlier copy.
-  for (const [name, value = ''] of Object.entries(process.env)) if (forEgress.test(name)) chosen[name] = value;
+  for (const [name, value = ''] of Object.entries(process.env)) if (egressVariables.test(name)) chosen[name] = value;
   for (const [name, value = ''] of Object.entries(env)) {
     if (inherited.test(name)) chosen[name] = value;
     else if (name.startsWith(ownPrefix)) chosen[`EASEGRESS_${name.slice(ownPrefix.length)}`] = value;

@@ -46,7 +46,7 @@ interface Entry<T> {
 }
 
 const atOnce = 16;
-/** Objects that keep failing must leave room for the others. */
+/** Retries of objects that keep failing must leave room for the first fetches of other objects. */
 const retriesAtOnce = atOnce / 2;
 /** The longest pause between two fetches, unless the API server asks for more, so that closed routes soon open again. */
 const maxPauseMs = 4_000;
@@ -237,7 +237,7 @@ export class ReferencedObjects<T> implements Disposable {
     if (clock.now() >= entry.deadline) this.giveUp(key, entry);
   }
 
-  /** An earlier deadline stays. */
+  /** Sets the time at which the object counts as unread, unless the entry already has an earlier deadline. */
   private giveUpWithin(ms: number, key: string, entry: Entry<T>): void {
     const { clock } = this.options;
     if (entry.deadline <= clock.now() + ms) return;

@@ -28,6 +28,7 @@ export function isExpired(error: unknown): boolean {
 }
 
 function reasonOf(error: Error): string {
+  // The kubeconfig or ServiceAccount names the API server's CA, so the remedy must not point to the system's CAs.
   addRemedy(error, '', true);
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   // Messages for refused connections include a port that varies, while the code is stable.

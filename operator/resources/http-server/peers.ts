@@ -1,4 +1,4 @@
-// The settings by which a port believes its peers about the client. HTTPServers and the ports of the fleet share them.
+// The settings that say which peers of a port may state the client's address. HTTPServers and fleet ports both have them.
 
 import { type Finding, invalidField } from '../validation/finding.ts';
 import type { HttpServerFields } from './http-server.ts';

@@ -66,7 +66,8 @@ function rateLimits(field: Field, scope: Scope): Part {
         rateLimit(rule, { name: `${type}-limit-${index + 1}`, isGlobal: type === 'global' }, scope),
       ),
   );
-  // Envoy tries the lowest local rate first, and the local rule without selectors only counts what no other rule matches.
+  // Envoy checks local rules from the lowest rate up. A local rule without selectors is the default, and only counts
+  // the requests that no other local rule matches.
   const selective = local.filter(({ when }) => when.length > 0).toSorted((a, b) => a.rate - b.rate);
   const steps = [
     ...selective.flatMap((limit) => limitSteps(limit)),

@@ -58,7 +58,7 @@ const harmlessPatch =
 
 const sections: readonly Section[] = [
   { path: 'provider.kubernetes.envoyService', protects: true, convert: service },
-  { path: '', protects: true, convert: remainder },
+  { path: '', protects: true, convert: judgeOtherFields },
 ];
 
 export function convertProxies(objects: readonly RawObject[]): Converted[] {
@@ -67,7 +67,8 @@ export function convertProxies(objects: readonly RawObject[]): Converted[] {
     .map((object) => convertSections(object, sections, { objects, losesAddresses: false }));
 }
 
-function remainder(spec: Field): Part {
+/** A field that this function does not mention stays refused, which closes the Gateway. */
+function judgeOtherFields(spec: Field): Part {
   spec.at('mergeType').accept('Replace', 'StrategicMerge', 'JSONMerge');
   for (const path of harmless) spec.at(path).ignore();
   for (const [paths, reason] of reported) for (const path of paths) spec.at(path).skip(reason);
@@ -83,6 +84,7 @@ function remainder(spec: Field): Part {
   for (const [path, value] of Object.entries(defaults)) if (spec.at(path).value === value) spec.at(path).ignore();
   for (const leaf of inWorkload('patch').flatMap((path) => spec.at(path).leaves()))
     if (harmlessPatch.test(leaf.path)) leaf.ignore();
+  // An empty mapping or list configures nothing.
   const parents = [
     'provider.kubernetes',
     ...inKubernetes('envoyDeployment', 'envoyDaemonSet'),
@@ -120,8 +122,8 @@ interface ProxyContext {
   readonly report: Report;
 }
 
-export function exposureOf(gateway: RawObject, surroundings: ProxyContext): Exposure {
-  const used = proxiesOf(gateway, surroundings);
+export function exposureOf(gateway: RawObject, context: ProxyContext): Exposure {
+  const used = proxiesOf(gateway, context);
   const parts = used.flatMap((proxy) => proxy?.parts ?? []);
   const services = parts.map((part) => part.service ?? {});
   const { externalTrafficPolicy, annotations: _a, labels: _l, ...restrictions } = merged(services);
@@ -136,7 +138,7 @@ export function exposureOf(gateway: RawObject, surroundings: ProxyContext): Expo
   };
   const proxy = used.at(-1);
   if (proxy === undefined || (sizeOf(restrictions) === 0 && hasRoom)) return { ...common, marks };
-  const fleet = { name: fleetName(proxy, surroundings.proxies), service: { ...restrictions, ...marks } };
+  const fleet = { name: fleetName(proxy, context.proxies), service: { ...restrictions, ...marks } };
   return { ...common, marks: {}, fleet };
 }
 

@@ -2,6 +2,7 @@
 // run for HTTP, so a listener whose protection needs more than filters and cannot be converted is left out.
 
 import { isDeepStrictEqual } from 'node:util';
+import { isChartClass } from '#operator/dialects/gateway-api/compile/gateways/classes.ts';
 import { matchOrderAnnotation } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -10,7 +11,7 @@ import { type Converted, plain } from './sections.ts';
 import { ofSection } from './targets.ts';
 
 export function hasOurClass({ spec }: RawObject, className: string): boolean {
-  return `${textOf(spec['gatewayClassName'])}-`.startsWith(`${className}-`);
+  return isChartClass(textOf(spec['gatewayClassName']), className);
 }
 
 export function gatewayChanges(gateway: RawObject, plan: Plan): Mapping {

@@ -2,7 +2,7 @@
 //
 //   policy on a Gateway   GlobalFilter, which skips the listeners and routes whose own policy replaces it
 //   policy on a route     Pipeline, which each rule names in an ExtensionRef
-//   HTTPRouteFilter       likewise
+//   HTTPRouteFilter       Pipeline, in an ExtensionRef too
 //   settings of backends  BackendPolicy
 //   every Gateway         GlobalFilter with an EnvoyEdge, for what Envoy does without being asked
 //

@@ -1,5 +1,5 @@
-// An HTTPRouteFilter becomes a Pipeline, which its rules name last. It is converted whole or not at all, because a fixed
-// response, a rewrite or a match on cookies may be what keeps clients away from a path of the backend.
+// An HTTPRouteFilter becomes a Pipeline, which is the last filter of each rule that uses it. The filter is converted whole
+// or not at all, because a fixed response, a rewrite or a match on cookies may keep clients away from a path of the backend.
 
 import { keyOf } from '#operator/resources/object.ts';
 import { type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
@@ -31,6 +31,7 @@ function hostRewrite(field: Field): Part {
     const value = headerVariableOf(field.at('header'));
     return setHost({ value }, value);
   }
+  // The type Backend needs no step, because it changes the Pipelines of the rule's Backends instead.
   if (type.accept('Backend') || !type.accept('PathRegex')) return {};
   const { regexp, replace } = substitutionOf(field.at('pathRegex'));
   // Envoy only replaces the part that matches, and the rest of the path would stay in the host.
@@ -82,7 +83,7 @@ function bodyOf(field: Field, { object, objects }: Scope): Mapping | string | un
   reference.at('kind').accept('ConfigMap');
   const name = reference.at('name').text();
   const data = mappingOf(objects.find((one) => keyOf(one) === `ConfigMap/${object.namespace}/${name}`)?.spec['data']);
-  // Without the usual key, Envoy Gateway takes the first.
+  // If the ConfigMap lacks `response.body`, Envoy Gateway takes its first key.
   const [key = bodyKey] = bodyKey in data ? [] : Object.keys(data);
   if (hasOperator(inline ?? textOf(data[key]))) field.refuse("it has one of Envoy's operators; use a Rewriter");
   return name === undefined ? inline?.replaceAll('%%', '%') : { valueFrom: { configMapKeyRef: { name, key } } };

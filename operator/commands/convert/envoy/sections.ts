@@ -13,8 +13,8 @@ export interface Step {
   readonly filter: Mapping & { readonly name: string; readonly kind: string };
   /** If the filter ends with `result0`, the pipeline skips the next step, or all remaining steps. */
   readonly skips?: 'next' | 'all';
-  /** The next step only runs if this Validator refuses the request, and replaces the response. */
-  readonly refusesByNext?: true;
+  /** For a Validator: the next step only runs after a refusal, and replaces the Validator's response. */
+  readonly nextStepRefuses?: true;
   /** The step's place in `phases`. Absent if the step may run at any time. */
   readonly phase?: number | undefined;
 }
@@ -125,11 +125,11 @@ function faultOf(part: Part, { namespace, name, location }: RawObject): string |
 /** A jump to END would stop the request, so steps are skipped by a jump to a last filter that does nothing. */
 export function pipelineOf(steps: readonly Step[]): Mapping {
   const filters = steps.map(({ filter }) => filter);
-  if (steps.every(({ skips, refusesByNext }) => (skips ?? refusesByNext) === undefined)) return plain({ filters });
+  if (steps.every(({ skips, nextStepRefuses }) => (skips ?? nextStepRefuses) === undefined)) return plain({ filters });
   const done = rewriter('done', [{ do: [{ result: '' }] }]).filter;
-  const flow = steps.map(({ filter, skips, refusesByNext }, index) => {
+  const flow = steps.map(({ filter, skips, nextStepRefuses }, index) => {
     const [next = done, afterNext = done] = filters.slice(index + 1, index + 3);
-    if (refusesByNext) return { filter: filter.name, jumpIf: { invalid: next.name, '': afterNext.name } };
+    if (nextStepRefuses) return { filter: filter.name, jumpIf: { invalid: next.name, '': afterNext.name } };
     return { filter: filter.name, jumpIf: skips && { result0: (skips === 'next' ? afterNext : done).name } };
   });
   return plain({ flow: [...flow, { filter: done.name }], filters: [...filters, done] });

@@ -266,7 +266,7 @@ function claimChecks(principal: Field, { spec }: Scope): Step[] {
     // The step `jwt` has accepted the token, so Envoy sends 403. A Validator only does so for a missing scope.
     return 'scopes' in one
       ? [{ filter }]
-      : [{ filter, refusesByNext: true }, rewriter(`${filter.name}-missing`, [forbidden])];
+      : [{ filter, nextStepRefuses: true }, rewriter(`${filter.name}-missing`, [forbidden])];
   });
 }
 

@@ -31,7 +31,7 @@ export class Treatment {
   readonly weaknesses = new Set<string>();
   /** Headers with an identity that the route sets, so that clients cannot. */
   readonly overwritten = new Set<string>();
-  /** Any step may be a permission check. */
+  /** The workflow steps on the route. Each counts as a protection, because it may be a permission check. */
   readonly steps: NodeContent[] = [];
   /** Each server that gets the requests, with the filters that run for the requests to that server. */
   readonly servers: { readonly name: string; readonly filters: readonly RouteFilter[] }[] = [];
@@ -244,7 +244,10 @@ export function differencesOf(before: Treatment, after: Treatment): Difference[]
   ];
 }
 
-/** Describes the steps that some requests no longer pass. A step that keeps its request or its namespace is still there. */
+/**
+ * Describes the steps that were removed or got another `if`. Old and new steps are paired, first by all their fields,
+ * then by their requests, then by their namespaces, so that a renamed or edited step does not count as removed.
+ */
 function lostSteps(before: readonly NodeContent[], after: readonly NodeContent[]): string[] {
   const [removed, unpaired] = [new Set(before), new Set(after)];
   const texts: string[] = [];

@@ -80,8 +80,11 @@ export function isWorthCaching({ rules, tls }: IngressSpec): boolean {
   );
 }
 
-/** Entries without hosts that count. Each applies to all rules. Four allow an old and a new certificate for two types of key. */
-const maxEntriesForAll = 4;
+/**
+ * A TLS entry without hosts applies to every rule, so only the last few such entries count. Four are enough for an old
+ * and a new certificate with each of two key types.
+ */
+const maxEntriesWithoutHosts = 4;
 
 function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   const ruled = [...new Set(rules.flatMap(({ host }) => (host === '' ? [] : [host])))];
@@ -104,7 +107,7 @@ function tlsHosts({ rules, tls }: IngressSpec): TlsHosts {
   for (const { secretName } of tls) if (secretName !== '') bySecret.set(secretName, []);
   for (const [host, secret] of secrets) bySecret.get(secret)?.push(host);
   const overridden = new Map<string, string[]>();
-  const withoutHosts = new Set(tls.filter(({ hosts }) => hosts.length === 0).slice(-maxEntriesForAll));
+  const withoutHosts = new Set(tls.filter(({ hosts }) => hosts.length === 0).slice(-maxEntriesWithoutHosts));
   for (const entry of tls) {
     for (const host of withoutHosts.has(entry) ? ruled : entry.hosts) {
       if (secrets.get(host) !== entry.secretName) getOrInsert(overridden, entry.secretName, () => []).push(host);

@@ -79,7 +79,7 @@ function namespaceOf(id: string): string {
 interface SecretUseState {
   /** Hosts for which the certificate is served. */
   readonly names: readonly string[];
-  /** Hosts for which it is listed, but another Secret of its namespace takes precedence. */
+  /** Hosts that list this Secret, but for which another Secret of the same namespace takes precedence. */
   readonly fallbackNames: readonly string[];
   /** Host whose owner lists the unit. Null if the certificate is not used. */
   readonly carrier: string | null;

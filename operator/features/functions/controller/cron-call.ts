@@ -34,6 +34,7 @@ export async function callFunction(call: CronCall, gateway: Gateway, signal: Abo
   // The certificate is the tenant's and may come from any CA. The address is our own, as it is for plain HTTP.
   const tls = { servername: isIP(target.host) === 0 ? target.host : '', rejectUnauthorized: false };
   const url = new URL(`${target.tls ? 'https' : 'http'}://${joinHostPort(target.address, target.port)}`);
+  // The target is one of our proxies, so the call never goes through a company's HTTP proxy.
   const insideCluster = new Outbound(allowAll, { has: () => true });
   const response = await responseTo(insideCluster.open(url, { ...options, ...tls }), call.data);
   await finished(response.resume());

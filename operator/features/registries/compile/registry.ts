@@ -82,7 +82,10 @@ export interface RegistryAccess {
   readonly credentials: Readonly<
     Partial<Record<'username' | 'password' | 'token' | 'ca' | 'certificate' | 'key', string>>
   >;
-  /** If a tenant controls the endpoints, they are all Services that it may use, or must be outside the cluster. */
+  /**
+   * Set if a tenant chose the endpoints. `service`: all endpoints are Services that the tenant may use. `outside`: the
+   * endpoints must not resolve to addresses in the cluster.
+   */
   readonly tenant?: 'service' | 'outside' | undefined;
 }
 

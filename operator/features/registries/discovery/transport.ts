@@ -31,7 +31,7 @@ export interface TransportOptions {
   readonly turn: number;
   /** The connect policy, for a resolved address. */
   readonly allows: (address: string) => boolean;
-  /** See RegistryAccess. */
+  /** Set if a tenant chose the endpoints. It decides whether the company's HTTP proxy may be used. */
   readonly tenant?: RegistryAccess['tenant'];
   /** Closes the transport. */
   readonly signal: AbortSignal;
@@ -151,7 +151,8 @@ export class Transport {
     return this.endpoint.secure ? this.secured(socket, alpn) : socket;
   }
 
-  private get advice(): string {
+  /** Ends the message of a failed direct connection, if the environment has an HTTP proxy that was not used. */
+  private get proxyAdvice(): string {
     return this.destination === null ? '' : httpProxyAdvice(this.destination);
   }
 
@@ -185,7 +186,7 @@ export class Transport {
     if (code.startsWith('HPE_')) {
       return new RegistryError('BadResponse', `${this.authority} does not answer in HTTP; check its port and scheme`);
     }
-    return new RegistryError('Unreachable', `the connection to ${this.authority} failed (${code})${this.advice}`, {
+    return new RegistryError('Unreachable', `the connection to ${this.authority} failed (${code})${this.proxyAdvice}`, {
       cause: error,
     });
   }
@@ -203,7 +204,9 @@ export class Transport {
       signal: call.signal,
     });
     const cancel = this.clock.timer(ms, () => {
-      late.reject(new RegistryError('Unreachable', `${this.authority} has not answered within ${ms} ms${this.advice}`));
+      late.reject(
+        new RegistryError('Unreachable', `${this.authority} has not answered within ${ms} ms${this.proxyAdvice}`),
+      );
       sent.destroy();
     });
     let answered = false;
@@ -260,7 +263,7 @@ export class Transport {
     return new Promise((resolve, reject) => {
       const fail = (what: string): void => {
         cancel();
-        reject(new RegistryError('Unreachable', `the connection to ${this.authority} ${what}${this.advice}`));
+        reject(new RegistryError('Unreachable', `the connection to ${this.authority} ${what}${this.proxyAdvice}`));
         socket.destroy();
       };
       const cancel = this.clock.timer(this.timeoutMs, () => fail(`was not established within ${this.timeoutMs} ms`));

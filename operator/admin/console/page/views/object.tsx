@@ -54,7 +54,7 @@ function Detail({ detail }: { readonly detail: ObjectDetail }) {
           <StateList states={states} />
         </Card>
       )}
-      {/* A large change would push a flow off the screen. */}
+      {/* If there are flows, the changes follow them, because a large change would push them off the screen. */}
       {flows.length === 0 && recent}
       <EffectiveSettings listing={detail.backends} object={detail} />
       {routes.total > 0 && (

@@ -6,6 +6,7 @@ import type { Origin, TlsContent } from '#proxy/common/contract/units/units.ts';
 import { readCaBundle } from '#proxy/common/primitives/crypto/key-pair.ts';
 import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import type { ObjectRef } from '#operator/dialects/gateway-api/resources/shared.ts';
+import { fromBase64 } from '#proxy/common/primitives/crypto/pem.ts';
 import type { ListenerReference } from '../facts.ts';
 import { grantsAllow, notGranted } from '#operator/compile/tenancy/grants.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
@@ -79,14 +80,10 @@ function authorityOf(read: Reader, object: Origin, reference: ObjectRef, path: s
 
 function ofSecret(read: Reader, { namespace, name }: Origin): string {
   const spec = find(read, 'Secret', namespace, name)?.object?.spec;
-  return spec?.stringData[caKey] ?? decoded(spec?.data[caKey]);
+  return spec?.stringData[caKey] ?? fromBase64(spec?.data[caKey] ?? '');
 }
 
 function ofConfigMap(read: Reader, { namespace, name }: Origin): string {
   const spec = find(read, 'ConfigMap', namespace, name)?.object?.spec;
-  return spec?.data?.[caKey] ?? decoded(spec?.binaryData?.[caKey]);
-}
-
-function decoded(base64 = ''): string {
-  return Buffer.from(base64, 'base64').toString('latin1');
+  return spec?.data?.[caKey] ?? fromBase64(spec?.binaryData?.[caKey] ?? '');
 }

@@ -14,6 +14,7 @@ export function inEnvoyOrder({ conditions, written }: Match): Partial<PathConten
   const { pathPrefix = '', methods, headers, queries } = conditions;
   const length = expressionLength(written);
   const matchOrder = [
+    // Among expressions the longer one wins, and among equal prefixes the one with a trailing slash.
     length || Number(/.\/$/.test(pathPrefix)),
     methods.length + headers.length,
     methods.length + countExact(headers),

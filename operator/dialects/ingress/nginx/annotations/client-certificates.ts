@@ -84,7 +84,7 @@ function readPolicy(keys: Keys): ClientPolicy | undefined {
   const placeholder = placeholderIn(entries);
   if (placeholder !== undefined) return { id: placeholder, ca: placeholder, crl: placeholder, depth };
   const { 'ca.crt': caText = '', 'ca.crl': crlText = '' } = entries;
-  // As in nginx, blocks of other kinds may stand between the CAs.
+  // As in nginx, PEM blocks other than certificates are skipped. If that fails, the whole text may have an unusual layout.
   const plainBlocks = readCaBundle(pemBlocks(caText, 'CERTIFICATE').join(''));
   const ca = typeof plainBlocks === 'string' ? plainBlocks : readCaBundle(caText);
   const crl = crlText === '' ? '' : readRevocationLists(crlText);

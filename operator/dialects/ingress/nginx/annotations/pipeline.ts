@@ -220,7 +220,7 @@ function escapeRefusal(refused: 'nul' | 'invalid'): Step {
   };
 }
 
-/** Only a request that has come through a load balancer has other addresses, so other requests need no edit. */
+/** Reduces X-Forwarded-For to the client's address. The condition saves the edit for clients that connect directly. */
 function addressSteps({ forwardsOneAddress }: Readonly<Route>): Step[] {
   const when = [{ value: '$http_x_forwarded_for', equals: '$remote_addr', not: true }];
   return forwardsOneAddress ? [{ when, do: [requestHeader('X-Forwarded-For', '$remote_addr')] }] : [];

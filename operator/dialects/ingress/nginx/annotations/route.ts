@@ -56,7 +56,7 @@ export interface Route {
   responseHeaders: Action[];
   /** These apply only to a backend's response, before the gateway adds headers. */
   backendHeaders: Action[];
-  /** Paths with these escapes get 400. `invalid` includes `nul`. */
+  /** Which paths get 400: `nul` means those with `%00`, and `invalid` also those with a broken escape, such as `/a%`. */
   refusedEscapes: 'none' | 'nul' | 'invalid';
   /** Backends only get the client's address in X-Forwarded-For. */
   forwardsOneAddress: boolean;

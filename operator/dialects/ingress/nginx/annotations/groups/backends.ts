@@ -143,9 +143,7 @@ function readMirror(keys: Keys, route: Route): void {
   const skipsBodies = keys.flag('mirror-request-body') === false;
   const methods = ['GET', 'HEAD', 'OPTIONS'] as const;
   const requests = { url: { prefix: '/' }, ...(skipsBodies && { methods: [...methods] }) };
-  if (skipsBodies) {
-    keys.setVerdict('mirror-request-body', 'differs', 'only GET, HEAD and OPTIONS are mirrored');
-  }
+  if (skipsBodies) keys.setVerdict('mirror-request-body', 'differs', 'only GET, HEAD and OPTIONS are mirrored');
   const wanted = keys.text('mirror-host') ?? host;
   const keepHost = wanted === '$host' || wanted === '$http_host';
   if (!keepHost && wanted !== host)
