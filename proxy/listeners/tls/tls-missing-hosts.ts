@@ -19,21 +19,22 @@ const quietMs = 3_600_000;
 const maxHosts = 256;
 
 export class MissingHosts {
-  private readonly wallClock: () => number;
+  private readonly now: () => number;
   private readonly seen = new Set<string>();
   private since = 0;
 
-  constructor(wallClock: () => number) {
-    this.wallClock = wallClock;
+  /** `now` returns monotonic milliseconds. */
+  constructor(now: () => number) {
+    this.now = now;
   }
 
   /** Whether to log that clients get `served` for `host`. */
   isNews({ host, served, isServed }: Asked): boolean {
-    if (this.seen.size > 0 && this.wallClock() - this.since >= quietMs) this.seen.clear();
+    if (this.seen.size > 0 && this.now() - this.since >= quietMs) this.seen.clear();
     // Includes the certificate, because a replaced one may cover other hosts.
     const id = `${host} ${served.name}`;
     if (this.seen.has(id) || this.seen.size >= maxHosts || !hostName.test(host) || !isServed()) return false;
-    if (this.seen.size === 0) this.since = this.wallClock();
+    if (this.seen.size === 0) this.since = this.now();
     this.seen.add(id);
     return !isFor(served.content, host);
   }

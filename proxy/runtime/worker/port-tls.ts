@@ -31,7 +31,7 @@ export class PortTls {
   private readonly options: PortTlsOptions;
   private readonly tickets: TicketSecrets;
   private readonly selfMade: ServedCertificate;
-  private readonly missing: MissingHosts;
+  private readonly missing = new MissingHosts(() => performance.now());
   private readonly logThrottle = new Throttle(quietMs);
   private suppressed = 0;
 
@@ -41,7 +41,6 @@ export class PortTls {
     // Names and times are not used for this certificate.
     const content = { ...options.selfMade, names: [], notBefore: 0, notAfter: 0 };
     this.selfMade = { name: 'self-made', content };
-    this.missing = new MissingHosts(options.wallClock);
   }
 
   /** From now on, sessions can be resumed on all proxies of the fleet. */
@@ -76,8 +75,7 @@ export class PortTls {
     this.add(tlsCell.failed + handshakeFailures.indexOf(reason), 1);
     // Load balancers check a port by connecting and closing.
     if (reason === 'closed' && host === '') return;
-    const now = this.options.wallClock();
-    if (!this.logThrottle.allows(now)) {
+    if (!this.logThrottle.allows(performance.now())) {
       this.suppressed++;
       return;
     }
