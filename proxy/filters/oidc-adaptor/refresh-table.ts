@@ -9,6 +9,8 @@ import { withLock } from '#proxy/common/process/thread-lock.ts';
 
 export const refreshTableKey = 'login-refreshes';
 export const refreshTableWords = 512 * 1024;
+/** How long a result is kept at most. The new cookie only arrives with a response, which may be slow. */
+export const rememberMs = 60_000;
 
 const nextFreeAt = 4;
 const entriesAt = 8;
@@ -61,13 +63,19 @@ export class RefreshTable {
   /** The entry with this digest, or else the entry of its bucket that is needed least. */
   private entryFor(digest: Buffer): number {
     const first = entriesAt + (digest.readUInt16LE(0) % buckets) * bucketEntries * entryBytes;
-    const deadlineOf = (entry: number): number => this.bytes.readDoubleLE(entry + field.monotonic);
-    let earliest = first;
+    let leastNeeded = first;
     for (let entry = first; entry < first + bucketEntries * entryBytes; entry += entryBytes) {
       if (this.holds(entry, digest)) return entry;
-      if (deadlineOf(entry) < deadlineOf(earliest)) earliest = entry;
+      if (this.neededUntil(entry) < this.neededUntil(leastNeeded)) leastNeeded = entry;
     }
-    return earliest;
+    return leastNeeded;
+  }
+
+  private neededUntil(entry: number): number {
+    const deadline = this.bytes.readDoubleLE(entry + field.monotonic);
+    const isRunning = deadline > 0 && this.bytes.readUInt32LE(entry + field.length) === 0;
+    // A lease is shorter than the life of a result, so by its deadline alone a running refresh would be dropped first.
+    return isRunning ? deadline + rememberMs : deadline;
   }
 
   private holds(entry: number, digest: Buffer): boolean {

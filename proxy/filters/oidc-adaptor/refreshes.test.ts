@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { expiryIn } from '#proxy/common/process/expiry.ts';
 import { RefreshTable, refreshTableWords } from './refresh-table.ts';
 import { type RefreshOutcome, Refreshes } from './refreshes.ts';
 import { CookieSeal } from './sealed-cookies.ts';
@@ -67,4 +68,13 @@ describe('the threads of a proxy', () => {
     expect(await thread('refused').of(old)).toBe('refused');
     expect(await thread('refused').of(sessionOf('299'))).toEqual(large);
   });
+});
+
+it('drops old results from a full table, and not a refresh that is running', () => {
+  const table = new RefreshTable(new Int32Array(new SharedArrayBuffer(refreshTableWords * 4)));
+  // The first two bytes of a digest select its bucket.
+  const digestOf = (user: number): Buffer => Buffer.alloc(32).fill(user, 2);
+  expect(table.claim(digestOf(1), 0, 20_000)).toBe('claimed');
+  for (let user = 2; user < 100; user++) table.finish(digestOf(user), 'done', expiryIn(60_000, user));
+  expect(table.claim(digestOf(1), 100, 20_000)).toBe('running');
 });

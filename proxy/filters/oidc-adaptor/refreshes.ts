@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { RecentTexts } from '#proxy/common/primitives/text/recent-texts.ts';
 import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
-import type { RefreshTable } from './refresh-table.ts';
+import { type RefreshTable, rememberMs } from './refresh-table.ts';
 import type { CookieSeal } from './sealed-cookies.ts';
 import { packSession, type Session, unpackSession } from './session.ts';
 
@@ -19,7 +19,7 @@ export type RefreshOutcome = SessionWithCookies | 'refused' | 'unavailable';
 
 export interface RefreshDeps {
   readonly table: RefreshTable;
-  /** Keeps the results of this filter from all others. */
+  /** Encrypts the results in the table, so that no other filter can read or forge them. */
   readonly seal: CookieSeal;
   /** Monotonic milliseconds, the same in all threads. */
   readonly now: () => number;
@@ -39,8 +39,6 @@ interface Entry {
 const leaseMs = 20_000;
 const pollMs = 10;
 const retryMs = 5000;
-/** The new cookie only arrives with a response, which may be slow. */
-const rememberMs = 60_000;
 /** Limit on the total length of the old tokens. An outcome uses a few times as much memory. */
 const maxCharacters = 1024 * 1024;
 
