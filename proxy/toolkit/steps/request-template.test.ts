@@ -152,6 +152,7 @@ it.each([
   ['{{ .price }} EUR', '"1.10 EUR"'],
   ['{{ .price | toString }}', '"1.10"'],
   ['{{ add .user.id 1 }}', '8'],
+  ['{{ add "9223372036854775807" "-9223372036854775808" }}', '-1'],
   ['{{ .absent | default 5 }}', '5'],
   ['{{ not .yes | default true }}', 'false'],
   ['{{ 0 | default 5 }}', '5'],
@@ -183,6 +184,8 @@ it.each([
   ['{{ mul .price 100 }}', '`mul` is for whole numbers, but got a fraction; use `mulf`'],
   ['{{ add 1 "0.5" }}', 'use `addf`'],
   ['{{ sub 1 0.5 }}', 'use `subf`'],
+  ['{{ add .big 1 }}', '`add` got a number that does not fit into 64 bits'],
+  ['{{ mul 9223372036854775808 1 }}', 'does not fit into 64 bits'],
   ['{{ toString .none }}', '`.none` is null'],
   ['is {{ .none }}', '`.none` is null'],
   ['{{ index .user "absent" }}', 'the result of `index` for `.user` is missing'],
@@ -225,6 +228,7 @@ it('blames the client only for an unfit value that the client has sent', () => {
 it.each([
   ['.ids', 2, ''],
   ['.absent | default list', 2, ''],
+  ['mustSlice (list) 0 2', 2, ''],
   ['.ids', 1, '`.ids` has 2 items, but `limit` is 1'],
   ['.user', 2, '`.user` is not a list'],
   ['.none', 2, '`.none` is not a list'],
@@ -241,6 +245,8 @@ it.each([
 it.each([
   ['{{ concat .ids }}', '/?a=1&a=2'],
   ['{{ list "" | compact }}', '/'],
+  ['{{ slice .ids 1 }}', '/?a=2'],
+  ['{{ slice (list) 0 10 }}', '/'],
   ['{{ .ids | toJson }}', '/?a=%5B1%2C2%5D'],
 ])('sends the parameter %s as %s', (a, target) => {
   expect(print({ query: { a } }, data).target).toBe(target);

@@ -2,7 +2,7 @@
 // wherever it would be printed or passed on, null stays apart from a missing value, and the caller escapes each printed
 // value. Several strict templates share one run and its limits, so the caller calls beginRun() before it evaluates them.
 
-import { parseDecimal } from '#proxy/common/primitives/decimal.ts';
+import { compareDecimals, type Decimal, parseDecimal } from '#proxy/common/primitives/decimal.ts';
 import { readFloat } from './constants.ts';
 import { Fault } from './errors.ts';
 import { type Eval, Evaluator } from './evaluate.ts';
@@ -94,7 +94,8 @@ const { index = func([], () => null) } = functions;
 
 const strictFunctions = {
   ...functions,
-  ...Object.fromEntries(['add', 'add1', 'sub', 'mul'].map((name) => [name, refusingFractions(name)])),
+  ...Object.fromEntries(['add', 'add1', 'sub', 'mul'].map((name) => [name, requiringIntegers(name)])),
+  ...Object.fromEntries(['slice', 'mustSlice'].map((name) => [name, keepingEmptyList(name)])),
   // Sprig's `default` would turn a client's `false` into the default `true`.
   default: variadic(['any'], 'any', (fallback, ...[given = null]) =>
     given === false || isTrue(given) ? given : fallback,
@@ -108,8 +109,17 @@ const strictFunctions = {
   ),
 };
 
-/** Sprig cuts a fraction off, so `mul 19.99 100` would be 1900. */
-function refusingFractions(name: string): Func {
+/** Sprig's `slice` returns null for an empty list, which would count as a missing value here. */
+function keepingEmptyList(name: string): Func {
+  const definition = functions[name] as Func;
+  return { ...definition, call: (...values) => definition.call(...values) ?? [] };
+}
+
+const minInt64: Decimal = { sign: -1, digits: '9223372036854775808', exponent: 19 };
+const maxInt64: Decimal = { sign: 1, digits: '9223372036854775807', exponent: 19 };
+
+/** Sprig cuts a fraction off, so `mul 19.99 100` would be 1900. It also reads an integer of more than 64 bits as 0. */
+function requiringIntegers(name: string): Func {
   const definition = functions[name] as Func;
   const whole = (value: unknown): unknown => {
     const text = typeof value === 'number' ? String(value) : stringOf(value);
@@ -117,6 +127,8 @@ function refusingFractions(name: string): Func {
     if (number === null) return value;
     if (number.digits.length > number.exponent)
       throw new ValueFault(`\`${name}\` is for whole numbers, but got a fraction; use \`${name.slice(0, 3)}f\``);
+    if (compareDecimals(number, minInt64) < 0 || compareDecimals(number, maxInt64) > 0)
+      throw new ValueFault(`\`${name}\` got a number that does not fit into 64 bits; use \`${name.slice(0, 3)}f\``);
     // Sprig reads the text `2.0` as 0.
     return typeof value === 'string' && /[.e]/i.test(value) ? Number(value) : value;
   };
