@@ -26,7 +26,8 @@ export const grpcWeb = defineFilter({
       const isText = text !== undefined || /grpc-web-text/i.test(request.headers.joined('accept'));
       request.headers.set('Content-Type', `application/grpc${codec.toLowerCase()}`);
       request.headers.delete('x-grpc-web');
-      ctx.encodeGrpc = (headers, body) => encodeResponse(headers, body, { isText, codec });
+      // V8 would allocate an assigned arrow function in the old generation, where it keeps the request alive.
+      ctx.encodeGrpc = encodeResponse.bind(null, { isText, codec });
       return '';
     },
   }),
@@ -34,9 +35,9 @@ export const grpcWeb = defineFilter({
 
 /** Responses that are not gRPC, such as a server's error page, stay as they are. Clients derive a status from them. */
 function encodeResponse(
+  { isText, codec }: { isText: boolean; codec: string },
   headers: HeaderList,
   body: Body | null,
-  { isText, codec }: { isText: boolean; codec: string },
 ): Body | null {
   const type = grpcType.exec(headers.get('content-type') ?? '');
   if (type === null) return body;

@@ -74,7 +74,8 @@ class Lookup implements Requester, UpstreamCall {
   private forward: CacheForward | null = null;
   private waits = 0;
   private awaited: PendingFetch | null = null;
-  private stopWaiting: (() => void) | null = null;
+  private leaveFlight: (() => void) | null = null;
+  private cancelWaitTimer: (() => void) | null = null;
 
   constructor(cache: PoolCache, { ctx, request, facts }: Subject, client: CacheClient) {
     this.cache = cache;
@@ -104,7 +105,7 @@ class Lookup implements Requester, UpstreamCall {
   }
 
   cancel(cause: ProxyError): void {
-    this.stopWaiting?.();
+    this.stopWaiting();
     this.forward?.cancel(cause);
   }
 
@@ -222,18 +223,19 @@ class Lookup implements Requester, UpstreamCall {
     this.waits++;
     this.awaited = flight;
     const wake = (waited: number): void => {
-      this.stopWaiting?.();
+      this.stopWaiting();
       this.waited += waited;
       this.look();
     };
-    const leave = store.flights.wait(flight, policy.maxWait, () => wake(scope.now() - since));
+    this.leaveFlight = store.flights.wait(flight, policy.maxWait, () => wake(scope.now() - since));
     // Requests share the wait for a lease, but each has its own time limit.
     const { timeLeft } = this;
-    const cancelTimer = timeLeft < policy.maxWait ? scope.timer(Math.ceil(timeLeft), () => wake(timeLeft + 1)) : null;
-    this.stopWaiting = () => {
-      leave();
-      cancelTimer?.();
-    };
+    this.cancelWaitTimer = timeLeft < policy.maxWait ? scope.timer(Math.ceil(timeLeft), () => wake(timeLeft + 1)) : null;
+  }
+
+  private stopWaiting(): void {
+    this.leaveFlight?.();
+    this.cancelWaitTimer?.();
   }
 
   private get timeLeft(): number {

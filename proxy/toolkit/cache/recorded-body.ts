@@ -2,7 +2,7 @@
 // server, so a slow client does not delay others that wait for the same response. If the body turns out to be too
 // large, the recording is abandoned and the client's back-pressure applies again.
 
-import type { ProxyError } from '#proxy/protocols/exchange/error.ts';
+import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, BodySink } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { holdBytes } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -26,7 +26,8 @@ export class RecordedBody implements Body, BodySink {
   /** Data that the client has not read yet; null once it has cancelled or finished. */
   private backlog: PieceList | null = new PieceList();
   private sink: BodySink | null = null;
-  private ending: ((sink: BodySink) => void) | null = null;
+  /** How the source has ended. V8 would allocate a callback here in the old generation, and keep the request alive. */
+  private ending: { readonly trailers: HeaderList | null } | ProxyError | null = null;
   private paused = false;
   private sourcePaused = false;
   private delivering = false;
@@ -73,13 +74,13 @@ export class RecordedBody implements Body, BodySink {
   }
 
   end(trailers: HeaderList | null): void {
-    this.ending = (sink) => sink.end(trailers);
+    this.ending = { trailers };
     if (this.recording !== null) this.stop(trailers === null ? Buffer.concat(this.recording.list) : 'unsuitable');
     this.deliver();
   }
 
   error(cause: ProxyError): void {
-    this.ending = (sink) => sink.error(cause);
+    this.ending = cause;
     this.giveUp();
   }
 
@@ -102,7 +103,8 @@ export class RecordedBody implements Body, BodySink {
       while (!this.paused && this.backlog !== null && this.backlog.bytes > 0) sink.chunk(this.backlog.take());
       if (this.ending !== null && this.backlog?.bytes === 0) {
         this.backlog = null;
-        this.ending(sink);
+        if (this.ending instanceof ProxyError) sink.error(this.ending);
+        else sink.end(this.ending.trailers);
       }
     }
     this.delivering = false;

@@ -16,8 +16,12 @@ export function readdress(exchange: Exchange, service: string): void {
     url.replace(httpOrigin, (origin, host: string) =>
       host.toLowerCase() === service ? `http://${authority}` : origin,
     );
-  const respond = exchange.respond.bind(exchange);
-  exchange.respond = (head, body) => {
+  // V8 would allocate an assigned arrow function in the old generation, where it keeps the request alive.
+  exchange.respond = withRestoredUrls(exchange.respond.bind(exchange), restored);
+}
+
+function withRestoredUrls(respond: Exchange['respond'], restored: (url: string) => string): Exchange['respond'] {
+  return (head, body) => {
     for (const field of urlFields) {
       const url = head.headers.get(field);
       if (url !== undefined) head.headers.set(field, restored(url));

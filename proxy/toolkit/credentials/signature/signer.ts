@@ -49,7 +49,12 @@ export class Signer {
     );
     const authorization = this.authorization(request, { time, bodyHash, names });
     headers.set('Authorization', authorization);
-    request.finalize = (sent, { host, ownHost, pathPrefix }) => {
+    // V8 would allocate an assigned arrow function in the old generation, where it keeps the request alive.
+    request.finalize = this.signerOfAttempts(authorization, { time, bodyHash, names });
+  }
+
+  private signerOfAttempts(authorization: string, { time, bodyHash, names }: Covered): PipelineRequest['finalize'] {
+    return (sent, { host, ownHost, pathPrefix }) => {
       // A later filter has replaced or removed the signature.
       if (sent.headers.get('authorization') !== authorization) return sent;
       const seen = { ...sent, authority: (host ?? sent.authority) || ownHost, target: pathPrefix + sent.target };
