@@ -47,6 +47,13 @@ export function pause(clock: Clock, ms: number, ...signals: readonly AbortSignal
   });
 }
 
+/** The outcome of `work`, or null if that takes longer than `ms`. The work is not cancelled. */
+export function resultWithin<T>(ms: number, work: Promise<T>, timer: Timer = runLater): Promise<T | null> {
+  const late = Promise.withResolvers<null>();
+  const cancel = timer(ms, () => late.resolve(null));
+  return Promise.race([work, late.promise]).finally(cancel);
+}
+
 export function threadCpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;

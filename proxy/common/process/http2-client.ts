@@ -19,11 +19,8 @@ const flushMs = 1000;
 export function connectHttp2(origin: string, options: SecureClientSessionOptions, tunnel?: Socket): Http2Client {
   const socket = new AbortController();
   const abortable = { lookup: socketLookup(), ...options, signal: socket.signal };
-  if (tunnel !== undefined)
-    addAbortSignal(
-      socket.signal,
-      tunnel.on('error', () => {}),
-    );
+  // Aborting destroys the tunnel with an error, which needs a listener.
+  if (tunnel !== undefined) addAbortSignal(socket.signal, tunnel).on('error', () => {});
   const transport = tunnel && (origin.startsWith('https:') ? { socket: tunnel } : { createConnection: () => tunnel });
   const session = connect(origin, { ...abortable, ...transport });
   return {

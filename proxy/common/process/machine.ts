@@ -16,9 +16,8 @@ export function homeFolder(): string {
 /** The container's CPU quota in CPUs, from cgroup version 2 or 1. Infinite if there is none. */
 export function cpuLimit(mount = '/sys/fs/cgroup'): number {
   const read = (file: string): string => readOptionalFile(`${mount}/${file}`);
-  const [quota, period] = (read('cpu.max') || `${read('cpu/cpu.cfs_quota_us')} ${read('cpu/cpu.cfs_period_us')}`).split(
-    ' ',
-  );
+  const text = read('cpu.max') || `${read('cpu/cpu.cfs_quota_us')} ${read('cpu/cpu.cfs_period_us')}`;
+  const [quota, period] = text.split(' ');
   const limit = Number(quota) / Number(period);
   return limit > 0 ? limit : Number.POSITIVE_INFINITY;
 }
@@ -28,7 +27,8 @@ export async function bindServer<T>(host: string, bind: (host: string) => Promis
   try {
     return await bind(host || '::');
   } catch (error) {
-    // Kernels and sandboxes refuse IPv6 with various codes. A port that is in use must not be half taken.
+    // Kernels and sandboxes refuse IPv6 with various codes. If another process has the port for IPv6, binding IPv4 alone
+    // would hide the conflict.
     if (host !== '' || codeOf(error) === 'EADDRINUSE') throw error;
     return bind('0.0.0.0');
   }

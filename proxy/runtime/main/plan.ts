@@ -13,7 +13,7 @@ import { familyOf, labelOf } from '#proxy/telemetry/metrics/series-names.ts';
 import type { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
 import type { BindAddress, PrepareStep, ResolvedNames, SharedBlock } from '#proxy/runtime/threads/thread-messages.ts';
 import { isRejection, readUnit, reject } from '#proxy/runtime/worker/read-unit.ts';
-import type { Timer } from '#proxy/common/process/clock.ts';
+import { resultWithin, type Timer } from '#proxy/common/process/clock.ts';
 import { acceptedOf } from './unit-table.ts';
 
 export interface PlanDeps {
@@ -111,10 +111,7 @@ async function placeOf(wire: WireUnit, addresses: Addresses, others: OtherListen
 async function resolveNames(names: ReadonlySet<string>, deps: PlanDeps): Promise<() => ResolvedNames> {
   if (names.size === 0) return () => ({});
   if (!deps.names.hasAll(names)) {
-    let cancel = (): void => undefined;
-    const timeout = new Promise<void>((resolve) => (cancel = deps.timer(resolveTimeoutMs, resolve)));
-    await Promise.race([deps.resolver.use(new Set([...deps.names.all(), ...names])), timeout]);
-    cancel();
+    await resultWithin(resolveTimeoutMs, deps.resolver.use(new Set([...deps.names.all(), ...names])), deps.timer);
   }
   return () => {
     const known = deps.resolver.current();

@@ -167,15 +167,11 @@ export class UnitTable {
 
   private accept(units: readonly WireUnit[]): void {
     this.accepted.setAll(units);
-    for (const {
-      kind,
-      name,
-      content,
-      origins: [origin],
-    } of units) {
+    for (const { kind, name, content, origins } of units) {
       this.kept.delete(name);
       this.rejected.delete(name);
       const expiring = expiringIn({ kind, content }).map((each) => {
+        const [origin] = origins;
         const holder = origin === undefined ? name : `${origin.namespace}/${origin.name}/${origin.kind}`;
         return Object.assign(each, { label: `${holder}/${each.use}` });
       });

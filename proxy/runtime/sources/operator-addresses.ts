@@ -2,6 +2,7 @@
 // proxies spread over the replicas and move on from one that is down or lagging. Names are resolved again each round,
 // because Pods come and go. While DNS does not respond, the last known addresses are used.
 
+import { resultWithin } from '#proxy/common/process/clock.ts';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { joinHostPort, unbracketed } from '#proxy/common/primitives/net/address.ts';
 import type { Log } from '#proxy/common/process/log.ts';
@@ -61,9 +62,7 @@ export class OperatorAddresses {
     const resolved = this.resolve(address);
     const known = this.known.get(address);
     if (known === undefined) return resolved;
-    const late = Promise.withResolvers<string[]>();
-    const timer = setTimeout(() => late.resolve(known), timeoutMs);
-    return Promise.race([resolved, late.promise]).finally(() => clearTimeout(timer));
+    return (await resultWithin(timeoutMs, resolved)) ?? known;
   }
 
   private async resolve(address: string): Promise<string[]> {

@@ -4,6 +4,7 @@
 // An instance that is replaced while it has requests is retired. It keeps the versions of its upstreams that those requests
 // began with, so that no request meets a mixture of two configurations.
 
+import { resultWithin } from '#proxy/common/process/clock.ts';
 import { ParallelNode } from '#proxy/pipeline/parallel.ts';
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import type { Unit } from '#proxy/common/contract/units/units.ts';
@@ -62,7 +63,7 @@ export class Pipelines {
     const changingOf = ({ filters }: PipelineInstance): U[] =>
       filters.flatMap(({ upstreams }) => Object.values(upstreams).filter(isChanging));
     for (const { name, current } of this.slots.values()) {
-      // Later requests get a copy, because the pipeline itself may not change.
+      // The pipeline's own unit may be unchanged. Its instance is retired all the same, and later requests get a copy.
       if (current?.hasRequests === true && changingOf(current).length > 0) this.staged(name, current.copy()).commit();
     }
     for (const pipeline of this.retired) {
@@ -91,19 +92,15 @@ export class Pipelines {
    */
   async flush(ms: number): Promise<boolean> {
     const end = this.deps.now() + ms;
-    if (this.abandoned.running.size > 0) await this.within(ms, this.abandoned.endings());
+    if (this.abandoned.running.size > 0) await this.settlesWithin(ms, this.abandoned.endings());
     this.abandoned.cutAll();
     const filters = [...this.slots.values()].flatMap(({ current }) => current?.filters ?? []);
     const flushes = filters.flatMap(({ instance }) => instance.flush?.() ?? []);
-    return flushes.length === 0 || this.within(Math.max(0, end - this.deps.now()), flushes);
+    return flushes.length === 0 || this.settlesWithin(Math.max(0, end - this.deps.now()), flushes);
   }
 
-  private async within(ms: number, work: readonly Promise<void>[]): Promise<boolean> {
-    const { promise: late, resolve } = Promise.withResolvers<boolean>();
-    const cancel = this.deps.timer(ms, () => resolve(false));
-    const isDone = await Promise.race([Promise.allSettled(work).then(() => true), late]);
-    cancel();
-    return isDone;
+  private async settlesWithin(ms: number, work: readonly Promise<void>[]): Promise<boolean> {
+    return (await resultWithin(ms, Promise.allSettled(work), this.deps.timer)) !== null;
   }
 
   remove(name: string): void {

@@ -17,7 +17,10 @@ import { trustSystemCas } from '#proxy/common/process/egress/system-cas.ts';
 import { ExportError } from './export-error.ts';
 
 export interface CollectorClient {
-  /** Resolves to the number of rejected items. Any error other than an ExportError is a connection error. */
+  /**
+   * Resolves to the number of rejected items. Any error other than an ExportError is a connection error. The caller sends
+   * one batch at a time.
+   */
   send(body: Uint8Array, signal: AbortSignal): Promise<number>;
   close(): void;
 }
@@ -171,8 +174,6 @@ function grpcClient(
         if (url.protocol === 'https:') trustSystemCas();
         const openTunnel = outbound.tunnelTo(url);
         const tunnel = openTunnel === null ? undefined : await openTunnel(signal);
-        // A concurrent batch may have connected meanwhile.
-        client?.session.close();
         client = connectHttp2(url.origin, { lookup: outbound.lookup, ca: collector.ca }, tunnel?.unref());
         // The error of a session also reaches its streams.
         client.session.on('error', () => {}).unref();

@@ -141,7 +141,7 @@ export class DataStores {
     const id = shortDigest(JSON.stringify([owner.unit, owner.filter, owner.version]));
     const known = this.stores.get(id);
     if (known !== undefined) return known;
-    const ofTenant = (other: DataOwner): boolean => tenantOf(other) === tenantOf(owner);
+    const ofTenant = (other: DataOwner): boolean => scopeOfUnit(other.unit) === scopeOfUnit(owner.unit);
     if (this.deps.isShared && !this.makeRoom(dataLimits.storesPerTenant, ofTenant)) {
       return `at most ${dataLimits.storesPerTenant} filters of a namespace can have shared data`;
     }
@@ -160,9 +160,4 @@ export class DataStores {
     const [oldest] = counted.toSorted(([, a], [, b]) => a.usedAt - b.usedAt);
     return oldest !== undefined && this.deps.now() - oldest[1].usedAt > idleMs && this.stores.delete(oldest[0]);
   }
-}
-
-/** Units are named `pipeline/NAMESPACE/…`. */
-function tenantOf({ unit }: DataOwner): string {
-  return scopeOfUnit(unit);
 }

@@ -169,13 +169,13 @@ export class PoolSet {
       const isMeshOnly = meshId !== undefined && this.settings.tls.mesh === true;
       const tls = server.scheme === 'https' && !isMeshOnly ? this.tlsTarget(servername) : null;
       const advice = adviceFor(server);
-      const egress = { ...(isProxied && { isProxied }), ...(advice && { advice }) };
       const to = {
         address,
         port: server.port,
         tls,
         protocol,
-        ...egress,
+        ...(isProxied && { isProxied }),
+        ...(advice && { advice }),
         ...(outside && { outside }),
         ...(meshId && { meshId }),
       };

@@ -165,7 +165,7 @@ export class HealthChecker implements Disposable {
     );
     try {
       upstream.setResolved({ [server.host]: [address] });
-      const timeout = health.timeout;
+      const { timeout } = health;
       return await runProbe(upstream, probe, { timeout, path: server.path, clock: this.deps, signal: stopped.signal });
     } finally {
       upstream.dispose();

@@ -11,6 +11,7 @@ import { lookup, Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
+import { resultWithin } from '../clock.ts';
 import { codeOf } from '../../primitives/errors.ts';
 import { LookupError } from '../../primitives/net/resolver.ts';
 import { readOptionalFile } from '../optional-file.ts';
@@ -194,8 +195,6 @@ function worse(...failures: Failure[]): Failure {
   return (['silent', 'failed', 'absent'] as const).find((failure) => failures.includes(failure)) ?? 'nxdomain';
 }
 
-export function within<T>(ms: number, answer: Promise<T>): Promise<T | 'silent'> {
-  const late = Promise.withResolvers<'silent'>();
-  const timer = setTimeout(late.resolve, ms, 'silent');
-  return Promise.race([answer, late.promise]).finally(() => clearTimeout(timer));
+async function within(ms: number, answer: Promise<Answer>): Promise<Answer> {
+  return (await resultWithin(ms, answer)) ?? 'silent';
 }

@@ -1,11 +1,12 @@
 // Remembers DNS answers for the gateway's own calls, by the rules that resolver.ts has for pools: an answer is used for
-// ten seconds, outlasts failures of DNS, and is dropped once its name has not existed for 30 s. Nobody announces these
-// names, so they are only refreshed when a call needs them.
+// ten seconds, outlasts failures of DNS, and is dropped once its name has not existed for 30 s. These names are not
+// known in advance, so they are only refreshed when a call needs them.
 
 import type { LookupFunction } from 'node:net';
+import { resultWithin } from '../clock.ts';
 import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { goneAfterMs, isNameGone, LookupError, refreshMs } from '../../primitives/net/resolver.ts';
-import { type Resolved, resolveName, within } from './lookup.ts';
+import { type Resolved, resolveName } from './lookup.ts';
 import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
 
 /** Functions choose their own names. The least recently used name is dropped. */
@@ -66,7 +67,7 @@ export class NameCache {
     const asking = performance.now() - entry.askedAt < refreshMs ? entry.asking : this.ask(name, entry);
     const isNew = entry.resolved === null && entry.error === null;
     const waitMs = entry.askedAt + (isNew ? optionalWaitMs : staleWaitMs) - performance.now();
-    if (asking !== null && waitMs > 0) await within(waitMs, asking);
+    if (asking !== null && waitMs > 0) await resultWithin(waitMs, asking);
   }
 
   private ask(name: string, entry: Entry): Promise<void> {

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { BroadcastChannel } from 'node:worker_threads';
+import { resultWithin } from '#proxy/common/process/clock.ts';
 import { wafLimits } from '#proxy/common/contract/reports/firewall.ts';
 import type { DataThread, ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import type { Job, JobMessage, JobResult } from './messages.ts';
@@ -44,9 +45,7 @@ export class EngineClient {
     const { now, timer } = this.deps;
     // A change that was abandoned has not called endChange().
     if (now() > this.loadDeadline + loadWaitMs) this.loadDeadline = now() + loadWaitMs;
-    const late = Promise.withResolvers<null>();
-    const cancel = timer(Math.max(0, this.loadDeadline - now()), () => late.resolve(null));
-    return Promise.race([loading, late.promise]).finally(cancel);
+    return resultWithin(Math.max(0, this.loadDeadline - now()), loading, timer);
   }
 
   /** Ends a configuration change, so that the next one gets a new `loadWaitMs`. */
