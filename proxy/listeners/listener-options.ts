@@ -49,7 +49,7 @@ export interface ListenerOptions {
   /** Connections per client address on all ports. */
   readonly addressSlots?: AddressSlots;
   readonly clients?: ClientSlots;
-  /** Without it, every TLS handshake begins at once. */
+  /** HTTP/3 limits its new handshakes while this backlog is overloaded. */
   readonly backlog?: Backlog | undefined;
   /** Without it, every TLS handshake begins at once. */
   readonly handshakes?: HandshakeScheduler | undefined;

@@ -10,7 +10,7 @@ export interface ThreadDeps {
   /** Zero-based. A thread that replaces a crashed thread takes over its index. */
   readonly index: number;
   readonly count: number;
-  /** See FilterScope. */
+  /** Monotonic milliseconds, the same in all threads. */
   readonly now: () => number;
   readonly timer: Timer;
   readonly shared: OpenCounters;

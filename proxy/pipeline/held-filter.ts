@@ -20,8 +20,9 @@ export interface HeldFilterParts {
   readonly upstreams: UpstreamsByPath;
   readonly backgrounds: Backgrounds | null;
   readonly failingCalls?: FailingCalls | null;
-  /** See BuiltScope. */
+  /** Holds the shared counters that all builds of the filter use. */
   readonly lease: CounterLease;
+  /** Holds the shared counters that only this build uses. */
   readonly buildLease: CounterLease | null;
 }
 

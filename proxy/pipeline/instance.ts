@@ -78,7 +78,7 @@ export class PipelineInstance implements RunningFlow {
   readonly caches: boolean;
   readonly edge: Edge | null;
   readonly reroutes: boolean;
-  /** As in FilterInstance; 0 = the usual default. */
+  /** Replaces the default of `clientMaxBodySize` for routes to this pipeline; 0 = the usual default. */
   readonly maxBodySize: number;
   /** Exposed so that the next instance can reuse them. */
   readonly filters: readonly HeldFilter[];
@@ -155,7 +155,7 @@ export class PipelineInstance implements RunningFlow {
     this.retirement?.end();
   }
 
-  /** Only meaningful while the creator holds its own reference. */
+  /** Assumes that one of the references is the creator's, so it is wrong after the creator has called release(). */
   get hasRequests(): boolean {
     return this.holders > 1;
   }

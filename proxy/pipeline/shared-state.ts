@@ -42,7 +42,7 @@ export class SharedState {
   routedPath = '';
   sideEffects: SideEffects | null = null;
   ruleUnit = '';
-  /** See `FilterInstance.preflights`. */
+  /** A CORS preflight on a route that does not match OPTIONS. Only the filters with `preflights` run. */
   isPreflightOnly = false;
   maxBodySize = -1;
   originalRequest: OriginalRequest | null = null;
@@ -63,7 +63,7 @@ export class SharedState {
   failedBranches = noBranches;
   skippedNamespaces = noNamespaces;
   usedHeaders: Set<string> | null = null;
-  /** A request that may be routed again has this field in `sideEffects` instead. */
+  /** Unused if the request may be routed again, because `sideEffects` then keeps this fact across routes. */
   hasServerResponded = false;
   /** Null until a step has run. */
   workflow: Workflow | null = null;

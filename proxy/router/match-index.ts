@@ -19,7 +19,7 @@ export interface Entry<T> {
   readonly owner: OwnerRouter<T>;
   readonly rule: CompiledRule<T>;
   readonly path: CompiledPath<T>;
-  /** See pathRank(). */
+  /** How specific the path is. The higher rank wins. */
   readonly rank: number;
 }
 

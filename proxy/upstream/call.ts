@@ -174,6 +174,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     this.cancelConnect = null;
     const now = owner.now();
     target.refused(this.address, now);
+    // The server has not failed if its other address family may still work.
     const isUnproven = target.isUnproven(this.address);
     if (!isUnproven) this.countFailure(error);
     if (isUnanswered(error)) this.markSilent(now);

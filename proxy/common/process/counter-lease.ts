@@ -29,7 +29,7 @@ export class CounterLease {
     return true;
   }
 
-  /** The lease then needs one more release() to end. */
+  /** Adds a holder. The lease ends when each holder has called release(). */
   retain(): this {
     this.holders++;
     return this;

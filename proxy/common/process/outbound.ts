@@ -94,7 +94,7 @@ export class Outbound {
     return (signal) => openTunnel(to, (address) => this.allows(address, to.host), signal);
   }
 
-  /** See `httpProxyAdvice`. */
+  /** A hint to append to the error of a failed direct call, if the company's HTTP proxy was not used. Otherwise empty. */
   adviceFor(url: URL): string {
     const to = this.destinationOf(url);
     return to === null ? '' : httpProxyAdvice(to);

@@ -41,7 +41,7 @@ export interface Lookup {
   readonly key: string;
   readonly target: string;
   readonly accepted: readonly FileCoding[];
-  /** See Site.skipsAppPage(). */
+  /** A missing file gets 404 instead of the application's page. */
   readonly skipsAppPage: boolean;
 }
 

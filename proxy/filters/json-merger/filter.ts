@@ -73,8 +73,8 @@ export const jsonMerger = defineFilter({
 });
 
 async function read(ctx: RequestContext, namespace: string, parts: readonly string[]): Promise<Reading> {
-  // A finished step keeps its response if the rest of its branch only fetches other parts. A step that is no part may
-  // be a permission check.
+  // The response of a finished step is used although its branch has failed, if the unfinished steps only fetch other
+  // parts. Any other unfinished step may have been a permission check for this response.
   const branch = ctx.failedBranches.find(
     ({ namespaces, unfinished }) =>
       namespaces.includes(namespace) && unfinished.some((name) => name === namespace || !parts.includes(name)),
@@ -110,7 +110,7 @@ function answer(
     const reading = readings.get(namespace) ?? null;
     if (reading === null) continue;
     let value = reading instanceof Failure ? reading : valueOf(reading, part, room);
-    if (!(value instanceof Failure)) value = placed(result, value, part);
+    if (!(value instanceof Failure)) value = withPart(result, value, part);
     if (!(value instanceof Failure)) {
       result = value;
       continue;
@@ -137,7 +137,7 @@ function answer(
 }
 
 /** The answer with the value of one more part, or a Failure. */
-function placed(result: unknown, value: unknown, { key, into }: Part): unknown {
+function withPart(result: unknown, value: unknown, { key, into }: Part): unknown {
   if (into !== undefined)
     return (
       insertedInto(result, into.split('.'), listOf(value)) ?? new Failure(`does not match the items of \`${into}\``)
@@ -157,7 +157,7 @@ function valueOf({ headers, data }: Received, { shape }: Part, room: { bytes: nu
     const value = shape(parseExactly(text));
     return value === undefined ? new Failure('sent other fields than expected') : value;
   } catch {
-    // Each step throws an error of its own for a body that is damaged, too large or too deep.
+    // Decoding and parsing throw various errors for a body that is damaged, too large or too deep.
     return new Failure('sent no valid JSON');
   }
 }

@@ -1,6 +1,6 @@
-// Reads the server name (RFC 6066 3), ALPN and algorithms from a ClientHello (RFC 8446 4.1.2), which may span several records. It validates
-// nothing else, since the TLS terminator reads the same bytes again. Access control does not depend on both finding the
-// same name, because a connection remembers the policy that verified it.
+// Reads the server name (RFC 6066 3), ALPN and algorithms from a ClientHello (RFC 8446 4.1.2), which may span several
+// records. It validates nothing else, since the TLS terminator reads the same bytes again. Access control does not depend
+// on both finding the same name, because a connection remembers the policy that verified it.
 
 const handshakeRecord = 22;
 const clientHello = 1;

@@ -35,7 +35,7 @@ export class SniTable {
   private readonly fallbacks = new Map<string, Use[]>();
   /** All types of key that were ever added. Most ports have one, and need no search for mixed ones. */
   private readonly keyTypes = new Set<string | undefined>();
-  /** Null after a change. */
+  /** The result of hasKeyChoice(). Null if the table has changed since. */
   private hasMixedKeys: boolean | null = null;
 
   constructor(ownerOf: (host: string) => HostOwner | null) {

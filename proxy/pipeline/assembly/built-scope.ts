@@ -32,7 +32,7 @@ export interface ScopeDeps extends BackgroundDeps {
   readonly meter?: (series: string) => FilterMetricsRecorder;
   readonly thread?: DataThread;
   readonly outbound: Outbound;
-  /** See FilterScope. */
+  /** The folders that filters may serve files from. Null or absent = any folder. */
   readonly fileRoots?: readonly string[] | null;
   readonly isShared?: boolean;
   readonly cache?: object;
@@ -43,7 +43,7 @@ export interface ScopeDeps extends BackgroundDeps {
     fields: Readonly<Record<string, string>>,
     message: string,
   ) => void;
-  /** `outside`: for a tenant, see ConnectPolicy. */
+  /** With `outside`, the forwarder is a tenant's, and must not reach addresses inside the cluster. */
   readonly forwarder?: (name: string, settings: ForwarderSettings, outside: boolean) => Forwarder;
 }
 

@@ -10,7 +10,7 @@ import type { CompiledPath } from '#proxy/router/rule.ts';
 import type { AttachedPipelines, ListenerFilters } from './attached-pipelines.ts';
 import type { ListenerRuntime } from './listener-runtime.ts';
 
-/** The part of a RequestRun that the search needs. The fields are explained there. */
+/** The route and the pipelines of a request, as far as the search needs them. */
 export interface RoutedRequest extends Pick<FailedRequest, 'upstreamOf'> {
   readonly listener: ListenerRuntime;
   readonly exchange: Exchange;

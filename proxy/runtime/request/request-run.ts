@@ -191,7 +191,7 @@ export class RequestRun implements OpenRequest {
     return true;
   }
 
-  /** See RequestContext. */
+  /** The version of `upstream` with which this request was routed, even if an edit has replaced that version. */
   upstreamOf(upstream: Upstream): Upstream {
     return (
       this.main?.formerVersionOf(upstream) ??
@@ -417,7 +417,7 @@ export class RequestRun implements OpenRequest {
     response = this.runHooks(ctx, response);
     if (ctx.hold !== null) {
       this.stage = 'after';
-      ctx.hold.afterwards = () => this.stageDone('passed');
+      ctx.hold.afterwards = this.stageDone.bind(this, 'passed');
       return;
     }
     ctx.close(null);

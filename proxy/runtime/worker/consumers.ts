@@ -44,7 +44,7 @@ export class Consumers {
 
   /**
    * A withdrawn key stops working at once. But a whole directory is only removed because no route uses it any more, so
-   * it stays for a bounded time if running requests `mayAuthenticate` by it.
+   * the directory stays for a bounded time if `mayAuthenticate` says that running requests may still look up keys.
    */
   removeAll(names: readonly string[], mayAuthenticate: () => boolean): void {
     for (const [directory, units] of Map.groupBy(names, (name) => this.units.get(name)?.content.directory)) {

@@ -75,6 +75,7 @@ export class RetiredUpstreams {
         retired.endpoints = this.current.endpoints.get(unit) ?? retired.endpoints;
       }
       if (instance.endpoints !== retired.endpoints) instance.setEndpoints(retired.endpoints);
+      // Both names are null for an upstream without a Service.
       const isInUse =
         unit === retired.endpointsUnit && instance.content.servers.every((server) => this.isListed(server, instance));
       instance.callsUntil = isInUse ? null : (instance.callsUntil ?? instance.now() + withdrawnCallsMs);

@@ -230,7 +230,8 @@ class Lookup implements Requester, UpstreamCall {
     this.leaveFlight = store.flights.wait(flight, policy.maxWait, () => wake(scope.now() - since));
     // Requests share the wait for a lease, but each has its own time limit.
     const { timeLeft } = this;
-    this.cancelWaitTimer = timeLeft < policy.maxWait ? scope.timer(Math.ceil(timeLeft), () => wake(timeLeft + 1)) : null;
+    this.cancelWaitTimer =
+      timeLeft < policy.maxWait ? scope.timer(Math.ceil(timeLeft), () => wake(timeLeft + 1)) : null;
   }
 
   private stopWaiting(): void {

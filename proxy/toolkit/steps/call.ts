@@ -42,7 +42,8 @@ export function startCall(parts: StepParts, { ctx, request, waitFor }: CallPlan,
       if (error !== null) replaceResponseBody(outcome.response, Buffer.alloc(0));
       const final = error !== null && outcome.result === '' ? readFailure(error) : outcome;
       if (outcome.response.upstream?.content?.maxConcurrent === undefined) return done(final);
-      // The pool only frees the place of this call after it has delivered the end of the response.
+      // This call counts against `maxConcurrentRequests` until the pool has delivered the end of its response, so the
+      // next call must begin later.
       Promise.resolve(final)
         .then(done)
         .catch((thrown: unknown) => ctx.deferred?.fail(thrown));

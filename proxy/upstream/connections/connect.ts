@@ -71,7 +71,7 @@ export interface ConnectTarget {
   readonly protocol: UpstreamProtocol;
   /** Replaces the ALPN names of `protocol`, for data that the gateway does not read. */
   readonly alpn?: string[];
-  /** See ConnectPolicy. */
+  /** A tenant chose the address, so it must not be inside the cluster. */
   readonly outside?: boolean;
   /** The connection goes through the company's HTTP proxy, and `address` may be a name. */
   readonly isProxied?: boolean;

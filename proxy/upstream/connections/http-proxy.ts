@@ -15,7 +15,10 @@ export function needsLookup(server: Server): boolean {
   return isIP(server.host) === 0 && !usesHttpProxy(server);
 }
 
-/** See `httpProxyAdvice`. Addresses in other pools are usually those of Pods, and get no advice. */
+/**
+ * A hint to append to the error of a failed direct connection, if the HTTP proxy was not used. In a pool without
+ * `useEnvProxy`, an IP address usually belongs to a Pod, and gets no hint.
+ */
 export function adviceFor(server: Server | undefined): string {
   if (server?.useEnvProxy === true) return httpProxyAdvice(server);
   if (server === undefined || isIP(server.host) !== 0 || (httpProxyFor(server) || httpProxyAdvice(server)) === '')

@@ -56,7 +56,10 @@ export class Policies {
     this.leaseBreaker();
   }
 
-  /** Valid until the current event ends. A call that outlives its pool borrows the state that the next version uses. */
+  /**
+   * Callers must not store the result. After dispose(), the breaker's shared memory may have been reused, so a call that is
+   * still running opens the breaker again, with a lease that ends in the next microtask.
+   */
   get breaker(): CircuitBreaker | null {
     if (this.lease?.hasEnded === true) {
       this.leaseBreaker();

@@ -37,14 +37,14 @@ const fewCalls = 16;
 /** Counts calls by backend, as of one sweep. */
 class CallCounts {
   private readonly byBackend = new Map<string, number>();
-  /** The number of calls from which a backend gives way. */
+  /** The number of calls from which a backend is refused. */
   private readonly thresholds = new Map<Shortage, number>();
 
   add(pool: CallHolder, calls: number): void {
     this.byBackend.set(backendOf(pool), this.of(pool) + calls);
   }
 
-  givesWay(pool: CallHolder, shortage: Shortage): boolean {
+  isRefused(pool: CallHolder, shortage: Shortage): boolean {
     const threshold = getOrInsert(this.thresholds, shortage, () => thresholdOf([...this.byBackend.values()], shortage));
     return this.of(pool) >= threshold;
   }
@@ -75,7 +75,7 @@ export function shedCall(
   if (callbacks.isNeverShed === true) return null;
   const shortages = [pressure.memory, pressure.other, pressure.ports.get(callbacks.client?.localPort ?? 0)];
   const shortage = shortages.find(
-    (each) => each && (isTunnel || each.isCritical ? allCalls : unansweredCalls).givesWay(pool, each),
+    (each) => each && (isTunnel || each.isCritical ? allCalls : unansweredCalls).isRefused(pool, each),
   );
   return shortage ? refuse(pool, shortage.resource) : null;
 }
@@ -93,13 +93,14 @@ function backendOf({ content, name }: CallHolder): string {
 }
 
 /**
- * Backends give way from half of the calls of the largest backend, unless they together hold too little for refusals to
- * help. A critical shortage spares only the smallest backends, as far as they together hold that little.
+ * The number of calls from which a backend is refused. That is half of the calls of the busiest backend. Nothing is refused
+ * if those backends together have fewer than `leastCalls`, because refusing them would free too little. A critical shortage
+ * only spares the smallest backends, up to `leastCalls` calls in all.
  */
 function thresholdOf(counts: number[], { resource, isCritical, leastCalls }: Shortage): number {
   counts.sort((a, b) => a - b);
   const half = (counts.at(-1) ?? 0) / 2;
-  // Heaps go on growing after the first refusal, so many small backends must give way before memory is critically short.
+  // Heaps go on growing after the first refusal, so many small backends must be refused before memory is critically short.
   const fillMemory = resource === 'memory' && counts.reduce((sum, calls) => sum + calls, 0) >= 4 * leastCalls;
   const least = isCritical ? 0 : Math.max(fillMemory ? 0 : fewCalls, half);
   let held = 0;

@@ -107,17 +107,17 @@ export const fleetTopics = {
   requests: { merge: 'sum', maxKeys: 1_000 },
   /** How many proxies have closed a unit because the operator cannot read its inputs, by a digest of what is closed. */
   closed: { merge: 'sum', maxKeys: 1_000 },
-  /** See live-state.ts. */
+  /** States that `status` shows, such as an open circuit breaker (live-state.ts). */
   states: { merge: 'state', maxKeys: maxStates, operatorsOnly: true },
-  /** See rate-use.ts. */
+  /** The use of fleet-wide rate limits (rate-use.ts). */
   limits: { merge: 'rateUse', maxKeys: maxReportedCounters, fast: true },
-  /** See function-demand.ts. */
+  /** The demand for each function, by which the leader scales it (function-demand.ts). */
   functions: { merge: 'demand', maxKeys: 1_000, fast: true, forLeader: true, isUrgent: hasWaiting },
   /** `namespace/function/id` of asynchronous calls that clients have just cancelled. */
   cancels: { merge: 'max', maxKeys: 500, fast: true, forThreads: true },
   /** See shared-data.ts. The topic is hidden because shared data has its own debug page. */
   data: { merge: 'data', maxKeys: 1_000, fast: true, isHidden: true },
-  /** See quic-ports.ts. */
+  /** The HTTP/3 ports of each proxy, so that others can relay its packets (quic-ports.ts). */
   quic: {
     merge: 'newest',
     maxKeys: 500,
@@ -127,7 +127,7 @@ export const fleetTopics = {
     isHidden: true,
     withAddress: withOwnAddress,
   },
-  /** See budgets.ts. */
+  /** The use of token budgets (budgets.ts). */
   tokens: { merge: 'relay', maxKeys: 16, fast: true },
   usage: { merge: 'relay', maxKeys: 16, fast: true },
   /** Workers by `namespace/revision`. Only runners report it. */

@@ -23,19 +23,21 @@ export interface Expiring extends Period {
 export function expiringIn({ kind, content }: { readonly kind: string; readonly content?: unknown }): Expiring[] {
   switch (kind) {
     case 'listener':
-      return ofClientPolicy(at(content, 'tls'));
+      return ofClientPolicy(memberAt(content, 'tls'));
     case 'owner':
       return [
-        ...ofClientPolicy(at(content, 'tls', 'clients')),
-        ...listOf(at(content, 'tracing', 'collectors')).flatMap(expiringOfConnection),
-        ...listOf(at(content, 'stream', 'backends')).flatMap((backend) => expiringOfConnection(at(backend, 'tls'))),
+        ...ofClientPolicy(memberAt(content, 'tls', 'clients')),
+        ...listOf(memberAt(content, 'tracing', 'collectors')).flatMap(expiringOfConnection),
+        ...listOf(memberAt(content, 'stream', 'backends')).flatMap((backend) =>
+          expiringOfConnection(memberAt(backend, 'tls')),
+        ),
       ];
     case 'upstream':
-      return expiringOfConnection(at(content, 'tls'));
+      return expiringOfConnection(memberAt(content, 'tls'));
     case 'broker':
-      return expiringOfConnection(at(content, 'service', 'redis'));
+      return expiringOfConnection(memberAt(content, 'service', 'redis'));
     case 'pipeline':
-      return listOf(at(content, 'filters')).flatMap(ofFilter);
+      return listOf(memberAt(content, 'filters')).flatMap(ofFilter);
     default:
       return [];
   }
@@ -43,33 +45,36 @@ export function expiringIn({ kind, content }: { readonly kind: string; readonly 
 
 /** `settings` describes connections to a server, with any of `ca`, `certificate` and `verify`. */
 export function expiringOfConnection(settings: unknown): Expiring[] {
-  const ca = at(settings, 'verify') === false ? '' : at(settings, 'ca');
-  return [...dated('backend-ca', ca), ...dated('client-certificate', at(settings, 'certificate'))];
+  const ca = memberAt(settings, 'verify') === false ? '' : memberAt(settings, 'ca');
+  return [
+    ...expiringOfPem('backend-ca', ca),
+    ...expiringOfPem('client-certificate', memberAt(settings, 'certificate')),
+  ];
 }
 
 function ofClientPolicy(policy: unknown): Expiring[] {
-  return [...dated('client-ca', at(policy, 'ca')), ...dated('crl', at(policy, 'crl'))];
+  return [...expiringOfPem('client-ca', memberAt(policy, 'ca')), ...expiringOfPem('crl', memberAt(policy, 'crl'))];
 }
 
 function ofFilter(filter: unknown): Expiring[] {
   return filterTlsPaths.flatMap((path) => {
-    const settings = at(filter, 'spec', ...path);
+    const settings = memberAt(filter, 'spec', ...path);
     if (settings === undefined) return [];
     const [ca, certificate] = ['rootCertBase64', 'certBase64'].map((name) => {
-      const field = at(settings, name);
-      const base64 = isElsewhere(field) ? at(filter, 'values', sourceId(field.valueFrom)) : field;
+      const field = memberAt(settings, name);
+      const base64 = isElsewhere(field) ? memberAt(filter, 'values', sourceId(field.valueFrom)) : field;
       return typeof base64 === 'string' ? fromBase64(base64) : '';
     });
-    const verify = (at(settings, 'insecureSkipVerify') ?? at(settings, 'insecure')) !== true;
+    const verify = (memberAt(settings, 'insecureSkipVerify') ?? memberAt(settings, 'insecure')) !== true;
     return expiringOfConnection({ ca, certificate, verify });
   });
 }
 
-function dated(use: Expiring['use'], text: unknown): Expiring[] {
+function expiringOfPem(use: Expiring['use'], text: unknown): Expiring[] {
   const period = typeof text === 'string' && text !== '' ? validityOf(text, expiringUses[use].kind) : undefined;
   return period === undefined ? [] : [{ use, ...period }];
 }
 
-function at(value: unknown, ...path: string[]): unknown {
+function memberAt(value: unknown, ...path: string[]): unknown {
   return path.reduce(memberOf, value);
 }

@@ -104,11 +104,12 @@ const listenerContent = z.strictObject({
   trustedPeers: strings.optional(),
   /** Peers whose connections begin with a PROXY header. */
   proxyProtocolFrom: strings.optional(),
-  // The next fields protect: without them, an address list would test the address of the load balancer.
+  // A proxy that ignored the next three fields would apply IP filters to the load balancer's address.
+  /** Peers whose connections may begin with a PROXY header. */
   optionalProxyProtocolFrom: strings.optional().meta({ since: 24, protects: true }),
   /** Peers that may only state the client's address (router/clients/real-ip.ts). */
   realIpFrom: strings.optional().meta({ since: 24, protects: true }),
-  /** Only with `realIpFrom`. */
+  /** The client's position in X-Forwarded-For, from the right. Only with `realIpFrom`. */
   trustedHops: z.number().int().min(0).optional().meta({ since: 24, protects: true }),
   limits: portLimits.optional(),
 });
@@ -366,7 +367,7 @@ const upstreamBreaker = z.strictObject({
   trials: z.number().int().min(1),
   /** The timeout for all trial calls; 0 = none. */
   trialMs: ms,
-  /** As for `retry`. */
+  /** Status codes that count as failures; empty = 500 and above. */
   codes: z.array(z.number().int()),
 });
 

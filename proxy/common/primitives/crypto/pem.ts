@@ -1,4 +1,4 @@
-// Takes certificates, keys and revocation lists out of text as people have it, and writes them anew as strict PEM
+// Takes certificates, keys and revocation lists out of text in any layout, and writes them anew as strict PEM
 // (RFC 7468 3). TLS libraries then never see the original layout, on which they disagree. Only the blocks that a field
 // is meant for are written, so a private key stays out of the other fields. key-pair.ts validates what is in the blocks.
 
@@ -90,10 +90,10 @@ export function blocksIn(original: string): PemBlock[] {
     const [before = '', marker, label = '', body = '', nextMarker, nextLabel = ''] = parts.slice(at, at + 6);
     const lineStart = before.slice(before.lastIndexOf('\n') + 1).replaceAll(/[\s"']/g, '');
     if (marker !== 'BEGIN' || /(?:#|;|\/\/)$/.test(lineStart)) continue;
-    const isComplete = nextMarker === 'END' && usualLabel(nextLabel) === usualLabel(label);
+    const isComplete = nextMarker === 'END' && normalizedLabel(nextLabel) === normalizedLabel(label);
     const base64 = body.replaceAll(/\s/g, '');
     blocks.push({
-      label: (base64.startsWith('Proc-Type:4,ENCRYPTED') ? 'ENCRYPTED ' : '') + usualLabel(label),
+      label: (base64.startsWith('Proc-Type:4,ENCRYPTED') ? 'ENCRYPTED ' : '') + normalizedLabel(label),
       der: isComplete && base64Text.test(base64) ? Buffer.from(base64, 'base64') : null,
       isComplete,
       isAfterText: hasLines && lineStart !== '',
@@ -104,7 +104,7 @@ export function blocksIn(original: string): PemBlock[] {
 
 const base64Text = /^[A-Za-z\d+/]+={0,2}$/;
 
-function usualLabel(label: string): string {
+function normalizedLabel(label: string): string {
   return label.replaceAll(/\s+/g, ' ').replace('X509 CERTIFICATE', 'CERTIFICATE');
 }
 
@@ -113,7 +113,7 @@ export function describeDamage(noun: string, index: number): string {
 }
 
 /**
- * Describes a block that must not be dropped from a field with certificates in silence. For example, a revocation list
+ * Describes a block that must not be silently dropped from a field with certificates. For example, a revocation list
  * among CAs would seem to be enforced. Keys, parameters and signing requests are harmless.
  */
 export function foreignBlockFault(text: string, kind: PemKind): string | null {

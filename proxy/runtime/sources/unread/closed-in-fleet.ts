@@ -1,5 +1,6 @@
-// Tells a new proxy whether waiting is of any use. Each proxy reports the units that it has closed because of unread
-// inputs. If all proxies have closed a unit, a rollout cannot replace a proxy that serves the unit.
+// A proxy closes a unit, and so refuses its requests, if the operator cannot read the unit's Secrets or ConfigMaps. A new
+// proxy then delays its readiness, so that a rollout does not replace a proxy that still serves the unit. That delay is
+// useless if all proxies have closed the unit, so each proxy reports its closed units to the fleet.
 
 import type { Fleet } from '#proxy/runtime/main/fleet/fleet.ts';
 import type { UnreadUnits } from './unread-units.ts';

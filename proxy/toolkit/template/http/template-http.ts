@@ -47,12 +47,12 @@ class HeaderMap extends GoMap {
   }
 
   override get entries(): ReadonlyMap<string, unknown> {
-    this.message.use('*');
+    this.message.headersFor('*');
     return this.byName();
   }
 
   override get(key: string): unknown {
-    this.message.use(key.toLowerCase());
+    this.message.headersFor(key.toLowerCase());
     return this.byName().get(key);
   }
 
@@ -74,7 +74,7 @@ class HeaderMap extends GoMap {
 
   first(name: string): string {
     const lower = name.toLowerCase();
-    const value = lower === 'host' ? undefined : this.message.use(lower).get(lower);
+    const value = lower === 'host' ? undefined : this.message.headersFor(lower).get(lower);
     return value === undefined ? '' : headerText(value);
   }
 
@@ -267,8 +267,11 @@ abstract class MessageObject extends GoObject {
     this.content = body;
   }
 
-  /** Returns the headers to a caller that reads the one with this lower-case name, or all of them for `*`. */
-  use(_name: string): HeaderList {
+  /**
+   * The caller names the header that it will read, in lower case, or `*` for all. A client's request records the name,
+   * because a response that depends on a credential must stay private.
+   */
+  headersFor(_name: string): HeaderList {
     return this.headers;
   }
 
@@ -347,7 +350,7 @@ export class RequestObject extends MessageObject {
     this.client = client;
   }
 
-  override use(name: string): HeaderList {
+  override headersFor(name: string): HeaderList {
     const { headers, request, client } = this;
     // Requests that a template has built have no HTTP version.
     if (request.version !== undefined && (name === '*' || headers.has(name))) client.noteHeaderUse?.(name);
@@ -395,14 +398,14 @@ const requestMembers: ReadonlyMap<string, Member> = new Map([
     {
       UserAgent: ({ headers }) => headerText(headers.get('user-agent') ?? ''),
       Referer: ({ headers }) => headerText(headers.get('referer') ?? ''),
-      Cookies: (self) => cookiesOf(self.use('cookie'), 'cookie'),
+      Cookies: (self) => cookiesOf(self.headersFor('cookie'), 'cookie'),
       // Used by the function `username`.
-      username: (self) => usernameOf(self.use('authorization').get('authorization') ?? ''),
+      username: (self) => usernameOf(self.headersFor('authorization').get('authorization') ?? ''),
     },
     {
       FormValue: ({ request }, name) => (queryOf(request.target).get(name) as string[] | undefined)?.[0] ?? '',
       Cookie(self, name) {
-        const cookie = cookiesOf(self.use('cookie'), 'cookie').find((one) => one.name === name);
+        const cookie = cookiesOf(self.headersFor('cookie'), 'cookie').find((one) => one.name === name);
         if (cookie === undefined) throw new Fault(`the request has no cookie \`${name}\``);
         return cookie;
       },
