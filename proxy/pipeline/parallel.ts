@@ -125,7 +125,7 @@ class ParallelRun implements AbortListener {
       const { shared } = this.ctx;
       shared.failedBranches = shared.failedBranches.concat({
         namespaces: own,
-        // Any other node may have been meant to check or edit an earlier response.
+        // A node that is not a step may have been meant to check or edit an earlier response, so no response is final.
         unfinished: rest.every((node) => node.step !== undefined) ? rest.map(({ namespace }) => namespace) : own,
         step: step === undefined || failure === null ? null : step.describeFailure(last, failure),
       });

@@ -34,7 +34,7 @@ export class ClientCall extends Invocation implements AbortListener {
     return true;
   }
 
-  /** The request may still call a running instance. It does not wait for one, because the function may be deleted. */
+  /** A request that was routed earlier may still call a running instance, but does not wait for a cold start. */
   protected override gateWithoutRoute(): Gate | null {
     const { upstream } = this.revision;
     if (upstream === null || this.hasWaited) return null;

@@ -2,12 +2,8 @@
 // they run. The requests of a crashed thread are therefore forgotten once the client has had no other requests for
 // `holdMs`.
 
+import type { Clock } from '#proxy/common/process/clock.ts';
 import { type ClientMemory, ClientTable, type Slot } from './client-table.ts';
-
-export interface Timers {
-  now(): number;
-  timer(ms: number, run: () => void): () => void;
-}
 
 const renewMs = 10_000;
 const counter = {
@@ -19,11 +15,11 @@ export class InFlight {
   private readonly max: number;
   private readonly clients: ClientTable;
   private readonly crowd: Int32Array;
-  private readonly clock: Timers;
+  private readonly clock: Clock;
   private readonly held = new Set<Slot>();
   private cancel: (() => void) | null = null;
 
-  constructor(max: number, owner: string, deps: ClientMemory & { readonly clock: Timers }) {
+  constructor(max: number, owner: string, deps: ClientMemory & { readonly clock: Clock }) {
     this.max = max;
     this.clients = new ClientTable(counter, owner, deps);
     this.crowd = deps.crowd;

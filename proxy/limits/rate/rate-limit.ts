@@ -1,12 +1,13 @@
 // One limit of a RateLimiter filter or a pool: chooses how requests are counted, and describes the limit in live states.
 // All counters are in shared memory under the name of the limit, so they outlive a rebuild.
 
+import type { Clock } from '#proxy/common/process/clock.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { FleetCounterTable, fleetCounterTableKey, fleetCounterTableWords } from './fleet-counter-table.ts';
 import { ClientLimiters } from './client-limiters.ts';
 import { type ClientMemory, clientTableKey, clientTableWords } from './client-table.ts';
 import { FleetLimiter } from './fleet-limiter.ts';
-import { InFlight, type Timers } from './in-flight.ts';
+import { InFlight } from './in-flight.ts';
 import { LeakyBucket } from './leaky-bucket.ts';
 import { Limiter, type LimiterPolicy, limiterSlots, Permissions } from './limiter.ts';
 import { type RateCounters, type Quota, refused } from './rate-algorithm.ts';
@@ -20,7 +21,7 @@ export interface LimitSettings extends LimiterPolicy {
   readonly maxConcurrent?: number | undefined;
 }
 
-export interface LimitDeps extends Timers {
+export interface LimitDeps extends Clock {
   sharedByAll(key: string, slots: number): Int32Array;
   /** Called when a table has no room for a client. */
   count(event: 'crowded'): void;
