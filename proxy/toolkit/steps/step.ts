@@ -52,12 +52,13 @@ export class StepNode implements Step {
   private readonly isSafe: boolean;
   /** In lower case. */
   private readonly copyHeaders: readonly string[];
-  private reused: ReusedResponse | null = null;
+  /** For the last two versions of the step's pools, because requests from before and after an edit overlap. */
+  private reused: readonly ReusedResponse[] = [];
   private readonly template: RequestTemplate;
   private readonly assembler: RequestAssembler;
   private readonly notices: StepNotices;
   private readonly bodies: BodyUse;
-  /** Apart from `bodies`, so that a skipped step leaves an upload streaming. */
+  /** The bodies that `if` reads. They are separate from `bodies`, so that a skipped step does not buffer an upload. */
   private readonly conditionBodies: BodyUse;
   /** A request may succeed although a step fails, so the statistics of its route would not show the failure. */
   private readonly failures: RecentStates;
@@ -125,9 +126,11 @@ export class StepNode implements Step {
     const { node, upstreams } = this.parts;
     if (node.reuse === undefined) return null;
     const pools = upstreams.map((upstream) => ctx.upstreamOf(upstream).content);
-    if (this.reused?.pools.every((pool, index) => pool === pools[index]) !== true)
-      this.reused = new ReusedResponse(node.reuse, this.clock, pools);
-    return this.reused;
+    const known = this.reused.find((each) => each.pools.every((pool, index) => pool === pools[index]));
+    if (known !== undefined) return known;
+    const created = new ReusedResponse(node.reuse, this.clock, pools);
+    this.reused = [created, ...this.reused.slice(0, 1)];
+    return created;
   }
 
   describeFailure(ctx: Context, failure: ProxyError): ReturnType<Step['describeFailure']> {
@@ -264,7 +267,8 @@ export class StepNode implements Step {
         totalMs = Math.min(totalMs, filter.bodyTimeout);
       isCallNext ||= filter instanceof StepNode || filter instanceof ParallelNode;
     }
-    // A JSON document gains nothing by streaming after another call, and that call may read it or need its place.
+    // A JSON document gains nothing by streaming after another call, and that call may read the document, or need
+    // the slot that this call has under `maxConcurrentRequests`.
     const isNeeded =
       !isStreamed || result !== '' || (isCallNext && /json/i.test(response.headers.get('content-type') ?? ''));
     return isNeeded ? { ctx, clock: this.clock, totalMs } : null;

@@ -73,7 +73,7 @@ const workflows: Record<string, { flow: object[]; reply?: object; pool?: object;
   flaky: { flow: [login('/flaky/token')] },
   expired: { flow: [login(text({ expires_in: '0' }))] },
   large: { flow: [login('/bytes/70000')] },
-  edited: { flow: [login('/token')] },
+  edited: { flow: [step('b', '/hold/a', { if: 'eq .params.id "slow"' }), login('/token')] },
   lines: {
     flow: [order, step('b', '/status/{{ .item }}', { each: { in: '.req.JSONBody' }, accept: [404] })],
     reply: join({ namespace: 'a', omit: ['lines.cost'] }, { namespace: 'b', into: 'lines.product', unwrap: 'from' }),
@@ -290,7 +290,14 @@ describe('`reuse`', () => {
     expect(await seen()).toContain('id=canary');
     await world.write('all.yaml', manifestWith('renewed', app.url));
     await expect.poll(seen, patiently).toContain('id=renewed');
+    const slow = ask('/edited/slow');
+    const response = await heldResponse();
     await world.write('all.yaml', manifestWith('renewed', other.url));
     await expect.poll(seen, patiently).toContain(`:${other.port}`);
+    // A request from before the edit gets the former pool's response, and does not displace that of the new pool.
+    response.end();
+    expect((await slow).body).toContain(`:${app.port}`);
+    expect(await seen()).toContain(`:${other.port}`);
+    expect(other.lines()).toEqual(['POST /token']);
   });
 });
