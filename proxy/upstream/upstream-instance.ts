@@ -4,7 +4,6 @@
 // disposed of, after their calls have finished.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
-import { sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
 import type { EndpointsContent, UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { asksUpgrade } from '#proxy/protocols/http/client-exchange.ts';
@@ -28,7 +27,7 @@ import { createQueues, disposeQueues, queueOf, type UpstreamDeps, type UpstreamQ
 import { effectiveSettings, haveSameProtocol } from './connections/connection-settings.ts';
 import { type Logins, logsIn } from './connections/logins.ts';
 import type { Addresses } from '#proxy/common/primitives/net/resolver.ts';
-import { keyOfUnit } from '#proxy/common/contract/units/names.ts';
+import { keyOfUnit, isSidecarEndpoints } from '#proxy/common/contract/units/names.ts';
 import type { RetryOwner } from './resilience/retry.ts';
 import { Policies, type SharedCounters } from './resilience/policies.ts';
 import { RetryBudget } from './resilience/retry-budget.ts';
@@ -150,7 +149,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
   }
 
   get callsSidecars(): boolean {
-    return this.pools.hasSidecars || this.content.endpoints?.startsWith(sidecarEndpointsPrefix) === true;
+    return this.pools.hasSidecars || isSidecarEndpoints(this.content.endpoints ?? '');
   }
 
   get keepsVersion(): boolean {

@@ -1,6 +1,7 @@
 // Follows a problem of a route down its path, to the filter, pool or server where it arises.
 
 import { counted } from '#proxy/common/primitives/text/wording.ts';
+import { parsePoolTitle } from '#proxy/common/contract/units/names.ts';
 import type { TrafficStats } from './stats.ts';
 import type { ReportedState } from '#proxy/common/contract/reports/live-state.ts';
 import type { RateWindow } from '#proxy/common/contract/reports/traffic.ts';
@@ -143,7 +144,7 @@ function poolsOf({ units, below, pipelines }: Examined): TrafficStats[] {
   const filters = pipelines.flatMap(({ content }) => content.filters);
   const names = new Set(filters.flatMap(({ upstreams }) => Object.values(upstreams)));
   const isMirror = (unit: string): boolean =>
-    unitOf(units, unit, 'upstream')?.content.title.endsWith('#mirror') === true;
+    parsePoolTitle(unitOf(units, unit, 'upstream')?.content.title ?? '').role === 'mirror';
   return below.filter(({ kind, unit }) => kind === 'pool' && names.has(unit) && !isMirror(unit));
 }
 

@@ -11,7 +11,7 @@ import { keyOf, type ObjectKey, type RawObject } from '#operator/resources/objec
 import { redactedObject } from '#operator/resources/redacted.ts';
 import type { ObjectStatus } from '#operator/control/status/status.ts';
 import type { Store } from '#operator/control/store.ts';
-import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
+import { scopeOfUnit, parsePoolTitle } from '#proxy/common/contract/units/names.ts';
 import { faultIn } from './fault.ts';
 import { pathPattern, unitOf, type Units } from './names.ts';
 
@@ -120,15 +120,11 @@ function filterStatuses({ units, own, stats }: Parts): Record<string, unknown> {
   return Object.fromEntries(
     filters.map(({ name, upstreams }) => {
       const pools = Object.values(upstreams);
-      const withRole = (role: RegExp) =>
+      const withRole = (role: string) =>
         pools
-          .filter((pool) => role.test(unitOf(units, pool, 'upstream')?.content.title ?? ''))
+          .filter((pool) => parsePoolTitle(unitOf(units, pool, 'upstream')?.content.title ?? '').role === role)
           .map((pool) => ({ stat: statOf(stats.get(pool) ?? null) }));
-      const [[mainPool], candidatePools, [mirrorPool]] = [
-        withRole(/#main$/),
-        withRole(/#candidate#\d+$/),
-        withRole(/#mirror$/),
-      ];
+      const [[mainPool], candidatePools, [mirrorPool]] = [withRole('main'), withRole('candidate'), withRole('mirror')];
       const status = {
         ...(mainPool === undefined ? {} : { mainPool }),
         ...(candidatePools.length === 0 ? {} : { candidatePools }),

@@ -7,6 +7,7 @@ import type { AnyUnit, PathContent, Unit } from '#proxy/common/contract/units/un
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
+import { parsePoolTitle } from '#proxy/common/contract/units/names.ts';
 
 /** The lookups that labels need. */
 interface Units {
@@ -32,7 +33,7 @@ export function pipelineLabel({ content: { title }, origins: [origin] }: Unit<'p
 
 /** `proxy` for the only pool of that filter; otherwise `proxy: 10 %`, `proxy: X-Canary = 1` or `proxy: the rest`. */
 export function poolLabel(units: Units, pool: Unit<'upstream'>): string {
-  const [name = '', role] = pool.content.title.split('#');
+  const { filter: name, role } = parsePoolTitle(pool.content.title);
   if (role !== 'main' && role !== 'candidate') return pool.content.title.replaceAll('#', ': ');
   for (const filter of units.usersOf(pool.name).flatMap(({ content }) => mappingsIn(memberOf(content, 'filters')))) {
     const [path] = Object.entries(mappingOf(filter['upstreams'])).find(([, unit]) => unit === pool.name) ?? [];

@@ -7,7 +7,7 @@ import type { Units } from './names.ts';
 import type { MeshService } from './page.ts';
 import type { MeshPart } from '#proxy/common/contract/units/mesh-unit.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
-import { parseMeshUnit, unitName } from '#proxy/common/contract/units/names.ts';
+import { parseMeshUnit, unitName, meshUnit } from '#proxy/common/contract/units/names.ts';
 
 export interface MeshServices {
   /** Services with a fault come first, then those without a ready instance. */
@@ -87,7 +87,7 @@ export function declaredServices(units: Units): Pick<MeshServices, 'namesOfPods'
       const { service, side } = parseMeshUnit('listener', unit.name) ?? {};
       // A name with a colon is that of a single Pod.
       if (service === undefined || side !== 'incoming' || service.includes(':')) continue;
-      const pool = units.get(unitName('upstream', `ServiceMesh/${service}/outgoing/proxy/pools[0]`))?.unit;
+      const pool = units.get(meshUnit('upstream', service, 'outgoing', 'proxy', 'pools[0]'))?.unit;
       const isDisabled = pool?.kind === 'upstream' && pool.content.tls.mesh === undefined;
       add(service, object, isDisabled ? 'disable' : (unit.content.meshTls ?? 'disable'));
     }
@@ -103,7 +103,7 @@ function readyAddresses(units: Units): Map<string, Set<string>> {
     const service = parseMeshUnit('endpoints', unit.name)?.service;
     if (service === undefined) continue;
     const addresses = found.get(service) ?? new Set();
-    const isByAddress = units.has(unitName('mesh', `summary/${service}`));
+    const isByAddress = units.has(unitName('mesh', 'summary', service));
     for (const { ready, ip, port } of unit.content.addresses)
       if (ready) addresses.add(isByAddress ? ip : `${ip} ${port}`);
     found.set(service, addresses);

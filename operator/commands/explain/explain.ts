@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { shareText } from '#operator/admin/explain/steps.ts';
 import { assumingChart } from '#operator/dialects/gateway-api/compile/options.ts';
 import { sliceOf } from '#operator/features/mesh/instances/instances.ts';
-import { instanceReport, sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
+import { instanceReport } from '#proxy/common/contract/sidecar.ts';
 import { ipVersion } from '#proxy/common/primitives/net/ip.ts';
 import { type ExplainedUpstream, type Explanation, unitsOnPath } from '#proxy/common/contract/reports/explanation.ts';
 import type { StatesPage } from '#proxy/common/contract/reports/live-state.ts';
@@ -42,7 +42,7 @@ import type { Terminal } from '../terminal.ts';
 import { kinds } from '#operator/startup/extensions.ts';
 import { assumedNotes, withAssumedObjects } from '../input/repository/assumed.ts';
 import { assumedPods } from '#operator/features/mesh/explain-interception.ts';
-import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
+import { scopeOfUnit, isSidecarEndpoints } from '#proxy/common/contract/units/names.ts';
 import { controlPlaneTrouble, troubleLines } from '../input/control-plane.ts';
 
 export const explainFields = {
@@ -308,7 +308,7 @@ function awaitingSidecars(answer: ListenerAnswer): ListenerAnswer {
   const { pipeline } = answer;
   if (pipeline === null) return answer;
   const upstreams = pipeline.upstreams.map((pool): ExplainedUpstream => {
-    const isUnknown = pool.addresses.length === 0 && pool.endpoints?.startsWith(sidecarEndpointsPrefix) === true;
+    const isUnknown = pool.addresses.length === 0 && isSidecarEndpoints(pool.endpoints ?? '');
     return isUnknown ? { ...pool, usable: true, announced: true } : pool;
   });
   return { ...answer, pipeline: { ...pipeline, upstreams } };

@@ -1,10 +1,10 @@
 // The listener units for the ports of a fleet (fleet.ts), and their default certificate.
 
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { unitName, listenerOf, certificateOfSecret } from '#proxy/common/contract/units/names.ts';
 import { emit, type Output, sameOutput } from '../engine/emit.ts';
 import { type FleetSettings, fleetInput, fleetPort, selfMadeSecret } from './fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
-import { listenerContent, listenerOf, portSettingsOf } from './port-settings.ts';
+import { listenerContent, portSettingsOf } from './port-settings.ts';
 import { certificateCell, noCertificate, secretPair } from './secret-pairs.ts';
 import { certificatePlaceholder } from '../unread.ts';
 
@@ -33,7 +33,7 @@ function defaultCertificate(read: Reader, { defaultCertificate: secret, selfMade
   if (secret !== null) {
     read.hold(certificateCell, secret);
     read.hold(absentCell, secret);
-    return unitName('certificate', `${secret}/tls`);
+    return certificateOfSecret(secret);
   }
   if (!selfMade) return null;
   read.hold(selfMadeCell, '');
@@ -50,7 +50,7 @@ const absentCell: CellKind<Output> = {
     if (!('code' in secretPair(read, secret)) || certificatePlaceholder(read, secret) !== null)
       return { units: [], diagnostics: [] };
     return {
-      units: [emit('certificate', unitName('certificate', `${secret}/tls`), noCertificate, [fleetSource])],
+      units: [emit('certificate', certificateOfSecret(secret), noCertificate, [fleetSource])],
       diagnostics: [],
     };
   },

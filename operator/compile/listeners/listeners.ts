@@ -8,20 +8,13 @@
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { durationMs } from '#proxy/common/primitives/schema/duration.ts';
 import { defaultKeepAlive, type HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { listenerOf, certificateOfSecret } from '#proxy/common/contract/units/names.ts';
 import { emit, type Output, sameOutput } from '../engine/emit.ts';
 import { fleetInput, fleetPort } from './fleet.ts';
 import { type CellKind, type Reader, levels } from '../engine/graph.ts';
 import { portOpeners } from '../hooks.ts';
 import { type Parsed, type PortClaim, portClaims, type PortSettings, defaultSecret } from '../engine/inputs.ts';
-import {
-  listenerContent,
-  listenerOf,
-  portSettingsOf,
-  sameSettings,
-  settingNames,
-  shownSettings,
-} from './port-settings.ts';
+import { listenerContent, portSettingsOf, sameSettings, settingNames, shownSettings } from './port-settings.ts';
 import { certificateCell } from './secret-pairs.ts';
 
 export function portClaimOf(
@@ -103,7 +96,7 @@ export function namedDefault(read: Reader): string | null {
   const secret = read.get(defaultSecret, '');
   if (secret === null) return null;
   read.hold(certificateCell, secret);
-  return unitName('certificate', `${secret}/tls`);
+  return certificateOfSecret(secret);
 }
 
 /** All other settings restrict access. */

@@ -7,7 +7,6 @@ import type { HttpServerSpec } from '#operator/resources/http-server/http-server
 import { peerLists, type PeerSetting, peerSettings } from '#operator/resources/http-server/peers.ts';
 import { portLimitsOf } from '#operator/resources/http-server/port-limits.ts';
 import { intermediateCiphers, intermediateCurves } from '#operator/resources/http-server/tls.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
 import { digest } from '../engine/emit.ts';
 import type { PortSettings } from '../engine/inputs.ts';
 
@@ -92,11 +91,6 @@ export function listenerContent(port: number, settings: PortSettings, certificat
   if (trustedHops !== '') content.trustedHops = Number(trustedHops);
   if (limits !== '') content.limits = JSON.parse(limits) as PortLimits;
   return content;
-}
-
-/** Name of a listener unit. */
-export function listenerOf(port: number, address: string, audience = 'default'): string {
-  return unitName('listener', `${audience}/${address === '' ? '*' : address}:${port}`);
 }
 
 /** For comparison; `` if not set. */

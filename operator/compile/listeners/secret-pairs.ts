@@ -7,7 +7,7 @@ import { fromBase64 } from '#proxy/common/primitives/crypto/pem.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { validateKeyPair } from '#operator/resources/http-server/read-certificates.ts';
 import type { SecretSpec } from '#operator/resources/builtin/secret.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { certificateOfSecret } from '#proxy/common/contract/units/names.ts';
 import { sameOutput, emit, type Output } from '../engine/emit.ts';
 import { type Reader, levels, type CellKind } from '../engine/graph.ts';
 import { certificateHosts } from '../hooks.ts';
@@ -94,7 +94,7 @@ export const certificateCell: CellKind<Output> = {
       const { raw, source } = read.get(objects, `Secret/${key}`) ?? {};
       if (raw?.unread !== true || source === undefined) return { units: [], diagnostics: [] };
       return {
-        units: [emit('certificate', unitName('certificate', `${key}/tls`), emptyCertificate(read, key), [source])],
+        units: [emit('certificate', certificateOfSecret(key), emptyCertificate(read, key), [source])],
         diagnostics: [],
       };
     }
@@ -104,7 +104,7 @@ export const certificateCell: CellKind<Output> = {
     const fallbackNames = uses.flatMap((use) => use.fallbackNames).filter((host) => coversHost(pair.names, host));
     const content: CertificateContent = { ...pair, names, ...(fallbackNames.length > 0 && { fallbackNames }) };
     return {
-      units: [emit('certificate', unitName('certificate', `${key}/tls`), content, [secret.source])],
+      units: [emit('certificate', certificateOfSecret(key), content, [secret.source])],
       diagnostics: [],
     };
   },

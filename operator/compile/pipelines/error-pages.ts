@@ -3,9 +3,8 @@
 // errors.
 
 import { filterSchemas } from '#proxy/filters/schemas.ts';
-import { keyOf } from '#operator/resources/object.ts';
 import type { PolicyTarget } from '#operator/resources/policy-target.ts';
-import { keyOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
+import { keyOfUnit, objectUnit } from '#proxy/common/contract/units/names.ts';
 import { emit, type Source } from '../engine/emit.ts';
 import type { Reader } from '../engine/graph.ts';
 import type { CompiledUnit } from '../result.ts';
@@ -31,7 +30,7 @@ export function errorPageOwners(
     const byUnit = Map.groupBy(lookup?.listeners?.(read, target, namespace) ?? [], ({ unit }) => unit);
     return Array.from(byUnit, ([listener, all]) => {
       const errorPages = { hostnames: [...new Set(all.map(({ hostname }) => hostname))], pipelines };
-      const owner = unitName('owner', `${keyOf(source.origin)}/${target.index}/${keyOfUnit(listener)}`);
+      const owner = objectUnit('owner', source.origin, target.index, keyOfUnit(listener));
       return emit('owner', owner, { ...ownerContent(listener, precedence, []), errorPages }, [source]);
     });
   });

@@ -136,8 +136,8 @@ export const globalFilterStateCell: CellKind<GlobalFilterState> = {
     const { namespace, name } = parsed.source.origin;
     return {
       state: 'sound',
-      before: spec.beforePipeline === null ? null : unitName('pipeline', `${namespace}/${name}/before`),
-      after: spec.afterPipeline === null ? null : unitName('pipeline', `${namespace}/${name}/after`),
+      before: spec.beforePipeline === null ? null : unitName('pipeline', namespace, name, 'before'),
+      after: spec.afterPipeline === null ? null : unitName('pipeline', namespace, name, 'after'),
       fallthrough: spec.fallthrough,
     };
   },
@@ -174,7 +174,7 @@ export function poolPipeline(
   const diagnostics = compiled.diagnostics.map((found) =>
     found.path.startsWith(inside) ? { ...found, path: `${from.path}${found.path.slice(inside.length)}` } : found,
   );
-  return { ...compiled, diagnostics, name: unitName('pipeline', `${namespace}/${name}`) };
+  return { ...compiled, diagnostics, name: unitName('pipeline', namespace, name) };
 }
 
 export function pipelineOf(entry: FilterEntry): PipelineSpec {

@@ -19,7 +19,7 @@ export const valueCell: CellKind<Output> = {
     if (found === null) return { units: [], diagnostics: [] };
     const { base64, source } = found;
     const place = key.length > maxLocationLength ? shortDigest(key) : key;
-    const unit = emit('value', unitName('value', `${place}/${shortDigest(base64)}`), { base64 }, [source]);
+    const unit = emit('value', unitName('value', place, shortDigest(base64)), { base64 }, [source]);
     return { units: [unit], diagnostics: [] };
   },
 };

@@ -123,7 +123,7 @@ function compileServer(
     const content = { ...configured, paths, hosts: lost === null ? configured.hosts : [...lost.left(rule)] };
     // A rule without hosts would match all of them.
     if (lost !== null && content.hosts.length === 0) continue;
-    const name = unitName('rule', `${owner}/${rule.index}`);
+    const name = unitName('rule', owner, rule.index);
     const made = emitOver(former.get(name), 'rule', name, content, [source]);
     if (!isTooLarge(made)) {
       rules.push(made);
@@ -175,7 +175,7 @@ function compileServer(
 function autoCertRequest(source: Source, rules: readonly CompiledUnit[]): AutoCertRequest {
   const matches = rules.flatMap(({ unit }) => (unit.kind === 'rule' ? unit.content.hosts : []));
   const hosts = matches.flatMap(({ kind, value }) => (kind === 'exact' ? value : kind === 'suffix' ? `*${value}` : []));
-  const prefix = unitName('certificate', `${source.origin.namespace}/${source.origin.name}`);
+  const prefix = unitName('certificate', source.origin.namespace, source.origin.name);
   return { source, path: 'spec.autoCert', manager: 'true', hosts, takesDomains: true, prefix };
 }
 
@@ -235,7 +235,7 @@ function pipelineState(read: Reader, namespace: string, name: string): PipelineS
 }
 
 function pipelineUnit(namespace: string, name: string): string {
-  return unitName('pipeline', `${namespace}/${name}`);
+  return unitName('pipeline', namespace, name);
 }
 
 interface Backend {

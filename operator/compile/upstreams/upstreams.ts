@@ -13,7 +13,7 @@ import { canonicalOrOriginal } from '#proxy/common/primitives/crypto/pem.ts';
 import { parsedOnce } from '#proxy/common/primitives/parsed-once.ts';
 import { policyFields, type ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
 import { isLoopbackHost } from '#proxy/common/primitives/net/proxy-variables.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { unitName, poolTitle } from '#proxy/common/contract/units/names.ts';
 import {
   type AppliedPolicies,
   applyPolicies,
@@ -126,7 +126,7 @@ export function takePools(read: Reader, filter: PooledFilter): TakenPools {
   const uses = schema.pools(spec);
   let rest = restOf(spec, uses);
   for (const use of uses) {
-    const name = unitName('upstream', `${filter.pipeline}/${filter.name}/${use.id ?? use.path}`);
+    const name = unitName('upstream', filter.pipeline, filter.name, use.id ?? use.path);
     const applied = backendPoliciesOf(read, filter, use);
     const { content, found, ineffective } = upstreamOf(read, filter, use, applied);
     diagnostics.push(...policyFindings(filter, use), ...found);
@@ -265,7 +265,7 @@ function upstreamOf(
     found.push(diagnostic('PoolSettingIgnored', place.object, `${place.path}.healthCheck`, fitted.warning));
   ineffective.push(...(fitted?.ineffective ?? []));
   const content: UpstreamContent = {
-    title: `${filter.name}#${use.role}`,
+    title: poolTitle(filter.name, use.role),
     servers,
     ...(pool.protocol === undefined ? {} : { protocol: pool.protocol }),
     endpoints,

@@ -13,7 +13,7 @@ import { addAll, getOrInsert, ManyMap } from '#proxy/common/primitives/collectio
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { CompileDelta, CompiledUnit } from '#operator/compile/result.ts';
 import type { ObjectKey } from '#operator/resources/object.ts';
-import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
+import { kindOfUnit, portOfListener } from '#proxy/common/contract/units/names.ts';
 
 export type UnitLookup = (name: string) => CompiledUnit | undefined;
 
@@ -132,7 +132,7 @@ function affectedRules(units: UnitVersions, side: 'before' | 'after', reached: R
       if (rule?.kind !== 'rule') continue;
       const { listener } = owner.content;
       if (rule.content.hosts.length === 0)
-        found.push({ name: `*${listener.slice(listener.lastIndexOf(':'))}`, match: null, owner, rule });
+        found.push({ name: `*:${portOfListener(listener)}`, match: null, owner, rule });
       for (const match of rule.content.hosts) found.push({ name: hostText(match), match, owner, rule });
     }
   }

@@ -8,7 +8,7 @@ import { type MeshServiceName, podMember, sidecarListener } from '#proxy/common/
 import type { MeshPart } from '#proxy/common/contract/units/mesh-unit.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
-import { lastPartOfUnit, parseMeshUnit, unitName } from '#proxy/common/contract/units/names.ts';
+import { lastPartOfUnit, parseMeshUnit, unitName, meshUnit } from '#proxy/common/contract/units/names.ts';
 import { portHost } from './compile/interception/service.ts';
 import { meshLabel } from './resources/pod.ts';
 import { readServiceMesh } from './resources/read-service-mesh.ts';
@@ -81,11 +81,11 @@ export function askIntercepting(
   const service = zone === 'svc' ? `${namespace}/${name}` : '';
   const host = [caller.namespace, '']
     .map((own) => portHost(service, port, own))
-    .find((one) => units.has(unitName('rule', `mesh/to/${one}`)));
+    .find((one) => units.has(meshUnit('rule', 'to', one)));
   const sent =
     host === undefined || place.scheme === 'https'
       ? null
-      : ask(units, outgoing, unitName('owner', `mesh/to/${host}`), unitName('rule', `mesh/to/${host}`));
+      : ask(units, outgoing, meshUnit('owner', 'to', host), meshUnit('rule', 'to', host));
   const via = parseMeshUnit('pipeline', sent?.pipeline?.name ?? '');
   const isOfPort = via?.side === 'outgoing' && via.rest.length === 2 && /^\d+$/.test(via.rest[1] ?? '');
   const backend = isOfPort ? { service: `${via.namespace}/${via.rest[0]}`, port: via.rest[1] } : null;
@@ -110,7 +110,7 @@ export function askIntercepting(
   }
   const { pod } = receiver;
   const member = `${pod.namespace}/${podMember(pod.name)}`;
-  const rule = unitName('rule', `mesh/${member}/incoming/${receiver.port}`);
+  const rule = meshUnit('rule', member, 'incoming', receiver.port);
   const title = `port ${receiver.port} of ${pod.namespace}/${pod.workload}`;
   const before = sent === null ? [] : [sent];
   if (!units.has(rule) || place.scheme === 'https') {
@@ -124,8 +124,8 @@ export function askIntercepting(
   }
   const received = ask(
     asSeenBy(units, rule, id),
-    unitName('listener', `mesh/${member}/incoming`),
-    unitName('owner', `mesh/${member}/incoming`),
+    meshUnit('listener', member, 'incoming'),
+    meshUnit('owner', member, 'incoming'),
     rule,
   );
   if (received.pipeline === null) return [...before, { ...received, answer: `404: ${title} does not admit ${id}` }];
@@ -135,7 +135,7 @@ export function askIntercepting(
 
 function podsIn(units: Units, objects: readonly RawObject[]): Pod[] {
   return objects.flatMap(({ kind, namespace, name, spec }) => {
-    const unit = kind === sidecarPodKind.kind ? units.get(unitName('mesh', `pod/${namespace}/${name}`)) : undefined;
+    const unit = kind === sidecarPodKind.kind ? units.get(unitName('mesh', 'pod', namespace, name)) : undefined;
     if (unit?.kind !== 'mesh' || unit.content.type !== 'pod') return [];
     return { ...unit.content, namespace, name, spec: sidecarPodKind.schema.parse(spec) };
   });

@@ -6,7 +6,7 @@ import { SettingsError } from '#proxy/common/process/flags.ts';
 import { askIntercepting, asSeenBy, type Call, configuredService, type Units } from './explain-interception.ts';
 import { accountsOf, referredService } from './resources/service-mesh.ts';
 import { type Explain, hostOf, type ListenerAnswer } from '#operator/admin/explain/request.ts';
-import { parseMeshUnit, unitName } from '#proxy/common/contract/units/names.ts';
+import { parseMeshUnit, meshUnit } from '#proxy/common/contract/units/names.ts';
 
 export function askSidecars(units: Units, { from, request, objects }: Call, explain: Explain): ListenerAnswer[] {
   const intercepted = askIntercepting(units, { from, request, objects }, explain);
@@ -24,11 +24,7 @@ export function askSidecars(units: Units, { from, request, objects }: Call, expl
   if (called?.side !== 'outgoing') return [sent];
   const { namespace, name } = called;
   const [account = ''] = accountsOf(configuredService(objects, caller) ?? { name: caller.name });
-  const seen = asSeenBy(
-    units,
-    unitName('rule', `mesh/${namespace}/${name}/incoming`),
-    workloadId(caller.namespace, account),
-  );
+  const seen = asSeenBy(units, meshUnit('rule', namespace, name, 'incoming'), workloadId(caller.namespace, account));
   const received = { url, ...explain(seen, sidecarListener({ namespace, name }, 'incoming'), question) };
   if (parseMeshUnit('pipeline', received.pipeline?.name ?? '')?.rest[0] !== 'forbidden') return [sent, received];
   const answer = `403: \`allow\` of ${namespace}/${name} does not let ${caller.name} use this method and path`;

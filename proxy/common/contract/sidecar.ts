@@ -57,16 +57,13 @@ export function serviceOfSidecar(audiences: readonly string[]): MeshServiceName 
 }
 
 export function sidecarListener(service: MeshServiceName, side: SidecarSide): string {
-  return unitName('listener', `${sidecarAudience(service)}/${side}`);
+  return unitName('listener', sidecarAudience(service), side);
 }
 
 export function isSidecarListener(unit: string): boolean {
   const side = parseMeshUnit('listener', unit)?.side;
   return side === 'incoming' || side === 'outgoing';
 }
-
-/** Endpoints units whose names start with this list the incoming listeners of sidecars. */
-export const sidecarEndpointsPrefix = unitName('endpoints', 'ServiceMesh/');
 
 /** The topic on which a sidecar outside Kubernetes announces its instance. */
 export const instanceTopic = 'instance';

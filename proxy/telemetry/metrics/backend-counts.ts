@@ -6,7 +6,7 @@ import { observe } from '#proxy/common/process/metrics/cell-histogram.ts';
 import { type ClaimedHandle, isReleased, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
 import { proxyErrors } from '#proxy/protocols/exchange/error.ts';
-import { routeOfRule } from '#proxy/common/contract/units/names.ts';
+import { routeOfRule, backendPoolTitles } from '#proxy/common/contract/units/names.ts';
 import { backendOfCall, backendOfPipeline, methodLabel, nginxLabelsOf, statusLabel } from './backend-labels.ts';
 import { backendHistograms, type RouteLabels, seriesName } from './backend-series.ts';
 import type { RecordedPath, RequestObserver, RequestRecord } from './record.ts';
@@ -122,5 +122,5 @@ function statusOfCall({ status, error }: UpstreamNote, clientStatus: number): nu
  * for error pages has sent the response.
  */
 function isBackendOfIngress({ title }: UpstreamNote): boolean {
-  return title === 'proxy#main' || title === 'canary#main';
+  return title === backendPoolTitles.main || title === backendPoolTitles.canary;
 }

@@ -2,22 +2,27 @@
 // and never hashes or generated names. These functions run once for each path, pool and status, not for each request.
 
 import { STATUS_CODES } from 'node:http';
-import { sidecarEndpointsPrefix } from '#proxy/common/contract/sidecar.ts';
 import type { UpstreamNote } from '#proxy/pipeline/filter.ts';
-import { hostOfIngressRule, isUpstreamOf, parseEndpoints } from '#proxy/common/contract/units/names.ts';
+import {
+  hostOfIngressRule,
+  isUpstreamOf,
+  parseEndpoints,
+  isSidecarEndpoints,
+  backendPoolTitles,
+  isCanaryPool,
+} from '#proxy/common/contract/units/names.ts';
 import type { BackendLabels, NginxLabels, RouteLabels } from './backend-series.ts';
 import type { RecordedPath, RequestRecord } from './record.ts';
 
 /** The backend that a call went to. */
 export function backendOfCall(call: UpstreamNote, record: RequestRecord, route: RouteLabels): BackendLabels {
-  // A canary Ingress becomes the filter `canary`. In a Pipeline, a pool with a `filter` is a candidate.
-  const isCanary = /^canary#|#candidate#/.test(call.title);
+  const isCanary = isCanaryPool(call.title);
   const named = backendOfPipeline(record, route);
   // The call may instead come from a pool of a pipeline that is attached to the route.
   const isOfPipeline = isUpstreamOf(call.upstream, record.pipeline);
   // The pipeline's title is preferred, because it has the Service that the route names, even if that Service is an
   // ExternalName.
-  if (isOfPipeline && named.port !== '' && call.title === 'proxy#main') return named;
+  if (isOfPipeline && named.port !== '' && call.title === backendPoolTitles.main) return named;
   const service = serviceOfEndpoints(call.endpoints ?? '', route);
   if (service !== null) return { ...service, isCanary };
   return { name: isOfPipeline && named.port === '' ? named.name : '', port: '', isCanary };
@@ -36,7 +41,7 @@ export function backendOfPipeline({ pipelineTitle, path }: RequestRecord, route:
 
 function serviceOfEndpoints(unit: string, route: RouteLabels): { name: string; port: string } | null {
   const { namespace, name: service, port, isPlain } = parseEndpoints(unit);
-  if (!isPlain || unit.startsWith(sidecarEndpointsPrefix)) return null;
+  if (!isPlain || isSidecarEndpoints(unit)) return null;
   return { name: relativeTo(route, `${namespace}/${service}`), port };
 }
 

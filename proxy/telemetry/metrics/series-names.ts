@@ -1,6 +1,7 @@
 // Decides which units are counted, and under which names they appear in the metrics.
 
 import type { SeriesFamily } from '#proxy/common/process/metrics/series-text.ts';
+import { keyOfUnit, kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import { upstreamReasons } from './failures.ts';
 
 const families = {
@@ -39,6 +40,5 @@ export function familyOf(unit: KindAndName): SeriesFamily | null {
 
 /** The unit's name without its kind, which the family already implies. */
 export function labelOf(unit: KindAndName): string {
-  const prefix = `${unit.kind}/`;
-  return unit.name.startsWith(prefix) ? unit.name.slice(prefix.length) : unit.name;
+  return kindOfUnit(unit.name) === unit.kind ? keyOfUnit(unit.name) : unit.name;
 }

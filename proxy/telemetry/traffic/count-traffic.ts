@@ -13,6 +13,7 @@ import {
   type RequestObserver,
   type RequestRecord,
 } from '#proxy/telemetry/metrics/record.ts';
+import { isUpstreamOf } from '#proxy/common/contract/units/names.ts';
 import type { HostTrafficTable } from './host-traffic.ts';
 import type { MeterTable } from './meter-table.ts';
 import type { TrafficMeter, Sample } from './meter.ts';
@@ -218,6 +219,6 @@ function isOurs(error: ProxyErrorCode, status: number): boolean {
 
 /** A pool's name contains the name of its pipeline, which may run before or after the route's own pipeline. */
 function pipelineOf({ upstream }: UpstreamNote, { traces, pipeline }: PipelineRun): string {
-  const owns = ({ unit }: PipelineTrace): boolean => upstream.startsWith(`upstream${unit.slice('pipeline'.length)}/`);
+  const owns = ({ unit }: PipelineTrace): boolean => isUpstreamOf(upstream, unit);
   return traces.find(owns)?.unit ?? pipeline;
 }

@@ -28,7 +28,7 @@ export function autoCertUnits(read: Reader, { object, source }: Parsed<'Ingress'
   if (hosts.length + aliases.size === 0 && (configured.hosts.length > 0 || certifiedHosts(object.spec).size > 0))
     return { units: [], diagnostics: [] };
   const path = formatPath(['metadata', 'annotations', autoCertAnnotation]);
-  const prefix = unitName('certificate', `${namespace}/Ingress:${name}`);
+  const prefix = unitName('certificate', namespace, `Ingress:${name}`);
   const { certificates, diagnostics } = autoCertificates(read, {
     source,
     path,
@@ -43,7 +43,7 @@ export function autoCertUnits(read: Reader, { object, source }: Parsed<'Ingress'
   };
   return {
     units:
-      certificates.length === 0 ? [] : [emit('owner', unitName('owner', `Ingress/${id}/autoCert`), content, [source])],
+      certificates.length === 0 ? [] : [emit('owner', unitName('owner', 'Ingress', id, 'autoCert'), content, [source])],
     diagnostics,
   };
 }

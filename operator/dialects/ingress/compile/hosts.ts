@@ -12,7 +12,7 @@ import type { CompiledUnit } from '#operator/compile/result.ts';
 import { certificateCell } from '#operator/compile/listeners/secret-pairs.ts';
 import { ownerContent } from '#operator/compile/routes/owner-content.ts';
 import { isStrict, mayAnswerFor } from '#operator/compile/tenancy/hosts.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { unitName, objectUnit, certificateOfSecret } from '#proxy/common/contract/units/names.ts';
 import { challengedNamespace } from './challenges.ts';
 import { challengedHost, hostMatches, hostOfKey, type IngressHostClaim, isPrivateKey } from './claims.ts';
 import { hostTlsOf, type HostTlsReading } from '../nginx/compile/host-tls.ts';
@@ -164,8 +164,7 @@ export const hostShareCell: CellKind<HostMember | null> = {
 
 /** `key`: as for the claims. */
 export function ruleName(id: string, key: string): string {
-  const { kind, namespace, name } = memberOrigin(id);
-  return unitName('rule', `${kind}/${namespace}/${name}/${key.replace(' ', '/')}`);
+  return objectUnit('rule', memberOrigin(id), key.replace(' ', '/'));
 }
 
 /** The variant of a rule that redirects to https. */
@@ -208,7 +207,7 @@ export const ingressOwnerCell: CellKind<Output> = {
       if (challenged !== null) content.challenges = true;
       else if (port === 'https') content.certificates = certificates;
       if (port === 'https' && tls !== undefined) content.tls = tls;
-      const name = unitName('owner', `Ingress/${port}/${host}${challenged === null ? '' : '/challenges'}`);
+      const name = unitName('owner', 'Ingress', port, `${host}${challenged === null ? '' : '/challenges'}`);
       const owner = emit('owner', name, content, [first, ...others]);
       return [members[0]?.nginx?.partlyProtected === false ? withPlainOwner(owner) : owner];
     });
@@ -261,6 +260,6 @@ function certificatesOf(read: Reader, host: string, members: readonly HostMember
     .toSorted()
     .map((secret) => {
       read.hold(certificateCell, secret);
-      return unitName('certificate', `${secret}/tls`);
+      return certificateOfSecret(secret);
     });
 }

@@ -387,7 +387,7 @@ function closedOwners(read: Reader, { object, source }: Parsed<'Ingress'>): Comp
   const hosts = configured.filter((match) => mayHave(read, claimant, match));
   const rules = inGroups(hosts).map((group: HostMatch[], index) => {
     const content: RuleContent = { hosts: group, ipFilter: null, paths: [{ ...openPath, pipeline: null }] };
-    return emit('rule', unitName('rule', `Ingress/${ingress}/closed/${index}`), content, [source]);
+    return emit('rule', unitName('rule', 'Ingress', ingress, 'closed', index), content, [source]);
   });
   const names = rules.map(({ unit }) => unit.name);
   const precedence = { rank: 2, createdAt: object.createdAt, key: ingress };
@@ -395,7 +395,7 @@ function closedOwners(read: Reader, { object, source }: Parsed<'Ingress'>): Comp
     const listener = read.get(ingressPortCell, port);
     if (listener === null) return [];
     return [
-      emit('owner', unitName('owner', `Ingress/${port}/${ingress}/closed`), ownerContent(listener, precedence, names), [
+      emit('owner', unitName('owner', 'Ingress', port, ingress, 'closed'), ownerContent(listener, precedence, names), [
         source,
       ]),
     ];

@@ -11,9 +11,8 @@ import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { type CellKind, type Reader, levels } from '#operator/compile/engine/graph.ts';
 import { portClaims, defaultSecret } from '#operator/compile/engine/inputs.ts';
 import { settingsOf } from '#operator/compile/listeners/listeners.ts';
-import { listenerOf } from '#operator/compile/listeners/port-settings.ts';
 import { certificateCell } from '#operator/compile/listeners/secret-pairs.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { listenerOf, certificateOfSecret } from '#proxy/common/contract/units/names.ts';
 import { ingresses } from './claims.ts';
 import { isServed } from './class.ts';
 import { ingressOptions } from './options.ts';
@@ -88,7 +87,7 @@ export const ingressListenerCell: CellKind<Output> = {
         clientAuth: 'none',
         ca: '',
         crl: '',
-        defaultCertificate: defaultCertificate === null ? null : unitName('certificate', `${defaultCertificate}/tls`),
+        defaultCertificate: defaultCertificate === null ? null : certificateOfSecret(defaultCertificate),
       };
     }
     // The IngressClass is the source, so that the unit does not change when Ingresses are deleted.

@@ -6,10 +6,11 @@ import type { Reader } from '#operator/compile/engine/graph.ts';
 import { mqttPortClaims } from '#operator/compile/engine/inputs.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import { settingsOf } from '#operator/compile/listeners/listeners.ts';
-import { listenerOf, portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
+import { portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
 import { streamListener } from '#operator/compile/routes/stream-units.ts';
 import type { FleetPort } from '#operator/resources/http-server/fleet-port.ts';
 import { defaultKeepAlive } from '#operator/resources/http-server/http-server.ts';
+import { listenerOf } from '#proxy/common/contract/units/names.ts';
 import { ingressOptions } from './options.ts';
 
 export type StreamProtocol = 'tcp' | 'udp';

@@ -56,7 +56,7 @@ export function knativeCertificates(
     names.set(secret, new Set([...(names.get(secret) ?? []), ...hosts]));
   }
   const units = Array.from(names, ([secret, hosts]) => {
-    const name = unitName('certificate', `${origin.namespace}/${origin.name}/tls/${secret}`);
+    const name = unitName('certificate', origin.namespace, origin.name, 'tls', secret);
     const reading = secretPair(read, secret);
     if ('code' in reading) return emit('certificate', name, emptyCertificate(read, secret), [source]);
     return emit('certificate', name, { ...reading.pair, names: [...hosts] }, [source, reading.secret.source]);

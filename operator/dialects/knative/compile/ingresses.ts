@@ -146,10 +146,10 @@ class RouteTable {
       if (listener === null || this.rules[port].length === 0) return [];
       const content: OwnerContent = { ...ownerContent(listener, precedence, this.rules[port]), semantics: 'ordered' };
       if (port === 'https') content.certificates = certificates;
-      const owner = emit('owner', unitName('owner', `${this.key}/${port}`), content, [this.source]);
+      const owner = emit('owner', unitName('owner', this.key, port), content, [this.source]);
       if (port === 'private' || this.rules.challenges.length === 0) return [owner];
       const solver = { ...ownerContent(listener, precedence, this.rules.challenges), challenges: true as const };
-      return [owner, emit('owner', unitName('owner', `${this.key}/${port}/challenges`), solver, [this.source])];
+      return [owner, emit('owner', unitName('owner', this.key, port, 'challenges'), solver, [this.source])];
     });
   }
 
@@ -188,7 +188,7 @@ class RouteTable {
 
   /** Returns the name of the unit. */
   private emit({ index, hosts }: KnativeRule, variant: string, paths: PathContent[]): string {
-    const name = unitName('rule', `${this.key}/${index}${variant}`);
+    const name = unitName('rule', this.key, `${index}${variant}`);
     const content: RuleContent = { hosts: hosts.flatMap(hostMatches), ipFilter: null, paths };
     let unit = emit('rule', name, content, [this.source]);
     if (isTooLarge(unit)) {

@@ -34,7 +34,7 @@ export const revisionEndpoints: DiscoveryLookup = (read, use, service, { from })
   return { endpoints: endpointsName(service), found: [] };
 };
 
-const endpointsName = (key: string): string => unitName('endpoints', `${key}/knative`);
+const endpointsName = (key: string): string => unitName('endpoints', key, 'knative');
 
 function isStrictRevision(read: Reader, namespace: string, name: string, port: string): boolean {
   const spec = isStrict(read) ? backendService(read, namespace, { name, port }) : undefined;

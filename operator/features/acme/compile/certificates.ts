@@ -13,7 +13,7 @@ import { keyOf, titleOf } from '#operator/resources/object.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { about } from '#operator/compile/tenancy/references.ts';
-import { autoCertLabel, unitName } from '#proxy/common/contract/units/names.ts';
+import { unitName, autoCertUnit } from '#proxy/common/contract/units/names.ts';
 import { type ManagerSpec, isCertifiable } from '../resources/manager.ts';
 import { managerCell, managerFor, sharedManager } from './managers.ts';
 
@@ -127,7 +127,7 @@ export function certificatesFor(read: Reader, request: AutoCertRequest): AutoCer
           facts: { host: name },
         }),
       );
-    const unit = `${prefix}/${autoCertLabel}/${name}`;
+    const unit = autoCertUnit(prefix, name);
     const ids = manager === sharedManager(read) ? [id] : [id, ...sharedCertificateId(read, request, hosts)];
     read.hold(unitCell, JSON.stringify({ unit, source, hosts, ids } satisfies CertificateUse));
     return [unit];

@@ -2,9 +2,10 @@
 // uses the regular instances, so that falling back is a live change too. Callers that intercept have such units for each
 // port of a Service. Other callers only know one port.
 
-import { announcedInstanceLabel, sidecarEndpointsPrefix, sidecarPorts } from '#proxy/common/contract/sidecar.ts';
+import { announcedInstanceLabel, sidecarPorts } from '#proxy/common/contract/sidecar.ts';
 import type { EndpointsContent } from '#proxy/common/contract/units/units.ts';
 import type { EndpointSliceSpec } from '#operator/resources/builtin/endpoint-slice.ts';
+import { meshUnit } from '#proxy/common/contract/units/names.ts';
 import type { MeshCanary } from '../resources/service-mesh.ts';
 import { digest, emit, type Output, sameOutput } from '#operator/compile/engine/emit.ts';
 import { addressesOf, distributionOf, portIn } from '#operator/compile/upstreams/endpoints.ts';
@@ -39,7 +40,7 @@ type Instance = EndpointSliceSpec & {
 
 /** `key`: as for targetCell. */
 export function membersName(key: string, canary?: MeshCanary): string {
-  return `${sidecarEndpointsPrefix}${key}/${canary === undefined ? 'main' : `canary/${canary.name}`}`;
+  return meshUnit('endpoints', key, ...(canary === undefined ? ['main'] : ['canary', canary.name]));
 }
 
 export function selects({ selector }: MeshCanary, service: string): boolean {

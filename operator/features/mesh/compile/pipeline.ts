@@ -7,7 +7,7 @@ import type { BackendScope } from '#operator/compile/backend-policies/apply.ts';
 import type { Output, Source } from '#operator/compile/engine/emit.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
 import { compilePipeline } from '#operator/compile/pipelines/pipelines.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { meshUnit } from '#proxy/common/contract/units/names.ts';
 
 export type MeshFilter = GeneratedFilter & { readonly name: string };
 
@@ -45,7 +45,7 @@ export function compileFilters(
   // Candidate pools repeat the findings of the main pool.
   const distinct = new Map(made.diagnostics.map((found) => [found.message, { ...found, path: '' }]));
   return {
-    name: made.sound ? unitName('pipeline', `ServiceMesh/${key}`) : null,
+    name: made.sound ? meshUnit('pipeline', key) : null,
     units: made.units,
     diagnostics: [...distinct.values()],
   };

@@ -7,7 +7,7 @@ import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { type CellKind, levels } from '#operator/compile/engine/graph.ts';
 import { isTooLarge, sizeFinding } from '#operator/compile/engine/unit-size.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { meshUnit } from '#proxy/common/contract/units/names.ts';
 import { meshRoutes, meshService } from './claims.ts';
 import { answer, compileFilters } from './pipeline.ts';
 import { meshRouteCell, orderedPaths } from './routes.ts';
@@ -33,7 +33,7 @@ export const meshRuleCell: CellKind<MeshRule> = {
     const rule = (paths: PathContent[], sources: [Source, ...Source[]]) =>
       emit(
         'rule',
-        unitName('rule', `mesh/${key}`),
+        meshUnit('rule', key),
         { hosts: hostsOf(namespace, name, reach === 'local'), ipFilter: null, paths },
         sources,
       );

@@ -20,7 +20,7 @@ import { answer, compileFilters, type MeshFilter } from './pipeline.ts';
 import { meshRuleCell } from './rules.ts';
 import { incomingPaths, incomingTls } from './security.ts';
 import type { ListenerContent } from '#proxy/common/contract/units/units.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { unitName, meshUnit } from '#proxy/common/contract/units/names.ts';
 
 /** Key: `namespace/service`. */
 export const sidecarCell: CellKind<Output> = {
@@ -35,7 +35,7 @@ export const sidecarCell: CellKind<Output> = {
     const rules = calledBy(read, entry, claim.service.calls).map((called) => {
       const rule = `${called.namespace}/${called.name}/${called.namespace === namespace ? 'local' : 'remote'}`;
       read.hold(meshRuleCell, rule);
-      return unitName('rule', `mesh/${rule}`);
+      return meshUnit('rule', rule);
     });
     return { units: [...portUnits(claim, 'outgoing', rules), ...incomingUnits(read, key, claim)], diagnostics: [] };
   },
@@ -80,7 +80,7 @@ function portUnits(claim: ServiceClaim, side: SidecarSide, rules: string[]): Com
   const owner = ownerContent(listener, { rank: 0, createdAt: '', key: audience }, rules);
   return [
     emit('listener', listener, port, [source]),
-    emit('owner', unitName('owner', `${audience}/${side}`), { ...owner, semantics: 'ordered' }, [source]),
+    emit('owner', unitName('owner', audience, side), { ...owner, semantics: 'ordered' }, [source]),
   ];
 }
 
@@ -103,7 +103,7 @@ function incomingUnits(read: Reader, key: string, claim: ServiceClaim): Compiled
       answer(403, `Service ${key} does not allow this caller to use this method and path.`),
     ]);
   const paths = incomingPaths(read, claim, { application, forbidden });
-  const rule = unitName('rule', `mesh/${key}/incoming`);
+  const rule = meshUnit('rule', key, 'incoming');
   return [
     ...portUnits(claim, 'incoming', [rule]),
     emit('rule', rule, { hosts: [], ipFilter: null, paths }, [source]),

@@ -8,6 +8,7 @@ import type { Origin } from '#proxy/common/contract/units/units.ts';
 import { mqttPortClaims } from '#operator/compile/engine/inputs.ts';
 import { servesHttp } from '#operator/dialects/ingress/compile/stream-ports.ts';
 import { defaultKeepAlive } from '#operator/resources/http-server/http-server.ts';
+import { listenerOf } from '#proxy/common/contract/units/names.ts';
 import type { MqttProxySpec } from '../resources/mqtt-proxy.ts';
 import {
   certificateUnits,
@@ -17,7 +18,7 @@ import {
 import { emit, type Output, type Source } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import type { Reader } from '#operator/compile/engine/graph.ts';
-import { listenerContent, listenerOf, portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
+import { listenerContent, portSettingsOf } from '#operator/compile/listeners/port-settings.ts';
 
 /** The port admits more connections than the broker, so that excess clients learn why they are refused. */
 const spareConnections = 1024;

@@ -84,9 +84,9 @@ function registryNamed(read: Reader, written: string, { object, path, from }: Re
 }
 
 function endpointsName(feeds: Feeds): string {
-  const [namespace, registry, service = ''] = feeds[1][0] ?? [];
+  const [namespace = '', registry = '', service = ''] = feeds[1][0] ?? [];
   const readable = service.replace(/[^\w.-]+/g, '_').slice(0, 63);
-  return unitName('endpoints', `${namespace}/${registry}/${readable}/${digest(feeds).slice(0, 16)}`);
+  return unitName('endpoints', namespace, registry, readable, digest(feeds).slice(0, 16));
 }
 
 function isTagged(instance: DiscoveredAddress, tags: readonly string[]): boolean {

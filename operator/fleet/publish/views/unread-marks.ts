@@ -91,7 +91,7 @@ export class UnreadMarks {
     for (const [id, reference] of changes) {
       const [key = '', target = ''] = id.split(' ');
       // Up to 16 units per namespace, so that one edit among thousands of Consumers sends few stamps.
-      const name = unitName('stamps', `${key.split('/')[1]}/${digest(key).slice(0, 1)}`);
+      const name = unitName('stamps', key.split('/')[1] ?? '', digest(key).slice(0, 1));
       const shard = getOrInsert(this.shards, name, () => new Map<string, Referrer>());
       const referrer = getOrInsert(shard, key, (): Referrer => ({ references: new Map(), stamp: '' }));
       if (reference === null) referrer.references.delete(target);

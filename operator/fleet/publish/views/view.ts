@@ -15,9 +15,9 @@ import { type CompiledUnit, hasEndpoints, listenerOf } from '#operator/compile/r
 import { ViewVersion } from '#proxy/common/contract/units/hash.ts';
 import { unitReferences } from '#proxy/common/contract/units/references.ts';
 import { type AnyUnit, unitKinds } from '#proxy/common/contract/units/units.ts';
+import { destinationUnit } from '#proxy/common/contract/units/names.ts';
 import { History, type Changed } from './history.ts';
 import { isRootFor, namesLiveUnit, outsideUnit, reducedUnit, type UnitStep, type UnitTables } from './known-unit.ts';
-import { destinationUnit } from '#proxy/common/contract/units/mesh-unit.ts';
 import { unreadSince } from '#proxy/common/contract/units/unread.ts';
 
 interface Member {

@@ -80,5 +80,5 @@ export const brokerContent = z.strictObject({
 export const listenerMqtt = z.strictObject({ broker: unitReference, certificates: z.array(unitReference) });
 
 export function brokerUnitName(namespace: string, name: string): string {
-  return unitName('broker', `${namespace}/${name}`);
+  return unitName('broker', namespace, name);
 }

@@ -61,7 +61,7 @@ export type FunctionContent = z.infer<typeof functionContent>;
 export const usualMaxWorkers = 8;
 
 export function functionUnitName(namespace: string, revision: string): string {
-  return unitName('function', `${namespace}/${revision}`);
+  return unitName('function', namespace, revision);
 }
 
 /** Open `net` and `tls` connections of one worker. */

@@ -6,7 +6,7 @@
 //                                                  └─▶ endpoints (live)
 
 import { z } from 'zod';
-import { unitName } from './names.ts';
+import { unitName, meshUnit } from './names.ts';
 
 /** With `detect`, a client that sends nothing for a moment counts as `tcp`. */
 const portProtocol = z.enum(['http', 'tcp', 'detect']);
@@ -80,15 +80,9 @@ export type MeshContent = z.infer<typeof meshContent>;
 export type MeshPart<T extends MeshContent['type']> = Extract<MeshContent, { type: T }>;
 
 export const networksUnit = unitName('mesh', 'networks');
-const destinationPrefix = unitName('mesh', 'to/');
-
-/** With `callers`: the unit that replaces the general one for the sidecars of that namespace, if it exists. */
-export function destinationUnit(address: string, callers = ''): string {
-  return `${destinationPrefix}${address}${callers === '' ? '' : `/${callers}`}`;
-}
 
 /** The listener in the owners of destinations. Each sidecar replaces it with its own. */
-export const anyOutgoingListener = unitName('listener', 'mesh/*/*/outgoing');
+export const anyOutgoingListener = meshUnit('listener', '*', '*', 'outgoing');
 
 /** The topic on which a sidecar lists all addresses whose units it needs. Its hello has the same list. */
 export const destinationsTopic = 'destinations';

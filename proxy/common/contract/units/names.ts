@@ -22,8 +22,19 @@ interface QualifiedName {
   readonly name: string;
 }
 
-export function unitName(kind: NamedKind, key: string): string {
-  return `${kind}/${key}`;
+type Parts = readonly (string | number)[];
+
+export function unitName(kind: NamedKind, ...key: Parts): string {
+  return [kind, ...key].join('/');
+}
+
+/** `KIND/OBJECT KIND/NAMESPACE/NAME/…`. */
+export function objectUnit(
+  kind: NamedKind,
+  object: QualifiedName & { readonly kind: string },
+  ...parts: Parts
+): string {
+  return [kind, object.kind, object.namespace, object.name, ...parts].join('/');
 }
 
 export function kindOfUnit(unit: string): string {
@@ -45,7 +56,10 @@ export function lastPartOfUnit(unit: string): string {
   return unit.slice(unit.lastIndexOf('/') + 1);
 }
 
-/** `listener/AUDIENCE/ADDRESS:PORT`. */
+export function listenerOf(port: number, address: string, audience = 'default'): string {
+  return `listener/${audience}/${address === '' ? '*' : address}:${port}`;
+}
+
 export function portOfListener(unit: string): string {
   return unit.slice(unit.lastIndexOf(':') + 1);
 }
@@ -100,11 +114,31 @@ export function parseCertificate(unit: string): QualifiedName & { readonly path:
   return { namespace, name, path: label.length === 0 ? [field] : [field, label.join('/')] };
 }
 
-/** The part of a certificate's name that says that the operator renews the certificate. */
-export const autoCertLabel = 'autoCert';
+/** `secret` is `NAMESPACE/NAME`. */
+export function certificateOfSecret(secret: string): string {
+  return `certificate/${secret}/tls`;
+}
+
+/** A certificate that the operator renews. `prefix` is the start that the names of its object's certificates have. */
+export function autoCertUnit(prefix: string, host: string): string {
+  return `${prefix}/autoCert/${host}`;
+}
 
 export function isAutoCert(unit: string): boolean {
-  return unit.split('/').at(-2) === autoCertLabel;
+  return unit.split('/').at(-2) === 'autoCert';
+}
+
+function meshScope(kind: NamedKind): string {
+  return kind === 'listener' || kind === 'owner' || kind === 'rule' ? 'mesh' : 'ServiceMesh';
+}
+
+export function meshUnit(kind: NamedKind, ...parts: Parts): string {
+  return unitName(kind, meshScope(kind), ...parts);
+}
+
+/** Whether the unit lists the incoming listeners of sidecars. */
+export function isSidecarEndpoints(unit: string): boolean {
+  return unit.startsWith('endpoints/ServiceMesh/');
 }
 
 /**
@@ -112,7 +146,7 @@ export function isAutoCert(unit: string): boolean {
  * side is `incoming` or `outgoing`, or `local` or `remote` for the rule of a call. Null for units outside the mesh.
  */
 export function parseMeshUnit(kind: NamedKind, unit: string) {
-  const scope = kind === 'listener' || kind === 'rule' ? 'mesh' : 'ServiceMesh';
+  const scope = meshScope(kind);
   if (!unit.startsWith(kind) || !unit.startsWith(scope, kind.length + 1)) return null;
   const [, found, namespace = '', name = '', side, ...rest] = unit.split('/');
   return found !== scope || side === undefined
@@ -120,7 +154,31 @@ export function parseMeshUnit(kind: NamedKind, unit: string) {
     : { namespace, name, service: `${namespace}/${name}`, side, rest };
 }
 
-/** `mesh/to/ADDRESS`, and then the namespace of the callers if the destination is only theirs. */
+/** With `callers`: the unit that replaces the general one for the sidecars of that namespace, if it exists. */
+export function destinationUnit(address: string, callers = ''): string {
+  return `mesh/to/${address}${callers === '' ? '' : `/${callers}`}`;
+}
+
 export function addressOfDestination(unit: string): string {
   return unit.split('/')[2] ?? '';
+}
+
+/** The title of an upstream in logs and metrics. A role may end with an index, as in `candidate#0`. */
+export function poolTitle(filter: string, role: string): string {
+  return `${filter}#${role}`;
+}
+
+/** The role is without its index. */
+export function parsePoolTitle(title: string): { readonly filter: string; readonly role: string } {
+  const [filter = '', role = ''] = title.split('#');
+  return { filter, role };
+}
+
+/** The titles of the pools for the Service of a route, and for the Service of a canary Ingress. */
+export const backendPoolTitles = { main: poolTitle('proxy', 'main'), canary: poolTitle('canary', 'main') };
+
+/** A canary Ingress becomes the filter `canary`. In a Pipeline, a pool with a `filter` is a candidate. */
+export function isCanaryPool(title: string): boolean {
+  const { filter, role } = parsePoolTitle(title);
+  return filter === 'canary' || role === 'candidate';
 }

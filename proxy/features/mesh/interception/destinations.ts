@@ -2,18 +2,13 @@
 // operator for an address when it first sees it, and then gets all changes. The answers are units, so they outlast an
 // outage of the operator and a restart of the sidecar.
 
-import {
-  destinationUnit,
-  maxDestinations,
-  type MeshContent,
-  type MeshPart,
-} from '#proxy/common/contract/units/mesh-unit.ts';
+import { maxDestinations, type MeshContent, type MeshPart } from '#proxy/common/contract/units/mesh-unit.ts';
 import type { AnyUnit } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
 import type { Staged } from '#proxy/runtime/worker/staged.ts';
 import type { ThreadPart } from '#proxy/runtime/worker/thread-feature.ts';
-import { addressOfDestination } from '#proxy/common/contract/units/names.ts';
+import { addressOfDestination, destinationUnit } from '#proxy/common/contract/units/names.ts';
 
 export type Destination = MeshPart<'serviceAddress' | 'podAddress' | 'outside'>;
 

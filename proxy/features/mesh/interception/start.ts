@@ -13,7 +13,7 @@ import { setDialled } from '#proxy/protocols/http/server-context.ts';
 import { sidecarHttp2Limits } from '#proxy/protocols/http2/limits.ts';
 import type { ProxyFeature } from '#proxy/runtime/feature.ts';
 import { startProxyWith } from '#proxy/runtime/start-proxy.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { meshUnit } from '#proxy/common/contract/units/names.ts';
 import type { IdentityKeeper } from '../identity/identity-keeper.ts';
 import { openIdentity } from '../identity/open-identity.ts';
 import { CallMetrics } from '../sidecar/call-metrics.ts';
@@ -41,7 +41,7 @@ export async function startIntercepting(settings: SidecarSettings, log: Log) {
   const openAs = await keepCallerAddresses(system);
   if (openAs === null) log.info({}, "the application sees the address of its own Pod instead of its callers'");
   const byCaller = openAs && connectionsByCaller(openAs);
-  const applicationUpstreams = unitName('upstream', `ServiceMesh/${namespace}/${member.name}/incoming/`);
+  const applicationUpstreams = meshUnit('upstream', namespace, member.name, 'incoming', '');
   const sink = new SidecarSink(settings);
   const destinations = new Destinations(namespace, (addresses) => sink.fleet.report?.(destinationsTopic, addresses));
   const workload = {

@@ -11,6 +11,7 @@ import type { BrokerService } from '#proxy/common/contract/units/broker-unit.ts'
 import type { Unit } from '#proxy/common/contract/units/units.ts';
 import { addressOf, portOf } from '#proxy/protocols/http/server-context.ts';
 import type { RawService } from '#proxy/listeners/raw-connection.ts';
+import { keyOfUnit, kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { Peer } from '../broker-types.ts';
 import type { ThreadLink } from '../websocket/thread-link.ts';
 import type { RunningBroker } from './running-broker.ts';
@@ -18,7 +19,6 @@ import type { Staged } from '#proxy/runtime/worker/staged.ts';
 import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
 import { sleep } from '#proxy/common/process/timers.ts';
 
-const unitPrefix = 'broker/';
 /** At shutdown, clients are disconnected over this time at most, so that they do not all reconnect at once. */
 const maxDisconnectMs = 5000;
 
@@ -36,7 +36,7 @@ export class Brokers {
 
   async prepare({ name, content: { service } }: Unit<'broker'>): Promise<Staged> {
     const { index, pipelines } = this.deps;
-    const key = name.slice(unitPrefix.length);
+    const key = keyOfUnit(name);
     const { webSocketEndpoint } = await import('../websocket/endpoint.ts');
     await this.link();
     const next = index === 0 && service !== null ? await prepareBroker(service) : null;
@@ -59,11 +59,11 @@ export class Brokers {
 
   /** Accepts the name of any unit. */
   remove(name: string): void {
-    if (name.startsWith(unitPrefix)) this.stop(name.slice(unitPrefix.length));
+    if (kindOfUnit(name) === 'broker') this.stop(keyOfUnit(name));
   }
 
   serviceOf(name: string): RawService {
-    const key = name.slice(unitPrefix.length);
+    const key = keyOfUnit(name);
     return {
       alpn: ['mqtt'],
       accept: (socket) => this.accept(key, socket, mqttPeerOf(socket)),

@@ -7,7 +7,6 @@ import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.
 import type { GatewaySpec } from '#operator/dialects/gateway-api/resources/gateway.ts';
 import { defaultFleet } from '#operator/dialects/gateway-api/resources/placement.ts';
 import { acceptsDefault, isClusterOnly, wantsClusterIp } from '#operator/dialects/gateway-api/resources/routability.ts';
-import { keyOf } from '#operator/resources/object.ts';
 import { emit, type Output, sameOutput, type Source } from '#operator/compile/engine/emit.ts';
 import { fleetInput } from '#operator/compile/listeners/fleet.ts';
 import type { GatewayFacts, WantedService } from '../facts.ts';
@@ -15,10 +14,10 @@ import { type CellKind, levels, type Reader } from '#operator/compile/engine/gra
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { type Parsed, portClaims } from '#operator/compile/engine/inputs.ts';
 import { namedDefault } from '#operator/compile/listeners/listeners.ts';
-import { listenerContent, listenerOf, peerSettingsOf } from '#operator/compile/listeners/port-settings.ts';
+import { listenerContent, peerSettingsOf } from '#operator/compile/listeners/port-settings.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import { notFound } from '#operator/compile/tenancy/references.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { listenerOf, objectUnit } from '#proxy/common/contract/units/names.ts';
 import { allGateways } from '../claims.ts';
 import { classOf, missingClassRemedy, isChartClass } from './classes.ts';
 import { clientCertificateCell } from './client-certificate.ts';
@@ -172,7 +171,7 @@ export function certificateUnits(read: Reader, holder: Parsed, states: readonly 
     };
     return [
       ...listeners.flatMap(({ stored }) => stored),
-      emit('owner', unitName('owner', `${keyOf(source.origin)}/${listeners[0]?.served.port}`), content, [source]),
+      emit('owner', objectUnit('owner', source.origin, `${listeners[0]?.served.port}`), content, [source]),
     ];
   });
 }

@@ -56,7 +56,7 @@ export function secretsOf(read: Reader, object: Origin, listener: GatewayListene
 }
 
 export function certificateName({ gateway, name }: ServedListener, secret: string): string {
-  return unitName('certificate', `${gateway}/listeners/${name}/${secret}`);
+  return unitName('certificate', gateway, 'listeners', name, secret);
 }
 
 /** `index`: the position of the listener in the spec. */
@@ -70,7 +70,7 @@ export function orderedCertificates(
   if (manager === null || served === null) return { certificates: [], diagnostics: [] };
   const { placement, gateway: name, hostname } = served;
   const gateway = placement.kind === 'separate' ? { name, audience: placement.fleet } : undefined;
-  const prefix = unitName('certificate', `${name}/listeners/${served.name}`);
+  const prefix = unitName('certificate', name, 'listeners', served.name);
   return autoCertificates(read, {
     source,
     path: `spec.listeners[${index}].hostname`,

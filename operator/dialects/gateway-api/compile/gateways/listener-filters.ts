@@ -45,7 +45,7 @@ type Compiled = { readonly pipeline: string } | Pick<ListenerFacts, 'refused' | 
 
 /** The name of the owner unit that lists the pipelines of the listener's filters. */
 export function listenerFiltersOwner({ gateway, name }: ServedListener): string {
-  return unitName('owner', `Gateway/${gateway}/filters/${name}`);
+  return unitName('owner', 'Gateway', gateway, 'filters', name);
 }
 
 /**

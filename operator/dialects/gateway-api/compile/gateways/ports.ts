@@ -13,7 +13,6 @@ import { type Reader, type CellKind, levels } from '#operator/compile/engine/gra
 import { ingressOptions } from '#operator/dialects/ingress/compile/options.ts';
 import { find, withMetadata } from '#operator/compile/engine/inputs.ts';
 import { deciderOf, settingsOf } from '#operator/compile/listeners/listeners.ts';
-import { listenerOf } from '#operator/compile/listeners/port-settings.ts';
 import {
   type StreamPort,
   type StreamProtocol,
@@ -21,6 +20,7 @@ import {
   streamPort,
 } from '#operator/dialects/ingress/compile/stream-ports.ts';
 import { hasStreamServiceCell } from '#operator/dialects/ingress/nginx/compile/stream-services.ts';
+import { listenerOf } from '#proxy/common/contract/units/names.ts';
 import { allocatedPorts } from '../claims.ts';
 import type { ClientValidation } from './client-validation.ts';
 import { hasTls, streamModeOf } from './listener-rules.ts';

@@ -20,7 +20,7 @@ import { attachmentCell } from './attach.ts';
 import type { AttachedListener, RouteAttachment, ServedListener } from './attachment.ts';
 import { covered, coverFindings } from '#operator/compile/pipelines/global-filters.ts';
 import { targetsWithPolicies } from '#operator/compile/backend-policies/merge.ts';
-import { portOfListener, scopeOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
+import { portOfListener, scopeOfUnit, objectUnit } from '#proxy/common/contract/units/names.ts';
 import { listenerCover, listenerTargets } from '../gateways/filter-targets.ts';
 import { backendIdentity } from '../gateways/client-certificate.ts';
 import { listenerFiltersOwner } from '../gateways/listener-filters.ts';
@@ -161,13 +161,13 @@ function ownerOf({ kind, namespace, name, createdAt }: RouteObject, unit: string
   return ownerContent(unit, { rank: 1, createdAt, key: `${namespace}/${name} ${kind}` }, names);
 }
 
-function ownerName({ kind, namespace, name }: RouteObject, unit: string): string {
+function ownerName(route: RouteObject, unit: string): string {
   const audience = scopeOfUnit(unit);
-  return unitName('owner', `${kind}/${namespace}/${name}/${audience}/${portOfListener(unit)}`);
+  return objectUnit('owner', route, audience, portOfListener(unit));
 }
 
-function ruleName({ kind, namespace, name }: RouteObject, listener: ServedListener): string {
-  return unitName('rule', `${kind}/${namespace}/${name}/${listener.gateway}/${listener.name}`);
+function ruleName(route: RouteObject, listener: ServedListener): string {
+  return objectUnit('rule', route, listener.gateway, listener.name);
 }
 
 /** Call it after pathsOf(), which finds the problems of the rules. */

@@ -5,8 +5,9 @@ import { type CellKind, levels, type Reader } from '#operator/compile/engine/gra
 import { find } from '#operator/compile/engine/inputs.ts';
 import { workloadId } from '#proxy/common/contract/mesh-identity.ts';
 import { sidecarPorts } from '#proxy/common/contract/sidecar.ts';
-import { destinationUnit, type MeshPart, networksUnit } from '#proxy/common/contract/units/mesh-unit.ts';
+import { type MeshPart, networksUnit } from '#proxy/common/contract/units/mesh-unit.ts';
 import { addressBytes } from '#proxy/common/primitives/net/ip.ts';
+import { destinationUnit } from '#proxy/common/contract/units/names.ts';
 import { interceptsCell } from '../members.ts';
 import { serviceCell } from './service.ts';
 import { claimed, claimKind, holderOf, entranceOf, podProtocols, servicesOf, type SidecarPod } from './workloads.ts';

@@ -11,7 +11,7 @@ import { podMember, sidecarAudience, sidecarListener } from '#proxy/common/contr
 import type { PortPolicy, PortProtocol } from '#proxy/common/contract/units/mesh-unit.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { unitName, meshUnit } from '#proxy/common/contract/units/names.ts';
 import { answer, compileFilters, type MeshFilter, transparent } from '../pipeline.ts';
 import { incomingPaths } from '../security.ts';
 import { listenerContent } from '../sidecar.ts';
@@ -73,8 +73,8 @@ export const podCell: CellKind<Output> = {
     });
     return {
       units: [
-        emit('mesh', unitName('mesh', `pod/${pod.namespace}/${pod.name}`), content, [source, ...meshes.flat()]),
-        emit('owner', unitName('owner', `${audience}/incoming`), { ...owner, semantics: 'ordered' }, [source]),
+        emit('mesh', unitName('mesh', 'pod', pod.namespace, pod.name), content, [source, ...meshes.flat()]),
+        emit('owner', unitName('owner', audience, 'incoming'), { ...owner, semantics: 'ordered' }, [source]),
         ...listeners,
         ...units,
       ],
@@ -141,12 +141,9 @@ function compilePort(
   ];
   if (protocol !== 'tcp') {
     units.push(
-      emit(
-        'rule',
-        unitName('rule', `mesh/${key}`),
-        { hosts: [{ kind: 'exact', value: String(port) }], ipFilter: null, paths },
-        [source],
-      ),
+      emit('rule', meshUnit('rule', key), { hosts: [{ kind: 'exact', value: String(port) }], ipFilter: null, paths }, [
+        source,
+      ]),
     );
   }
   const admitted = unlimited.some(({ callers }) => callers === undefined)

@@ -14,7 +14,7 @@ import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { ownValue } from '#proxy/common/primitives/mapping.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { unitName, meshUnit } from '#proxy/common/contract/units/names.ts';
 import { meshService } from '../claims.ts';
 import { coverageCell, interceptsCell, membersCell, membersName } from '../members.ts';
 import { answer, compileFilters } from '../pipeline.ts';
@@ -53,7 +53,7 @@ export const serviceCell: CellKind<MeshedService> = {
     const { meshedPorts, ...coverage } = read.get(coverageCell, service);
     const mode = serviceClaim(read, namespace, name)?.mode ?? 'permissive';
     const summary = { type: 'summary', service, mode, ...coverage } as const;
-    const units = isIntercepted ? [emit('mesh', unitName('mesh', `summary/${service}`), summary, [source])] : [];
+    const units = isIntercepted ? [emit('mesh', unitName('mesh', 'summary', service), summary, [source])] : [];
     if (object.spec.clusterIPs[0] === 'None') return { ...outside, units };
     const compiled = claimed(read, serviceRoutes, service).flatMap((key) => read.get(meshRouteCell, key) ?? []);
     const byCallers = new Map<string, MeshPart<'serviceAddress'>['ports']>();
@@ -71,7 +71,7 @@ export const serviceCell: CellKind<MeshedService> = {
         read.hold(membersCell, target);
         const protocol = own.some(({ needsHttp }) => needsHttp) ? 'http' : protocolOf(configured);
         const host = portHost(service, port, callers);
-        const route = protocol === 'tcp' ? null : { owner: unitName('owner', `mesh/to/${host}`), host };
+        const route = protocol === 'tcp' ? null : { owner: meshUnit('owner', 'to', host), host };
         if (route !== null) units.push(...routeUnits(read, { ...route, source, target, callers }, own));
         byCallers.set(callers, {
           ...byCallers.get(callers),
@@ -139,7 +139,7 @@ function routeUnits(
     routes.length === 0
       ? read.get(targetCell, target).pipeline
       : answering('unmatched', 404, `No route of service ${service} matches the request.`);
-  const name = unitName('rule', `mesh/to/${host}`);
+  const name = meshUnit('rule', 'to', host);
   const rule = (all: PathContent[]): CompiledUnit =>
     emit('rule', name, { hosts: [{ kind: 'exact', value: host }], ipFilter: null, paths: all }, [
       source,
