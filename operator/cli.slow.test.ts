@@ -1,12 +1,12 @@
 import { execFile } from 'node:child_process';
 import { chmod, mkdtemp, mkdtempDisposable, rm, writeFile } from 'node:fs/promises';
-import { createServer, type AddressInfo } from 'node:net';
-import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { cli } from '#test/support/command.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
+import { listen } from '#test/support/ports.ts';
 
 interface Outcome {
   readonly code: number;
@@ -95,9 +95,8 @@ describe('the command line', () => {
   it('names a port that is in use, and a file that others can access', async () => {
     allowLoggedError('can be read by others', 'is in use');
     const dir = await mkdtemp(join(tmpdir(), 'easegress-cli-'));
-    const taken = createServer().listen(0, '127.0.0.1');
-    await once(taken, 'listening');
-    const { port } = taken.address() as AddressInfo;
+    const taken = createServer();
+    const port = await listen(taken);
     const common = ['operator', '--files', dir, '--admin', '127.0.0.1:0'];
     const token = join(dir, 'token');
     await writeFile(token, 'a-token-long-enough\n');

@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { constants, createServer, type ServerHttp2Stream as Stream } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
@@ -10,6 +8,7 @@ import { repeatable } from '#proxy/protocols/exchange/repeatable-body.ts';
 import { upstreamContentOf } from '#test/support/fixtures/upstream-content.ts';
 import { Answer, makeRequest } from '#test/support/harness/upstream-call.ts';
 import { TestUpstreams } from '#test/support/servers/test-upstream.ts';
+import { listen } from '#test/support/ports.ts';
 import { establishedStreamMs } from './call-end.ts';
 
 const grpcHead = { ':status': 200, 'content-type': 'application/grpc' };
@@ -40,15 +39,15 @@ async function start(content: object, ...handlers: ((stream: Stream) => unknown)
   const streams: Stream[] = [];
   const servers = [];
   for (const index of handlers.keys()) {
-    const server = createServer().listen(0, '127.0.0.1');
+    const server = createServer();
     server.on('session', (session) => stack.defer(() => session.destroy()));
     server.on('stream', (stream: Stream) => {
       streams.push(stream.on('error', () => {}));
       stream.resume().on('end', () => handlers[index]?.(stream));
     });
-    await once(server, 'listening');
+    const port = await listen(server);
     stack.defer(() => void server.close());
-    servers.push({ port: (server.address() as AddressInfo).port, protocol: 'http2' as const });
+    servers.push({ port, protocol: 'http2' as const });
   }
   const upstreams = stack.use(new TestUpstreams());
   const upstream = upstreams.create(upstreamContentOf({ servers, content }));

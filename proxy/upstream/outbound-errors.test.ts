@@ -1,19 +1,18 @@
-import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { explained } from '#proxy/common/primitives/net/outbound-errors.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
+import { listen } from '#test/support/ports.ts';
 
 const { signal } = new AbortController();
 const outbound = new Outbound(allowAll);
 
 async function serve(listener: RequestListener): Promise<string> {
-  const server = createServer(listener).listen(0, '127.0.0.1');
+  const server = createServer(listener);
   onTestFinished(() => server.close().closeAllConnections());
-  await once(server, 'listening');
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const port = await listen(server);
+  return `http://127.0.0.1:${port}/`;
 }
 
 it.each<[string, RequestListener]>([

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { listen } from '#test/support/ports.ts';
 
 export interface PlainOrigin extends AsyncDisposable {
   readonly port: number;
@@ -16,10 +16,9 @@ export async function startOrigin(body: string, headers: Readonly<Record<string,
       response.end(body);
     });
   });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  const port = await listen(server);
   return {
-    port: (server.address() as AddressInfo).port,
+    port,
     async [Symbol.asyncDispose]() {
       server.close();
       server.closeAllConnections();

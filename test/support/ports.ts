@@ -24,9 +24,9 @@ export async function reservePort(proxies = 1): Promise<number> {
   throw new Error('no port is free');
 }
 
-/** For a server whose port need not be known before: binds any free port of the loopback address, and returns it. */
-export async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+/** For a server whose port need not be known before: binds any free port and returns it. */
+export async function listen(server: Server, host = '127.0.0.1', backlog?: number): Promise<number> {
+  await once(server.listen(0, host, backlog), 'listening');
   return (server.address() as AddressInfo).port;
 }
 

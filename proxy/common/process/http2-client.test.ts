@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
+import { listen } from '#test/support/ports.ts';
 import { connectHttp2 } from './http2-client.ts';
 
 /** A SETTINGS and a WINDOW_UPDATE frame that each allow 1 GiB. */
@@ -11,10 +12,9 @@ async function silentServer() {
   const server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (socket) => {
     socket.on('error', () => {}).write(wideOpen);
     onTestFinished(() => void socket.destroy());
-  }).listen(0, '127.0.0.1');
+  });
   onTestFinished(() => void server.close());
-  await once(server, 'listening');
-  return (server.address() as AddressInfo).port;
+  return listen(server);
 }
 
 it('closes a socket that is still waiting for its address', async () => {

@@ -1,5 +1,4 @@
 import { createServer, type RequestListener } from 'node:http';
-import { type AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BufferBody } from '#proxy/protocols/exchange/body.ts';
@@ -7,7 +6,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import { FilterBench, type FilterRun } from '#test/support/harness/filter-run.ts';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { remoteFilter } from './filter.ts';
 
 const open = new Set<() => void>();
@@ -22,13 +21,13 @@ interface Sent {
 }
 
 async function serve(listener: RequestListener): Promise<string> {
-  const server = createServer(listener).listen(0, '127.0.0.1');
+  const server = createServer(listener);
   open.add(() => {
     server.close();
     server.closeAllConnections();
   });
-  await new Promise((resolve) => server.once('listening', resolve));
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/filter`;
+  const port = await listen(server);
+  return `http://127.0.0.1:${port}/filter`;
 }
 
 /** A server that responds with the result of applying `change` to the message. */

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createServer, request as ask, type Server } from 'node:http';
-import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net';
+import { connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 import { compileAllowed } from '#proxy/toolkit/pools/allowed-servers.ts';
 import { simpleHttpProxy } from './filter.ts';
@@ -18,13 +18,12 @@ let closed = 0;
 /** The port of a server that is not in the list. */
 let foreign = 0;
 
-async function listen(listener: Server | ReturnType<typeof createTcpServer>): Promise<number> {
-  listener.listen(0, '127.0.0.1');
-  await once(listener, 'listening');
+async function startServer(listener: Server | ReturnType<typeof createTcpServer>): Promise<number> {
+  const port = await listen(listener);
   rest.defer(() => {
     listener.close();
   });
-  return (listener.address() as AddressInfo).port;
+  return port;
 }
 
 const forward = (allow: string[], more: object = {}): object => ({
@@ -37,11 +36,11 @@ const forward = (allow: string[], more: object = {}): object => ({
 beforeAll(async () => {
   port = await reservePort();
   closed = await reservePort();
-  foreign = await listen(createTcpServer((socket) => socket.end('HTTP/1.1 200 OK\r\n\r\n')));
-  site = await listen(
+  foreign = await startServer(createTcpServer((socket) => socket.end('HTTP/1.1 200 OK\r\n\r\n')));
+  site = await startServer(
     createServer(({ method, url, headers }, response) => response.end(JSON.stringify({ method, url, headers }))),
   );
-  echo = await listen(createTcpServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)));
+  echo = await startServer(createTcpServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)));
   const allow = [
     `127.0.0.1:${site}`,
     `localhost:${site}`,
@@ -171,7 +170,7 @@ describe('the list of servers', () => {
 describe('retryPolicy', () => {
   it('retries failed requests, follows edits of the policy, and may name an unknown policy', async () => {
     let attempts = 0;
-    const failing = await listen(createServer((_, response) => response.writeHead(503).end(String(++attempts))));
+    const failing = await startServer(createServer((_, response) => response.writeHead(503).end(String(++attempts))));
     await using own = await startWorld({ manifests: {}, via: 'in-process', threads: 1 });
     const ownPort = await reservePort();
     const counts: string[] = [];

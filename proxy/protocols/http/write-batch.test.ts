@@ -1,7 +1,8 @@
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls, TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { listen } from '#test/support/ports.ts';
 import { WriteBatch, type WriteOwner } from './write-batch.ts';
 
 class Owner implements WriteOwner {
@@ -23,10 +24,10 @@ interface Pair extends AsyncDisposable {
 }
 
 async function pair(): Promise<Pair> {
-  const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
-  await new Promise((resolve) => server.once('listening', resolve));
+  const server = createServer({ allowHalfOpen: true });
+  const port = await listen(server);
   const accepted = new Promise<Socket>((resolve) => server.once('connection', resolve));
-  const near = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const near = connect(port, '127.0.0.1');
   await new Promise((resolve) => near.once('connect', resolve));
   const far = await accepted;
   near.on('error', () => {});

@@ -1,7 +1,5 @@
-import { once } from 'node:events';
 import { createServer as createHttpServer, type ServerResponse } from 'node:http';
 import { createSecureServer, createServer, type ServerHttp2Stream } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
@@ -94,12 +92,12 @@ it.each([
   ['http/protobuf', Buffer.from('OK'), 0],
   ['grpc', Buffer.concat([Buffer.of(1, 0, 0, 0, 0), gzipSync(Buffer.of(10, 2, 8, 1))]), 1],
 ] as const)('counts what a collector rejects in a successful response, over %s', async (protocol, body, dropped) => {
-  const server = (protocol === 'grpc' ? createServer() : createHttpServer()).listen(0, '127.0.0.1');
+  const server = protocol === 'grpc' ? createServer() : createHttpServer();
   server.on('request', (_: unknown, response: ServerResponse) =>
     response.writeHead(200, { 'grpc-status': 0 }).end(body),
   );
-  await once(server, 'listening');
-  const { queue, seen } = queueTo({ protocol, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+  const port = await listen(server);
+  const { queue, seen } = queueTo({ protocol, url: `http://127.0.0.1:${port}` });
   for (const item of 'ab') queue.add(item);
   await queue.close(10_000);
   server.close();
@@ -126,8 +124,8 @@ it.each([
   [3, retryInfo(8, 2), null],
 ])('reads when to retry after gRPC status %i with %j', async (status, fields, retryAfter) => {
   const server = createServer((_, response) => response.writeHead(200, { 'grpc-status': status, ...fields }).end());
-  await listen(server);
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const port = await listen(server);
+  const url = `http://127.0.0.1:${port}`;
   const client = collectorClient({ protocol: 'grpc', url, headers: {}, gzip: false }, 'logs', new Outbound(allowAll));
   await expect(client.send(Buffer.of(), AbortSignal.timeout(10_000))).rejects.toMatchObject({ retryAfter });
   client.close();
@@ -178,15 +176,15 @@ it.each([
 
 it('reads the status of gRPC calls, and connects again after the collector has closed', async () => {
   const codes = [14, 0, 16];
-  const server = createServer().listen(0, '127.0.0.1');
+  const server = createServer();
   server.on('stream', (stream: ServerHttp2Stream) => {
     stream.resume().respond({ ':status': 200, 'grpc-status': codes.shift() }, { endStream: true });
     stream.session?.close();
   });
-  await once(server, 'listening');
+  const port = await listen(server);
   const { queue, seen, send } = queueTo({
     protocol: 'grpc',
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `http://127.0.0.1:${port}`,
   });
   await send('a');
   await send('b');
@@ -216,8 +214,8 @@ it.each(['http/json', 'grpc'] as const)(
       keys.push(request.headers['x-key']);
       request.resume().on('end', () => response.writeHead(200, { 'grpc-status': 0 }).end());
     });
-    await listen(server);
-    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const port = await listen(server);
+    const url = `https://127.0.0.1:${port}`;
     const results = [];
     for (const trust of [{}, { ca: authority.ca }]) {
       const { queue, seen } = queueTo({ protocol, url, headers: { 'x-key': 'a' }, ...trust });

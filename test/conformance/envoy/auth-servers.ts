@@ -1,10 +1,8 @@
 // Authorization servers for HTTP and for gRPC with the same rules. They refuse `/api/admin` and `Login: none`, and tell the
 // backend in `X-Asked` what they were asked.
 
-import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { createServer as createHttp2Server, type Http2Server } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import {
   bytesFields,
@@ -14,6 +12,7 @@ import {
   grpcPrefixBytes,
   lastField,
 } from '#proxy/common/primitives/protobuf.ts';
+import { listen } from '#test/support/ports.ts';
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
@@ -71,6 +70,6 @@ function checkResponse(call: Buffer): Buffer {
 }
 
 async function listening(server: Server | Http2Server): Promise<AsyncDisposable & { readonly port: number }> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return { port: (server.address() as AddressInfo).port, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
+  const port = await listen(server);
+  return { port, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
 }

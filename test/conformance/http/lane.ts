@@ -3,6 +3,7 @@
 // to make sure that everything from the previous case has arrived.
 
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { listen } from '#test/support/ports.ts';
 import { readRequests } from './messages.ts';
 
 const flushTarget = '/flush-the-lane';
@@ -106,7 +107,7 @@ export class Lane implements AsyncDisposable {
 
   static async start(port: number, tlsPort: number): Promise<Lane> {
     const server = createServer({ allowHalfOpen: true });
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    await listen(server);
     return new Lane(port, tlsPort, server);
   }
 

@@ -3,8 +3,9 @@
 import { once } from 'node:events';
 import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import https from 'node:https';
-import { type AddressInfo, connect, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { listen } from '#test/support/ports.ts';
 import type { Texts } from './sites.ts';
 
 /** These describe a connection or the wording of an error page. */
@@ -68,9 +69,9 @@ export async function startBackend(name: string): Promise<AsyncDisposable & { re
     if (name === 'auth') authenticate(request, response);
     else answer(name, request, response).catch(() => response.destroy());
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listen(server);
   return {
-    port: (server.address() as AddressInfo).port,
+    port,
     async [Symbol.asyncDispose]() {
       server.close().closeAllConnections();
       await once(server, 'close');

@@ -2,14 +2,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { StartFault, start } from '#hack/dev/start.ts';
 import { ConsoleClient } from '#test/support/clients/console-client.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 
 let dir = '';
 beforeEach(async () => {
@@ -124,9 +124,8 @@ describe('npm start', () => {
   });
 
   it('reports which port is in use and what to do', async () => {
-    const taken = createServer().listen(0, '::');
-    await once(taken, 'listening');
-    const { port } = taken.address() as AddressInfo;
+    const taken = createServer();
+    const port = await listen(taken, '::');
     try {
       await writeFile(join(dir, 'web.yaml'), manifests(port, 1, '/'));
       const running = start({ files: dir, echoPorts: [0], print: () => {} }, new AbortController().signal);

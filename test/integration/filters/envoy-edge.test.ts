@@ -1,6 +1,5 @@
 // Routes that stand in for Envoy: the authorization server and the backend get one normal path, and no forged header.
 
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -8,7 +7,7 @@ import { get } from '#test/support/clients/answers.ts';
 import { gatewayApiObject, hostRoute } from '#test/support/fixtures/envoy-manifests.ts';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { manifest } from '#test/support/fixtures/manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
@@ -56,7 +55,7 @@ let ask: (host: string, target: string, ...fields: string[]) => ReturnType<Nginx
 let behindBalancer: NginxWorld;
 
 beforeAll(async () => {
-  await once(stack.use(authServer).listen(0, '127.0.0.1'), 'listening');
+  await listen(stack.use(authServer));
   const port = await reservePort();
   const listeners = [
     { name: 'http', protocol: 'HTTP', port },

@@ -1,25 +1,24 @@
-import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { createServer as createTls } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { nginxIngress, type NginxWorld, seenBy, startNginxWorld } from '#test/support/gateway/nginx-world.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
+import { listen } from '#test/support/ports.ts';
 
 const rest = new AsyncDisposableStack();
 const mirrored: string[] = [];
 let gateway: NginxWorld;
 
-async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+async function startServer(server: Server): Promise<number> {
+  const port = await listen(server);
   rest.defer(() => server.close().closeAllConnections());
-  return (server.address() as AddressInfo).port;
+  return port;
 }
 
 /** Pod `b` fails below /flaky, and no Pod responds to /hang. */
 function pod(name: string): Promise<number> {
-  return listen(
+  return startServer(
     createServer(({ url = '' }, response) => {
       if (url.startsWith('/copy')) mirrored.push(url);
       if (url === '/hang') return;
@@ -44,7 +43,7 @@ beforeAll(async () => {
     await startNginxWorld([
       ...service('pods', a),
       { ...second, metadata: { name: 'pods-2', labels: { 'kubernetes.io/service-name': 'pods' } } },
-      ...service('secure', await listen(createTls({ cert, key }, (_, response) => response.end()))),
+      ...service('secure', await startServer(createTls({ cert, key }, (_, response) => response.end()))),
       { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'ca' }, stringData: { 'ca.crt': authority.ca } },
       nginxIngress('https', { 'backend-protocol': 'https' }, secure),
       nginxIngress('verified', { ...verified, 'proxy-ssl-name': 'backend.test' }, secure),
@@ -56,7 +55,7 @@ beforeAll(async () => {
         { 'proxy-read-timeout': '1', 'default-backend': 'silent' },
         { paths: { '/': 'absent' } },
       ),
-      ...service('silent', await listen(createServer(() => {}))),
+      ...service('silent', await startServer(createServer(() => {}))),
       nginxIngress('slow', { 'proxy-read-timeout': '1', 'proxy-connect-timeout': '5' }, pods),
       nginxIngress(
         'retry',

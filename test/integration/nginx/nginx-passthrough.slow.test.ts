@@ -8,7 +8,7 @@ import { get } from '#test/support/clients/answers.ts';
 import { service } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest } from '#test/support/fixtures/manifests.ts';
 import { nginxIngress } from '#test/support/gateway/nginx-world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { pair } from '#test/support/harness/tls-listener.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { startWorld, type WorldOptions } from '#test/support/gateway/world.ts';
@@ -20,7 +20,7 @@ const echo = createServer({ ...pair(authority.server('argo')), allowHalfOpen: tr
 const argo = { 'ssl-passthrough': 'true', 'force-ssl-redirect': 'true', 'backend-protocol': 'HTTPS' };
 const pollOptions = { timeout: 20_000 };
 
-beforeAll(() => once(echo.listen(0, '127.0.0.1'), 'listening'));
+beforeAll(() => listen(echo));
 afterAll(() => void echo.close());
 
 async function start(options: Partial<WorldOptions> = {}) {

@@ -20,7 +20,7 @@ import { manifest, mock, object } from '#test/support/fixtures/manifests.ts';
 import { gatewayObject, gatewayWith, streamRoute, streamService } from '#test/support/fixtures/stream-manifests.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { type WorldOptions, startWorld } from '#test/support/gateway/world.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -33,10 +33,8 @@ const mute = createServer((socket) => socket.resume());
 
 async function serve(name: string, server: Server): Promise<number> {
   const sockets = new Set<Socket>();
-  await once(
-    server.on('connection', (socket) => sockets.add(socket.on('error', () => {}))).listen(0, '127.0.0.1'),
-    'listening',
-  );
+  server.on('connection', (socket) => sockets.add(socket.on('error', () => {})));
+  await listen(server);
   rest.defer(() => {
     server.close();
     for (const socket of sockets) socket.destroy();

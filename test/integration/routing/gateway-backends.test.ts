@@ -1,14 +1,12 @@
 // Backends of HTTPRoutes, from manifests to the bytes that a server gets.
 
-import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { createServer as createTls } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { service, tlsSecret } from '#test/support/fixtures/ingress-manifests.ts';
 import { manifest, mock } from '#test/support/fixtures/manifests.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 
@@ -53,10 +51,10 @@ function served(name: string, port: number): Fields[] {
   return [...service(name, port), route(name, { name, port: 80 })];
 }
 
-async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+async function startServer(server: Server): Promise<number> {
+  const port = await listen(server);
   rest.defer(() => server.close().closeAllConnections());
-  return (server.address() as AddressInfo).port;
+  return port;
 }
 
 async function answer(path: string, on: keyof typeof ports = 'anonymous'): Promise<string> {
@@ -80,13 +78,13 @@ const invalidPolicies: Readonly<Record<string, readonly [validation: Fields, tar
 beforeAll(async () => {
   const { certificate: cert, key } = authority.server('cart.test', identity);
   const options = { cert, key, ca: authority.ca, requestCert: true, rejectUnauthorized: false };
-  ports.secure = await listen(
+  ports.secure = await startServer(
     createTls(options, ({ socket }, response) => {
       const secure = socket as TLSSocket;
       response.end(`${secure.servername} ${secure.getPeerX509Certificate()?.subject ?? 'nobody'}`);
     }),
   );
-  ports.plain = await listen(
+  ports.plain = await startServer(
     createServer(({ url = '' }, response) => {
       plainRequests.push(url);
       response.end('plain');

@@ -1,10 +1,8 @@
-import { once } from 'node:events';
 import { Agent, createServer, get } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { isFullRun } from '#test/support/full-run.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { reservePort, listen } from '#test/support/ports.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
 
 // One of five servers dies under load, in a pool with the default outlier detection.
@@ -31,10 +29,10 @@ describe.each([
           if (!dies || sent <= before) response.end('yes');
           else if (fault === 'answers 500') response.writeHead(500).end();
           else if (fault === 'is killed') origin.close().closeAllConnections();
-        }).listen(0, '127.0.0.1');
+        });
         rest.defer(() => origin.close().closeAllConnections());
-        await once(origin, 'listening');
-        servers.push({ url: `http://127.0.0.1:${(origin.address() as AddressInfo).port}` });
+        const port = await listen(origin);
+        servers.push({ url: `http://127.0.0.1:${port}` });
       }
       const filters = [
         { name: 'proxy', kind: 'Proxy', pools: [{ servers, timeout: '3s', outlierDetection: {}, ...pool }] },

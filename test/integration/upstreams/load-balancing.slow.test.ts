@@ -7,7 +7,7 @@ import { WebSocketServer } from 'ws';
 import { type Answer, get } from '#test/support/clients/answers.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
-import { portStep, reservePort } from '#test/support/ports.ts';
+import { portStep, reservePort, listen } from '#test/support/ports.ts';
 import { answer, type RawConnection, startRawOrigin } from '#test/support/servers/raw-origin.ts';
 import { startWorld, type World } from '#test/support/gateway/world.ts';
 
@@ -149,9 +149,9 @@ describe('health checks', () => {
         response.addTrailers({ 'grpc-status': '0' });
         response.end(Buffer.of(0, 0, 0, 0, 2, 8, status));
       });
-    }).listen(0, '127.0.0.1');
+    });
     rest.defer(() => void grpc.close());
-    await once(grpc, 'listening');
+    await listen(grpc);
     const healthCheck = { interval: '100ms', grpc: { service: 'shop' } };
     await serve('calls', { servers: serversOf(grpc.address() as AddressInfo), healthCheck }, 'GRPCProxy');
     await eventually(async () => expect(await states()).toContain('not SERVING'));

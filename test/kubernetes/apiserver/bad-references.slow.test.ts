@@ -1,9 +1,7 @@
 // Objects that are valid themselves but refer to something invalid, in a gateway of real processes: Secrets, Services,
 // upstreams, grants and classes, before, during and after the fault.
 
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import { ask, get } from '#test/support/clients/answers.ts';
@@ -14,6 +12,7 @@ import { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { askTls, testAuthority } from '#test/support/fixtures/tls.ts';
 import { conditionOf } from '#test/support/kubernetes/written-status.ts';
 import { until } from '#test/support/until.ts';
+import { listen } from '#test/support/ports.ts';
 
 const authority = testAuthority('bad-references');
 const encoded = (pem: string): string => Buffer.from(pem).toString('base64');
@@ -114,10 +113,8 @@ describe('an upstream on this machine or on a link-local address', () => {
       hits++;
       response.end('inside');
     });
-    inner.listen(0, '::');
-    await once(inner, 'listening');
+    const port = await listen(inner, '::');
     await using _inner = { [Symbol.asyncDispose]: () => new Promise<void>((resolve) => inner.close(() => resolve())) };
-    const { port } = inner.address() as AddressInfo;
     await using pod = await PodServer.start('pod');
     await using gateway = await Gateway.create();
     const { namespace } = gateway;

@@ -3,8 +3,9 @@
 // WebSocket echoes its messages.
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
+import { listen } from '#test/support/ports.ts';
 
 export function expectedBody(n: number): string {
   return `${n}:${String(n * 2654435761).repeat(1 + (n % 40))}\n`;
@@ -32,9 +33,9 @@ export async function startChaosOrigin(): Promise<ChaosOrigin> {
     client.on('error', () => client.terminate());
     client.on('message', (message, isBinary) => client.send(message, { binary: isBinary }));
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', 1024, resolve));
+  const port = await listen(server, '127.0.0.1', 1024);
   return {
-    port: (server.address() as AddressInfo).port,
+    port,
     openSockets: () => sockets.size,
     async [Symbol.asyncDispose]() {
       for (const socket of sockets) socket.destroy();

@@ -3,6 +3,7 @@
 
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 import { listen } from '../ports.ts';
 
 export interface TcpRelay extends AsyncDisposable {
@@ -23,7 +24,14 @@ export interface TcpRelay extends AsyncDisposable {
   mend(): void;
 }
 
-export async function startTcpRelay(to: number): Promise<TcpRelay> {
+interface RelayOptions {
+  /** The relay terminates TLS. */
+  readonly tls?: TlsOptions | undefined;
+  /** Sees each new connection. If it returns true, the connection is not relayed. */
+  readonly takes?: (socket: Socket) => boolean;
+}
+
+export async function startTcpRelay(to: number, { tls, takes }: RelayOptions = {}): Promise<TcpRelay> {
   const sockets = new Set<Socket>();
   const silent = new WeakSet<Socket>();
   let swallowing = false;
@@ -53,15 +61,17 @@ export async function startTcpRelay(to: number): Promise<TcpRelay> {
     from.on('close', (hadError) => forward(() => (hadError ? into.destroy() : into.destroySoon())));
   };
   const options = { allowHalfOpen: true, noDelay: true };
-  const server = createServer(options, (near) => {
+  const accept = (near: Socket): void => {
     relay.made++;
     track(near);
+    if (takes?.(near) === true) return;
     if (swallowing) return void near.pause();
     const far = track(connect({ port: to, host: '127.0.0.1', ...options }));
     far.on('data', ({ length }: Buffer) => (relay.received += length));
     pass(near, far);
     pass(far, near);
-  });
+  };
+  const server = tls === undefined ? createServer(options, accept) : createTlsServer({ ...options, ...tls }, accept);
   const relay: TcpRelay = {
     port: await listen(server),
     made: 0,

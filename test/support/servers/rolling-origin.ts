@@ -2,8 +2,8 @@
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { WebSocketServer } from 'ws';
+import { listen } from '#test/support/ports.ts';
 
 /** Echoes request targets, streamed bodies and WebSocket messages. */
 export async function startRollingOrigin(address = '127.0.0.1'): Promise<AsyncDisposable & { readonly port: number }> {
@@ -21,10 +21,9 @@ export async function startRollingOrigin(address = '127.0.0.1'): Promise<AsyncDi
     socket.on('error', () => {});
     socket.on('message', (data, isBinary) => socket.send(data, { binary: isBinary }));
   });
-  http.listen(0, address);
-  await once(http, 'listening');
+  const port = await listen(http, address);
   return {
-    port: (http.address() as AddressInfo).port,
+    port,
     async [Symbol.asyncDispose]() {
       for (const socket of sockets.clients) socket.terminate();
       http.closeAllConnections();

@@ -1,9 +1,9 @@
 // A relay between a driver and a registry. It can terminate TLS, and simulate a registry that is down, silent or
 // broken.
 
-import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
-import { listen } from '#test/support/ports.ts';
+import type { Socket } from 'node:net';
+import type { TlsOptions } from 'node:tls';
+import { startTcpRelay } from '../relay.ts';
 import type { Route } from './registry-server.ts';
 
 /** With `answer`, each connection gets these bytes and is closed. */
@@ -21,64 +21,39 @@ export interface Relay extends Route, Disposable {
 }
 
 export async function startRelay(ports: readonly number[], tls?: TlsOptions): Promise<Relay> {
-  const sockets = new Set<Socket>();
-  const servers = new Map<number, Server>();
   let mode: RelayMode = 'pass';
-  let made = 0;
   let open = 0;
-  let received = 0;
-  const track = (socket: Socket): Socket => {
-    sockets.add(socket);
-    return socket
-      .setNoDelay()
-      .on('error', () => socket.destroy())
-      .on('close', () => sockets.delete(socket));
-  };
-  const accept = (port: number, near: Socket): void => {
-    made++;
+  const takes = (socket: Socket): boolean => {
     open++;
-    track(near).on('close', () => open--);
-    if (mode === 'down') near.destroy();
-    else if (mode === 'silent') near.resume();
-    else if (mode === 'pass') {
-      const far = track(connect(port, '127.0.0.1')).on('data', ({ length }: Buffer) => (received += length));
-      near
-        .on('close', () => far.destroy())
-        .pipe(far)
-        .on('close', () => near.end())
-        .pipe(near);
-    } else {
-      const { answer } = mode;
-      near.once('data', () => near.end(answer));
-    }
+    socket.on('close', () => open--);
+    const played = mode;
+    if (played === 'pass') return false;
+    socket.resume().on('end', () => socket.end());
+    if (played === 'down') socket.destroy();
+    else if (played !== 'silent') socket.once('data', () => socket.end(played.answer));
+    return true;
   };
-  for (const port of ports) {
-    const take = (near: Socket): void => accept(port, near);
-    const server =
-      tls === undefined ? createServer(take) : createTlsServer({ ...tls, ALPNProtocols: ['http/1.1', 'h2'] }, take);
-    servers.set(port, server);
-    await listen(server);
-  }
-  const play = (next: RelayMode): void => {
-    mode = next;
-    for (const socket of sockets) socket.destroy();
-  };
+  const options = { takes, tls: tls && { ...tls, ALPNProtocols: ['http/1.1', 'h2'] } };
+  const relays = await Promise.all(ports.map((port) => startTcpRelay(port, options)));
   return {
     tls: tls !== undefined,
-    portOf: (port) => (servers.get(port)?.address() as AddressInfo | undefined)?.port ?? 0,
+    portOf: (port) => relays[ports.indexOf(port)]?.port ?? 0,
     get made() {
-      return made;
+      return relays.reduce((sum, { made }) => sum + made, 0);
     },
     get open() {
       return open;
     },
     get received() {
-      return received;
+      return relays.reduce((sum, { received }) => sum + received, 0);
     },
-    play,
+    play(next) {
+      mode = next;
+      for (const relay of relays) relay.cut();
+    },
     [Symbol.dispose]() {
-      play('down');
-      for (const server of servers.values()) server.close();
+      mode = 'down';
+      for (const relay of relays) void relay[Symbol.asyncDispose]();
     },
   };
 }

@@ -1,13 +1,13 @@
 // The servers of the filters' contract suite. The origin behaves as the path `/SCENE/ID` says, and reports each request to
 // the test. The companion is whatever else a filter talks to: mirror, authentication server, provider and remote filter.
 
-import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createHttp2, type Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { standInProvider } from '#test/support/servers/stand-in-provider.ts';
+import { listen } from '#test/support/ports.ts';
 
 export const page = `<a href="/help">Help</a> ${'internal text, '.repeat(8)}`;
 export const modified = 'Wed, 01 Jan 2025 00:00:00 GMT';
@@ -61,9 +61,9 @@ export class Servers implements Disposable {
       socket.on('error', () => {});
       this.stack.defer(() => socket.destroy());
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const port = await listen(server);
     this.stack.defer(() => server.close());
-    return (server.address() as AddressInfo).port;
+    return port;
   }
 
   private serve(request: IncomingMessage | Http2ServerRequest, reply: ServerResponse | Http2ServerResponse): void {
