@@ -3,52 +3,26 @@
 // until another entry expires.
 
 import type { Log } from '#proxy/common/process/log.ts';
-
-const minuteMs = 60_000;
-
-interface ThrottleEntry {
-  at: number;
-  /** Attempts suppressed since the last line. */
-  untold: number;
-}
+import { KeyedThrottle } from '#proxy/common/primitives/throttle.ts';
 
 export class ThrottledLog {
   private readonly log: Log;
   private readonly now: () => number;
-  private readonly maxEntries: number;
-  /** Key: the address. Least recently logged first. */
-  private readonly byAddress = new Map<string, ThrottleEntry>();
+  private readonly byAddress: KeyedThrottle;
 
   /** `now`: monotonic milliseconds. */
   constructor(log: Log, now: () => number, maxEntries = 1024) {
     this.log = log;
     this.now = now;
-    this.maxEntries = maxEntries;
+    this.byAddress = new KeyedThrottle(maxEntries);
   }
 
   warn(address: string, message: string, fields: Readonly<Record<string, unknown>> = {}): void {
-    const now = this.now();
-    const known = this.byAddress.get(address);
-    if (known !== undefined && now - known.at < minuteMs) {
-      known.untold++;
-      return;
-    }
-    this.forget(now);
-    if (known === undefined && this.byAddress.size >= this.maxEntries) return;
-    this.byAddress.delete(address);
-    this.byAddress.set(address, { at: now, untold: 0 });
-    const suppressedField = known === undefined ? {} : { untold: known.untold };
+    const untold = this.byAddress.refusals(address);
+    if (!this.byAddress.allows(address, this.now())) return;
+    const suppressedField = untold === undefined ? {} : { untold };
     // The address of a connection reset by its peer is unavailable, so all such connections share a line.
     this.log.warn({ ...(address === '' ? {} : { address }), ...fields, ...suppressedField }, message);
-  }
-
-  /** Evicts entries older than a minute, which no longer suppress anything. */
-  private forget(now: number): void {
-    if (this.byAddress.size < this.maxEntries) return;
-    for (const [address, { at }] of this.byAddress) {
-      if (now - at < minuteMs) return;
-      this.byAddress.delete(address);
-    }
   }
 }
 

@@ -1,8 +1,9 @@
 // Helpers for logging unexpected errors: they recognise bugs, extract stack frames, and limit how often a stack is
 // logged.
 
+import { KeyedThrottle } from '#proxy/common/primitives/throttle.ts';
+
 const maxFrames = 20;
-const repeatAfterMs = 60_000;
 /**
  * The throttle remembers this many source positions. Each bug has one position, so only generated code could exceed the
  * limit.
@@ -32,7 +33,7 @@ export function framesOf(thrown: unknown): string[] {
  * Lets each source position log its stack once a minute, because a bug on the request path repeats with every request.
  */
 export class StackThrottle {
-  private readonly loggedAt = new Map<string, number>();
+  private readonly places = new KeyedThrottle(maxPlaces);
   private readonly now: () => number;
 
   constructor(now: () => number = () => performance.now()) {
@@ -40,15 +41,8 @@ export class StackThrottle {
   }
 
   admits(frames: readonly string[]): boolean {
-    const now = this.now();
-    for (const [known, at] of this.loggedAt) {
-      if (now - at < repeatAfterMs) break;
-      this.loggedAt.delete(known);
-    }
     // Several bugs can end in the same built-in function, so the place is the first frame in a file of the program.
     const place = frames.find((frame) => frame.includes('/') && !frame.includes('node:')) ?? '';
-    if (this.loggedAt.has(place) || this.loggedAt.size >= maxPlaces) return false;
-    this.loggedAt.set(place, now);
-    return true;
+    return this.places.allows(place, this.now());
   }
 }

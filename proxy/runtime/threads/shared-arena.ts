@@ -11,6 +11,7 @@ import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
 import { withLock } from '#proxy/common/process/thread-lock.ts';
+import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 /** Data threads have the indexes below this one. */
 const mainThread = 256;
@@ -25,7 +26,6 @@ const firstMark = head.size + buckets;
 const firstBlock = firstMark + arenaBlocks / 4;
 /** The tables of rate limits, budgets and logins take 9.6 Mi words of this, and the instances of functions up to 2.1 Mi. */
 const permanentWords = 13 * 1024 * 1024;
-const warnEveryMs = 60_000;
 
 /** Untouched pages cost no memory. */
 export function createArena(permanent = permanentWords, blocks = arenaBlocks): SharedArrayBuffer {
@@ -42,7 +42,7 @@ export class SharedArena {
   private readonly marks: Uint8Array;
   private readonly thread: number;
   private readonly warn: ((key: string) => void) | undefined;
-  private warnedAt = -Infinity;
+  private readonly logThrottle = new Throttle();
   /** The number of this thread's leases, by entry. */
   private readonly leases = new Map<number, number>();
   private readonly unshared = new Set<CounterLease>();
@@ -182,10 +182,7 @@ export class SharedArena {
   }
 
   private reportFull(key: string, lease: CounterLease | undefined): void {
-    if (performance.now() - this.warnedAt >= warnEveryMs) {
-      this.warnedAt = performance.now();
-      this.warn?.(key);
-    }
+    if (this.logThrottle.allows(performance.now())) this.warn?.(key);
     if (lease === undefined) return;
     this.unshared.add(lease);
     this.publishUnshared();

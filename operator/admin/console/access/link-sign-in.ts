@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { sha256Hex } from '#proxy/common/primitives/crypto/digest.ts';
 import { Refusal } from '#proxy/common/process/http-server.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { consoleLimits } from '../limits.ts';
 import { allRights, type SignIn, type Viewer } from './viewer.ts';
 
@@ -32,9 +33,7 @@ export class LinkSignIn implements SignIn {
 }
 
 function addSecret(hashes: Set<string>): string {
-  const [oldest] = hashes;
-  if (oldest !== undefined && hashes.size >= consoleLimits.linkSecrets) hashes.delete(oldest);
   const secret = randomBytes(24).toString('base64url');
-  hashes.add(sha256Hex(secret));
+  evictOldest(hashes.add(sha256Hex(secret)), consoleLimits.linkSecrets);
   return secret;
 }

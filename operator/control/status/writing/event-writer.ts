@@ -7,6 +7,7 @@ import type { Observed } from '#operator/kubernetes/watch/read-object.ts';
 import { apiVersionOf, type Kinds } from '#operator/resources/kind.ts';
 import { keyOf, type ObjectKey } from '#operator/resources/object.ts';
 import type { AckState } from '#operator/fleet/publish/acks.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { type Condition, conditionReasons, conditionTypes, rejectionText } from '../conditions.ts';
 import type { ObjectStatus } from '../status.ts';
 import {
@@ -206,8 +207,7 @@ export class EventWriter implements Disposable {
 
   private remember(key: string): void {
     this.writtenKeys.add(key);
-    const [oldest] = this.writtenKeys;
-    if (this.writtenKeys.size > maxRemembered && oldest !== undefined) this.writtenKeys.delete(oldest);
+    evictOldest(this.writtenKeys, maxRemembered);
   }
 }
 

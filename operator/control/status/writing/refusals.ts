@@ -4,15 +4,12 @@
 
 import { ApiError } from '#operator/kubernetes/client/client.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-
-const minuteMs = 60_000;
-/** There are few combinations of kind and response. Any above this limit share one line. */
-const maxTopics = 64;
+import { KeyedThrottle } from '#proxy/common/primitives/throttle.ts';
 
 export class RefusalLog {
   private readonly log: Log;
   private readonly now: () => number;
-  private readonly topics = new Map<string, { at: number; untold: number }>();
+  private readonly topics = new KeyedThrottle();
 
   /** `now`: monotonic milliseconds. */
   constructor(log: Log, now: () => number) {
@@ -44,15 +41,8 @@ export class RefusalLog {
   }
 
   private warnThrottled(topic: string, message: string, fields: Readonly<Record<string, unknown>>): void {
-    const name = this.topics.has(topic) || this.topics.size < maxTopics ? topic : '';
-    const known = this.topics.get(name);
-    const now = this.now();
-    if (known !== undefined && now - known.at < minuteMs) {
-      known.untold++;
-      return;
-    }
-    this.topics.set(name, { at: now, untold: 0 });
-    const suppressed = known?.untold ?? 0;
+    const suppressed = this.topics.refusals(topic) ?? 0;
+    if (!this.topics.allows(topic, this.now())) return;
     this.log.warn({ ...fields, ...(suppressed === 0 ? {} : { untold: suppressed }) }, message);
   }
 }
