@@ -2,7 +2,7 @@
 // They refer to nothing that another conversion writes, so Ingresses can be converted and applied one by one.
 
 import { anyHost, hostsOfIngress, placeKey } from '#operator/dialects/ingress/compile/claims.ts';
-import type { Fields } from '#operator/dialects/ingress/nginx/annotations/route.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { differencesOf, lostBackendPolicies, lostGlobalFilters, obstaclesOf } from './limits.ts';
 import { Names } from './names.ts';
 import { RuleWriter } from './rules.ts';
@@ -19,14 +19,14 @@ export interface Context {
 
 export interface Conversion {
   /** Empty if there are obstacles. */
-  readonly objects: readonly Fields[];
+  readonly objects: readonly Mapping[];
   readonly obstacles: readonly string[];
   readonly differences: readonly string[];
 }
 
 interface Site {
   readonly host: string;
-  readonly rules: readonly Fields[];
+  readonly rules: readonly Mapping[];
   readonly tls: boolean;
   readonly redirects: boolean;
 }
@@ -89,7 +89,7 @@ function refused(obstacles: readonly string[]): Conversion {
   return { objects: [], obstacles: [...new Set(obstacles)], differences: [] };
 }
 
-function siteOf({ spec }: ReadIngress, host: string, rules: readonly Fields[], { survey }: Context): Site {
+function siteOf({ spec }: ReadIngress, host: string, rules: readonly Mapping[], { survey }: Context): Site {
   const tls = survey.host(host).tls !== null;
   const redirects = tls && spec.settings.sslRedirect && spec.nginx?.route.httpsRedirect !== false;
   return { host, rules, tls, redirects };
@@ -117,7 +117,7 @@ function gatewayOf(
   { raw }: ReadIngress,
   sites: readonly Site[],
   { gateway, names, survey, ports, className }: Context,
-): { parent: Fields; gateways: Fields[] } {
+): { parent: Mapping; gateways: Mapping[] } {
   if (gateway !== '') {
     const [name, namespace] = gateway.split('/').toReversed();
     return { parent: namespace === undefined ? { name } : { name, namespace }, gateways: [] };
@@ -141,14 +141,14 @@ function gatewayOf(
 }
 
 /** Hosts with the same rules share their routes. */
-function routesOf({ raw }: ReadIngress, sites: readonly Site[], parent: Fields, { names, ports }: Context): Fields[] {
+function routesOf({ raw }: ReadIngress, sites: readonly Site[], parent: Mapping, { names, ports }: Context): Mapping[] {
   const groups = Map.groupBy(sites, ({ host, ...rest }) => JSON.stringify([host === anyHost, rest]));
   const requestRedirect = { scheme: 'https', statusCode: 308, ...(ports.https === 443 ? {} : { port: ports.https }) };
-  const routes: Fields[] = [];
+  const routes: Mapping[] = [];
   for (const group of [...groups.values()].flatMap((all) => pieces(all, limits.hostnames))) {
     const [{ host, tls, redirects, rules: all }] = group;
     const hostnames = host === anyHost ? {} : { hostnames: group.map((site) => site.host) };
-    const add = (suffix: string, port: number | null, rules: readonly Fields[]): void => {
+    const add = (suffix: string, port: number | null, rules: readonly Mapping[]): void => {
       const spec = { parentRefs: [port === null ? parent : { ...parent, port }], ...hostnames, rules };
       routes.push({ apiVersion, kind: 'HTTPRoute', metadata: names.take('HTTPRoute', raw, suffix), spec });
     };

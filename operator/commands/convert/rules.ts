@@ -9,11 +9,12 @@ import { placeValues } from '#operator/dialects/ingress/nginx/compile/pipelines.
 import { spokenOf } from '#operator/compile/tenancy/references.ts';
 import { accessPlace } from '#operator/dialects/ingress/nginx/annotations/access.ts';
 import { needsOf, pipelineOf, type Place } from '#operator/dialects/ingress/nginx/annotations/pipeline.ts';
-import { type Fields, restricts, type Route } from '#operator/dialects/ingress/nginx/annotations/route.ts';
+import { restricts, type Route } from '#operator/dialects/ingress/nginx/annotations/route.ts';
 import type { IngressBackend, IngressPath } from '#operator/dialects/ingress/resources/ingress.ts';
 import { pipelineKind } from '#operator/resources/pipeline/pipeline.ts';
 import { normalPath } from '#proxy/common/primitives/paths/normal-path.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { Mapping } from '#proxy/common/primitives/mapping.ts';
 import { canaryOf, withCanary } from './canaries.ts';
 import type { Names } from './names.ts';
 import { type ReadIngress, rootKey, type Survey } from './survey.ts';
@@ -27,7 +28,7 @@ interface Located extends Omit<PathReading, 'matches'> {
 }
 
 export class RuleWriter {
-  readonly pipelines: Fields[] = [];
+  readonly pipelines: Mapping[] = [];
   readonly obstacles: string[] = [];
   readonly differences: string[] = [];
   private readonly ingress: ReadIngress;
@@ -42,7 +43,7 @@ export class RuleWriter {
     this.names = names;
   }
 
-  rulesOf(host: string): Fields[] {
+  rulesOf(host: string): Mapping[] {
     const { spec } = this.ingress;
     const { members, winners } = this.survey.host(host);
     const seen = new Set<string>();
@@ -64,7 +65,7 @@ export class RuleWriter {
   }
 
   /** The filters and backends of a rule. Attached filters keep their place between the checks and the rewrites. */
-  private actions(backend: IngressBackend, located: Located, rewrites: readonly Fields[]): Fields {
+  private actions(backend: IngressBackend, located: Located, rewrites: readonly Mapping[]): Mapping {
     const { nginx, filters: written } = this.ingress.spec;
     const attached = [...(written ?? [])];
     if (nginx !== null && attached.length > 0) {
@@ -90,7 +91,7 @@ export class RuleWriter {
     return redirectsAll ? (paths[0]?.backend ?? null) : null;
   }
 
-  private rules(host: string, path: IngressPath, hasRegexps: boolean): Fields[] {
+  private rules(host: string, path: IngressPath, hasRegexps: boolean): Mapping[] {
     const { rewriteTarget } = this.ingress.spec.settings;
     const { matches, ...place } = this.readingOf(host, path, hasRegexps);
     const rewrite =
@@ -137,7 +138,7 @@ export class RuleWriter {
     return plain;
   }
 
-  private backendRefs(backend: IngressBackend, located: Located): Fields[] {
+  private backendRefs(backend: IngressBackend, located: Located): Mapping[] {
     if (isOwnBackend(backend) && this.ingress.spec.nginx === null) return [{ group: pipelineKind.group, ...backend }];
     if (backend.kind !== 'service') {
       this.obstacles.push(`the backend of ${located.path} is no Service`);
@@ -179,9 +180,9 @@ export class RuleWriter {
 
   private nginxPipeline(
     route: Readonly<Route>,
-    { backend, pool, part }: { readonly backend: IngressBackend; readonly pool: Fields; readonly part: Place['part'] },
+    { backend, pool, part }: { readonly backend: IngressBackend; readonly pool: Mapping; readonly part: Place['part'] },
     { host, path, pattern, folder }: Located,
-  ): Fields {
+  ): Mapping {
     const { namespace, name } = this.ingress.raw;
     const access = accessPlace(route, host, path);
     if (access?.host?.includes('*') === true) {
@@ -202,7 +203,7 @@ export class RuleWriter {
     });
   }
 
-  private nameOf(spec: Fields, service: string): string {
+  private nameOf(spec: Mapping, service: string): string {
     const text = JSON.stringify(spec);
     const known = this.pipelineNames.get(text);
     if (known !== undefined) return known;
@@ -225,7 +226,7 @@ function usesRegexps({ spec }: ReadIngress, host: string): boolean {
   return route !== undefined && (hostsOfIngress(spec).get(host)?.paths ?? []).some(({ path }) => isRegexp(route, path));
 }
 
-function matchOf({ path, pathPrefix = '/', pathRegexp }: PathReading['matches'][number]): Fields {
+function matchOf({ path, pathPrefix = '/', pathRegexp }: PathReading['matches'][number]): Mapping {
   if (path !== undefined) return { path: { type: 'Exact', value: escaped(path) } };
   if (pathRegexp === undefined) return { path: { type: 'PathPrefix', value: escaped(pathPrefix) } };
   // An ingress-nginx expression matches the start of the path, while a route's expression must match the whole path.

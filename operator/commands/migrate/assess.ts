@@ -113,7 +113,7 @@ function hasSnippets({ annotations }: RawObject): boolean {
 
 function outcomeOf(findings: readonly Diagnostic[]): Outcome {
   if (findings.some(({ severity }) => severity === 'error')) return 'closed';
-  if (findings.some(({ facts }) => facts?.failsRequests === true)) return 'failing';
+  if (findings.some(({ facts }) => facts?.breaksNginxRequests === true)) return 'failing';
   if (findings.some(({ code }) => code === 'AnnotationNotApplied' || code === 'CanaryNotServed')) return 'incomplete';
   if (findings.some(({ code }) => code === 'UnexpandedVariable')) return 'undecided';
   return findings.some(({ severity }) => severity === 'warning') ? 'differs' : 'works';

@@ -5,7 +5,6 @@ import { configOptions, configVerdicts } from '#operator/dialects/ingress/nginx/
 import { differs, meaningless, unsupported, works } from '#operator/dialects/ingress/nginx/annotations/feature.ts';
 import type { Annotations, KeyFacts } from '#operator/dialects/ingress/nginx/annotations/keys.ts';
 import { configMapOptions } from '#operator/dialects/ingress/nginx/annotations/options.ts';
-import type { Fields } from '#operator/dialects/ingress/nginx/annotations/route.ts';
 import {
   isNetwork,
   parseFlag,
@@ -25,18 +24,20 @@ export interface OptionVerdict {
 }
 
 export interface ChartValues {
-  readonly values: Fields;
+  readonly values: Record<string, unknown>;
   readonly config: Annotations;
   readonly snippets: boolean;
   readonly options: readonly OptionVerdict[];
 }
 
 /** The values under construction. `port` and `limits` apply to both ports. */
-type Draft = Readonly<Record<'proxy' | 'port' | 'limits' | 'tls' | 'tracing', Fields>> & { readonly data: Annotations };
+type Draft = Readonly<Record<'proxy' | 'port' | 'limits' | 'tls' | 'tracing', Record<string, unknown>>> & {
+  readonly data: Annotations;
+};
 type Reader = (value: string, draft: Draft) => KeyFacts;
 
 /** `nginxClass`: additional values under that key. */
-export function chartValues(data: Annotations, nginxClass: Fields = {}): ChartValues {
+export function chartValues(data: Annotations, nginxClass: Record<string, unknown> = {}): ChartValues {
   const names = Object.keys(data).toSorted();
   const config = Object.fromEntries(Object.entries(data).filter(([name]) => configOptions.has(name)));
   if (!isOn(data, 'use-forwarded-headers')) delete config['compute-full-forwarded-for'];
@@ -84,7 +85,7 @@ function carried(name: string, value: string): KeyFacts {
   return works(`\`nginxClass.config\`${configMapOptions.includes(name) ? keep : ''}`);
 }
 
-function proxyValues({ proxy: own, port, limits, tls, tracing }: Draft): Fields {
+function proxyValues({ proxy: own, port, limits, tls, tracing }: Draft): Record<string, unknown> {
   const proxy = { ...own, ...filled({ tracing }) };
   if (Object.keys({ ...port, ...limits, ...tls }).length === 0) return proxy;
   const ports = [
@@ -94,7 +95,7 @@ function proxyValues({ proxy: own, port, limits, tls, tracing }: Draft): Fields 
   return { ...proxy, ports };
 }
 
-function filled(parts: Readonly<Record<string, Fields>>): Fields {
+function filled(parts: Readonly<Record<string, Record<string, unknown>>>): Record<string, unknown> {
   return Object.fromEntries(Object.entries(parts).filter(([, part]) => Object.keys(part).length > 0));
 }
 

@@ -45,13 +45,13 @@ export function referredCertificates(
   return { units: [...units.values()], diagnostics };
 }
 
-type Reference = HttpServerSpec['certificateRefs'][number];
+type CertificateRef = HttpServerSpec['certificateRefs'][number];
 
-function namespaceOf({ namespace = '' }: Reference, { origin }: Source): string {
+function namespaceOf({ namespace = '' }: CertificateRef, { origin }: Source): string {
   return namespace === '' ? origin.namespace : namespace;
 }
 
-function labelOf(reference: Reference, source: Source): string {
+function labelOf(reference: CertificateRef, source: Source): string {
   return `certificateRefs/${namespaceOf(reference, source)}/${reference.name}`;
 }
 

@@ -452,7 +452,7 @@ export interface Facts {
   /** The field has no value, or the file has no objects. */
   readonly isEmpty?: boolean;
   /** Requests fail that ingress-nginx serves. */
-  readonly failsRequests?: boolean;
+  readonly breaksNginxRequests?: boolean;
   /** The host whose certificate was not issued. */
   readonly host?: string;
   /** What answers 503 because of the finding, and the text before and after the clause that says so. */

@@ -3,7 +3,7 @@
 
 import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { Origin } from '#proxy/common/contract/units/units.ts';
-import { mtlsSchema } from '#proxy/filters/schemas.ts';
+import { mtlsSchema, type FieldsOf } from '#proxy/filters/schemas.ts';
 import { readCaBundle } from '#proxy/common/primitives/crypto/key-pair.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { BackendTlsPolicySpec } from '../resources/backend-tls-policy.ts';
@@ -17,7 +17,7 @@ import { notFound, about } from '#operator/compile/tenancy/references.ts';
 type Validation = BackendTlsPolicySpec['validation'];
 
 /** Fields of a Proxy filter's `mtls`. */
-export type Mtls = Readonly<Record<string, unknown>>;
+export type Mtls = NonNullable<FieldsOf<'Proxy'>['mtls']>;
 
 interface Trust extends Omit<PolicyFacts, 'kind'> {
   /** Null if the policy is refused. */
@@ -97,7 +97,7 @@ function trustOf(read: Reader, policy: Origin, validation: Validation): Trust {
     const refused = { reason: 'NoValidCACertificate', message: unresolved.message } as const;
     return { mtls: null, refused, unresolved, diagnostics };
   }
-  const mtls = {
+  const mtls: Mtls = {
     serverName: hostname,
     ...(bundles.length === 0 ? {} : { rootCertBase64: btoa(bundles.join('\n')) }),
     ...(subjectAltNames.length === 0 ? {} : { subjectAltNames: subjectAltNames.map(altNameOf) }),

@@ -6,7 +6,7 @@ import { revisionHeaders } from '#operator/dialects/knative/compile/revisions.ts
 import { type KnativeBackend, knativeProtocol, knativeRoutes } from '#operator/dialects/knative/routes.ts';
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { runnerService, usualMaxWorkers } from '#proxy/common/contract/units/function-unit.ts';
-import { expandedFunctionSchema, requestAdaptorSchema } from '#proxy/filters/schemas.ts';
+import { expandedFunctionSchema, requestAdaptorSchema, type PoolFields } from '#proxy/filters/schemas.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { TypedObject } from '#operator/resources/typed-object.ts';
 import { digest } from '#operator/compile/engine/emit.ts';
@@ -86,7 +86,7 @@ export function functionTarget(
 // the private gateway trusts no Pod. So the splits of the Knative Ingress are called directly, as for a DomainMapping.
 
 /** `pool`: fields that all pools get. */
-function knativeRevisions(read: Reader, { namespace, name, spec }: TypedObject<'FunctionSpec'>, pool: object) {
+function knativeRevisions(read: Reader, { namespace, name, spec }: TypedObject<'FunctionSpec'>, pool: PoolFields) {
   // The Ingress is named after its Knative Service. Ingresses of other classes are not parsed.
   const ingress = find(read, 'KnativeIngress', namespace, name)?.object ?? null;
   const rules = ingress === null ? [] : knativeRoutes(ingress.spec, namespace).rules;
@@ -110,7 +110,7 @@ function knativeRevisions(read: Reader, { namespace, name, spec }: TypedObject<'
 }
 
 /** Null for anything but the plain Service of a revision. The Knative Ingress reports what is wrong with it. */
-function splitOf(read: Reader, namespace: string, backend: KnativeBackend, pool: object) {
+function splitOf(read: Reader, namespace: string, backend: KnativeBackend, pool: PoolFields) {
   const { service: name, port, percent, host } = backend;
   const headers = revisionHeaders(read, namespace, backend);
   const service = find(read, 'Service', namespace, name)?.object?.spec;

@@ -8,6 +8,7 @@ import { asRouteBackend } from '#operator/compile/upstreams/upstreams.ts';
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import type { ResiliencePolicy } from '#operator/resources/pipeline/resilience.ts';
+import type { PoolFields } from '#proxy/filters/schemas.ts';
 import type { MeshCanary, MeshService } from '../resources/service-mesh.ts';
 import { type BackendScope, identityOf } from '#operator/compile/backend-policies/apply.ts';
 import { serviceTargets, targetsWithPolicies } from '#operator/compile/backend-policies/merge.ts';
@@ -126,7 +127,10 @@ function scopeOf(read: Reader, key: string, rule: RuleSettings | null): BackendS
  * drawn for the selected services, since every further hop would draw it again.
  */
 function colouring({ service, canaryHeader }: ServiceClaim, canaries: readonly MeshCanary[]): MeshFilter[] {
-  const colour = (name: string, filter: object) => ({ header: { set: { [canaryHeader]: name } }, filter });
+  const colour = (name: string, filter: NonNullable<PoolFields['filter']>) => ({
+    header: { set: { [canaryHeader]: name } },
+    filter,
+  });
   const byHeaders = canaries.flatMap(({ name, trafficRules: { headers } }) =>
     Object.keys(headers).length === 0 ? [] : [colour(name, { headers, matchAllHeaders: true })],
   );

@@ -2,13 +2,13 @@
 // some time.
 
 import { filterSchemas, type Step, type FilterFields } from '#proxy/filters/schemas.ts';
-import type { Fields } from './route.ts';
+import type { PipelineFields } from './route.ts';
 
 type Jumps = Record<string, string>;
 
 export class Flow {
   private readonly filters: FilterFields[] = [];
-  private readonly nodes: { readonly filter: string; readonly jumpIf: Jumps }[] = [];
+  private readonly nodes: PipelineFields['flow'] = [];
   /** The last filter, if it is a Rewriter that further steps may join. */
   private open: { readonly steps: Step[]; readonly jumpIf: Jumps } | null = null;
   /** Jump targets that name empty steps, and therefore resolve to the next node. */
@@ -58,7 +58,7 @@ export class Flow {
     this.steps('passed', [{ do: [{ result: '' }] }]);
   }
 
-  fields(): Fields {
+  fields(): PipelineFields {
     const resolved = (target: string): string => {
       const index = this.skipped.get(target);
       return index === undefined ? target : (this.nodes[index]?.filter ?? 'END');

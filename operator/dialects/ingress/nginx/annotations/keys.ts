@@ -28,7 +28,7 @@ export interface KeyFacts {
 /** States a difference that makes requests fail. `migrate` does not count such an Ingress as movable. */
 export function failingDifference(difference: string, remedy = ''): Statement {
   const message = `${difference}, so some requests that ingress-nginx serves fail${remedy && `; ${remedy}`}`;
-  return { message, facts: { failsRequests: true } };
+  return { message, facts: { breaksNginxRequests: true } };
 }
 
 export interface Verdict extends Statement {

@@ -24,7 +24,7 @@ import { errorChoice, errorRequest } from './groups/error-pages.ts';
 import { sharedBy } from './groups/limits.ts';
 import { Flow } from './flow.ts';
 import { rewriteSteps } from './rewrite.ts';
-import { bufferingOf, type Fields, requestHeader, type Route, timeoutsOf } from './route.ts';
+import { bufferingOf, type PipelineFields, requestHeader, type Route, timeoutsOf } from './route.ts';
 import { addContentPhase, addResponsePhase, addRewritePhase, addServerPhase, handOver } from '../snippets/phases.ts';
 import type { PathLocation } from '../snippets/search.ts';
 import { fromPcre } from './values.ts';
@@ -59,7 +59,7 @@ export interface Place {
   readonly handsOver?: true | undefined;
 }
 
-export function pipelineOf(route: Readonly<Route>, place: Place): Fields {
+export function pipelineOf(route: Readonly<Route>, place: Place): PipelineFields {
   const flow = new Flow();
   const { snippets } = route;
   if (place.part !== 'rest') addHostPhase(flow, route, place);
@@ -105,7 +105,7 @@ function addLimitsAndAccess(flow: Flow, route: Readonly<Route>, place: Place): A
  * The first half of a split pipeline. Requests that it refuses get no error pages, because the Service that renders
  * those is behind the attached filters too.
  */
-function checks(flow: Flow, route: Readonly<Route>, place: Place): Fields {
+function checks(flow: Flow, route: Readonly<Route>, place: Place): PipelineFields {
   if (hasRules(route, place)) flow.steps('path', pathSteps(route, place));
   const removals = place.matched && !accessNeedsSnippets(route) ? addLimitsAndAccess(flow, route, place) : [];
   // Attached filters may trust the headers that describe the client's certificate.
@@ -128,7 +128,7 @@ export function accessNeedsSnippets({ snippets, authentication, errorSteps }: Re
 const notFound: Step[] = [{ do: [{ respond: { status: 404, reason: 'no path of the host matches' } }] }];
 
 /** There is no access phase, so only the locations of a server snippet may reach a backend. */
-function unmatched(flow: Flow, route: Readonly<Route>, place: Place): Fields {
+function unmatched(flow: Flow, route: Readonly<Route>, place: Place): PipelineFields {
   const { snippets } = route;
   const hasLocations = snippets !== null && snippets.locations.length > 0;
   if (hasLocations || place.isRoot === true) addRules(flow, route, place);

@@ -9,8 +9,12 @@ import type { OwnerContent } from '#proxy/common/contract/units/units.ts';
 import type { policySchema } from '#operator/resources/pipeline/resilience.ts';
 import type { Snippets } from '../snippets/model.ts';
 
-/** Fields as users write them in a Pipeline. */
-export type Fields = Record<string, unknown>;
+/** The fields of a Pipeline, as users would write them. */
+export type PipelineFields = {
+  readonly filters: FilterFields[];
+  readonly flow: { readonly filter: string; readonly jumpIf: Record<string, string> }[];
+  readonly resilience?: Route['resilience'];
+};
 
 export type Balancing = Required<NonNullable<PoolFields['loadBalance']>>;
 

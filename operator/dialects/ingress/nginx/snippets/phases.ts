@@ -2,9 +2,9 @@
 // generate. A flow has no loops, so the search that nginx repeats after a rewrite is unrolled a few times
 // for the snippet's own locations. A rewrite that leads to a path of the host hands the request back to the router.
 
-import { type Condition, fromServer, type Step } from '#proxy/filters/schemas.ts';
+import { type Condition, fromServer, type Step, type PoolFields } from '#proxy/filters/schemas.ts';
 import type { Flow } from '../annotations/flow.ts';
-import { bufferingOf, type Fields, type Route } from '../annotations/route.ts';
+import { bufferingOf, type Route } from '../annotations/route.ts';
 import {
   assign,
   guarded,
@@ -124,7 +124,7 @@ function withoutAgain(step: Step): Step {
 export function addContentPhase(
   flow: Flow,
   route: Readonly<Route>,
-  pools: Readonly<Partial<Record<string, Fields>>>,
+  pools: Readonly<Partial<Record<string, PoolFields>>>,
 ): void {
   const { snippets, backendHeaders } = route;
   const { request = [], upstreamResponse = [], backends = [] } = snippets ?? {};

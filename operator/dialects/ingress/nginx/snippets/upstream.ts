@@ -1,7 +1,6 @@
 // Directives about the call to a backend and the body of its response: timeouts, cache, compression and substitution.
 
-import { variablesIn, type FieldsOf, type PoolFields, type FilterFields } from '#proxy/filters/schemas.ts';
-import type { Fields } from '../annotations/route.ts';
+import { variablesIn, type PoolFields, type FilterFields, type FieldsOf } from '#proxy/filters/schemas.ts';
 import { parseCount, parseSize, parseTime } from '../annotations/values.ts';
 import type { Block } from './block.ts';
 import type { Upstream } from './model.ts';
@@ -86,7 +85,7 @@ function cacheOf(block: Block): PoolFields {
   const ignores = block
     .nearest('proxy_ignore_headers')
     .some(({ args }) => args.some((name) => /^cache-control$/i.test(name)));
-  const memoryCache = {
+  const memoryCache: PoolFields['memoryCache'] = {
     ...lifetime,
     ...(ignores && 'expiration' in lifetime ? { ignoreServerCacheControl: true } : {}),
     maxExpiration: '8760h',
@@ -101,7 +100,7 @@ function cacheOf(block: Block): PoolFields {
 }
 
 /** The cache has a single lifetime, taken from the first directive. */
-function lifetimeOf(block: Block): Fields {
+function lifetimeOf(block: Block): NonNullable<PoolFields['memoryCache']> {
   const codes: string[] = [];
   let lifetime: number | undefined;
   for (const directive of block.nearest('proxy_cache_valid')) {
