@@ -2,18 +2,20 @@
 // client is identified by a digest that includes a per-process secret, so nobody can choose a name that collides with
 // another.
 //
-//   secret (4 words), unused (12)  |  sets of 8 slots: (client, two words of state, free from) × 8
+//   secret (4 words), lock, unused (11)  |  sets of 8 slots: (client, two words of state, free from) × 8
 //
 // Each limit uses only some of the sets, so a flood at one limit leaves room for the others. A slot is only reused once
-// its state has expired. Clients that find no slot share one state.
+// its state has expired. Clients that find no slot share one state. Only the insertion of a client takes the lock.
 
 import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
 import type { RateAlgorithm } from './rate-algorithm.ts';
 
 const sets = 2 ** 17;
 const slots = 8;
 const slotWords = 4;
+const lockWord = 4;
 const headWords = 16;
 export const maxClientLimiters = sets * slots;
 export const clientTableKey = 'clients';
@@ -22,13 +24,8 @@ export const clientTableWords = headWords + sets * slots * slotWords;
 /** Bounds how many clients of one entry can have their own limiter at the same time. */
 const setsOfEntry = sets / 4;
 
-/** Marks a slot while a client is being inserted. Digests are odd, so none has this value. */
-const locked = 2;
-/** Results of look() other than a slot. */
+/** Stands for no slot. */
 const absent = -1;
-const changing = -2;
-/** Maximum attempts to read a set that another thread is changing. */
-const maxSpins = 1000;
 /** The unit of stored times, in milliseconds: 2^31 units are six years. */
 const unit = 100;
 const maxHoldMs = 2 ** 30 * unit;
@@ -72,7 +69,7 @@ export class ClientTable implements Slot {
   private readonly crowd: Int32Array;
   private readonly onCrowd: () => void;
   /** The result of look(). */
-  private free = -1;
+  private free = absent;
   private count = 0;
 
   constructor(lifetime: Lifetime, owner: string, memory: ClientMemory) {
@@ -94,7 +91,7 @@ export class ClientTable implements Slot {
     // As a string, because allocating a Buffer takes longer than the hash.
     const digest = hash('sha256', this.prefix + client, 'binary');
     const slot = this.slotOf(wordAt(digest, 0) | 1, this.setAt(digest, 4), this.setAt(digest, 8), now);
-    if (slot === -1) {
+    if (slot === absent) {
       this.onCrowd();
       this.state = this.crowd;
       this.at = 0;
@@ -110,56 +107,52 @@ export class ClientTable implements Slot {
     return headWords + set * slots * slotWords;
   }
 
-  /** First word of the client's slot, or -1. A new client goes into the emptier of its two sets. */
+  /** First word of the client's slot, or `absent` if there is no room. */
   private slotOf(tag: number, one: number, other: number, now: number): number {
-    for (let look = 0; look < maxSpins; look++) {
-      const inOne = this.look(tag, one, now);
-      if (inOne >= 0) return inOne;
-      const { free: freeInOne, count: countInOne } = this;
-      const inOther = this.look(tag, other, now);
-      if (inOther >= 0) return inOther;
-      // Another thread may be inserting this client.
-      if (inOne === changing || inOther === changing) continue;
-      const free = countInOne >= this.count ? freeInOne : this.free;
-      if (free === -1) return -1;
-      if (this.occupy(free, tag, now)) return free;
-    }
-    return -1;
+    let slot = this.look(tag, one, now);
+    if (slot === absent) slot = this.look(tag, other, now);
+    if (slot !== absent) return slot;
+    lock(this.table, lockWord);
+    slot = this.insert(tag, one, other, now);
+    unlock(this.table, lockWord);
+    return slot;
+  }
+
+  /** Puts a client into the emptier of its two sets, unless another thread has just done so. */
+  private insert(tag: number, one: number, other: number, now: number): number {
+    const inOne = this.look(tag, one, now);
+    if (inOne !== absent) return inOne;
+    const { table, free: freeInOne, count: countInOne } = this;
+    const inOther = this.look(tag, other, now);
+    if (inOther !== absent) return inOther;
+    const at = countInOne >= this.count ? freeInOne : this.free;
+    if (at === absent) return absent;
+    // Other threads look without the lock, so the slot has no client until its state is ready.
+    Atomics.store(table, at, 0);
+    this.lifetime.reset(table, at + 1, now);
+    Atomics.store(table, at + 3, this.freeFrom(now));
+    Atomics.store(table, at, tag);
+    return at;
   }
 
   /** Returns the client's slot if it is in the set. Otherwise records the number of free slots, and one of them. */
   private look(tag: number, first: number, now: number): number {
     const { table } = this;
     const time = Math.floor(now / unit);
-    let outcome = absent;
-    this.free = -1;
+    this.free = absent;
     this.count = 0;
     for (let at = first; at < first + slots * slotWords; at += slotWords) {
       const known = Atomics.load(table, at);
       const over = (time - Atomics.load(table, at + 3)) | 0;
       if (known === tag && over < 0) return at;
-      if (known === locked) outcome = changing;
-      else if (known === 0 || over > margin || known === tag) {
+      if (known === 0 || over > margin || known === tag) {
         this.free = at;
         // The client's own expired slot is preferred, so that no other client takes it meanwhile.
         this.count = known === tag ? slots + 1 : this.count + 1;
       }
       if (this.count > slots) break;
     }
-    return outcome;
-  }
-
-  private occupy(at: number, tag: number, now: number): boolean {
-    const { table } = this;
-    const former = Atomics.load(table, at);
-    if (former === locked || Atomics.compareExchange(table, at, former, locked) !== former) return false;
-    const isFree = former === 0 || ((Math.floor(now / unit) - Atomics.load(table, at + 3)) | 0) >= 0;
-    if (isFree) {
-      this.lifetime.reset(table, at + 1, now);
-      Atomics.store(table, at + 3, this.freeFrom(now));
-    }
-    Atomics.store(table, at, isFree ? tag : former);
-    return isFree;
+    return absent;
   }
 
   private freeFrom(now: number): number {

@@ -36,10 +36,17 @@ export class LeakyBucket implements RateAlgorithm {
     const tick = Math.floor(now / this.tickMs);
     for (;;) {
       const emptyAt = Atomics.load(state, at);
-      const level = this.level(state, at, now);
+      const staleFrom = Atomics.load(state, at + 1);
+      // Word 0 must be valid before it counts a request. Otherwise another thread would ignore that request.
+      if (isStale(staleFrom, now)) {
+        if (Atomics.compareExchange(state, at, emptyAt, tick | 0) === emptyAt)
+          Atomics.compareExchange(state, at + 1, staleFrom, coarseAfter(now + this.cost * this.tickMs + coarseMs));
+        continue;
+      }
+      const level = Math.max(0, (emptyAt - tick) | 0);
       if (level > this.waitLevel) return refused;
       if (Atomics.compareExchange(state, at, emptyAt, (tick + level + this.cost) | 0) !== emptyAt) continue;
-      Atomics.store(state, at + 1, Math.ceil((now + (level + this.cost) * this.tickMs) / coarseMs) | 1);
+      Atomics.store(state, at + 1, coarseAfter(now + (level + this.cost) * this.tickMs));
       return Math.max(0, level - this.passLevel) * this.tickMs;
     }
   }
@@ -60,8 +67,16 @@ export class LeakyBucket implements RateAlgorithm {
 
   /** Ticks until the bucket is empty. */
   private level(state: Int32Array, at: number, now: number): number {
-    const outdatedFrom = Atomics.load(state, at + 1);
-    if (outdatedFrom === 0 || ((Math.floor(now / coarseMs) - outdatedFrom) | 0) >= 0) return 0;
+    if (isStale(Atomics.load(state, at + 1), now)) return 0;
     return Math.max(0, (Atomics.load(state, at) - Math.floor(now / this.tickMs)) | 0);
   }
+}
+
+/** A value for word 1 that is not before `time`, and is never 0. */
+function coarseAfter(time: number): number {
+  return Math.ceil(time / coarseMs) | 1;
+}
+
+function isStale(staleFrom: number, now: number): boolean {
+  return staleFrom === 0 || ((Math.floor(now / coarseMs) - staleFrom) | 0) >= 0;
 }

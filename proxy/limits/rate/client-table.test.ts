@@ -1,0 +1,26 @@
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import { expect, it } from 'vitest';
+import { ClientTable, clientTableWords } from './client-table.ts';
+
+/** Pauses in the middle of an insertion, as a CPU limit can make any thread do. */
+const pausingThread = `
+  const { parentPort, workerData: { module, table } } = require('node:worker_threads');
+  const reset = (state, at) => {
+    parentPort.postMessage(at);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+  };
+  import(module).then(({ ClientTable }) => new ClientTable({ holdMs: 1000, reset }, 'limit', { table }).find('ada', 0));
+`;
+
+it('gives a client one slot, however long another thread takes to insert that client', async () => {
+  const table = new Int32Array(new SharedArrayBuffer(clientTableWords * 4));
+  const events: string[] = [];
+  const memory = { table, crowd: new Int32Array(2), onCrowd: () => events.push('crowded') };
+  const clients = new ClientTable({ holdMs: 1000, reset: () => events.push('reset') }, 'limit', memory);
+  const workerData = { module: new URL('client-table.ts', import.meta.url).href, table };
+  await using thread = new Worker(pausingThread, { eval: true, workerData });
+  const [at] = (await once(thread, 'message')) as [number];
+  clients.find('ada', 0);
+  expect([clients.at, events]).toEqual([at, []]);
+});
