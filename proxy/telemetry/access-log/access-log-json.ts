@@ -206,30 +206,28 @@ function writeOperations(line: LogLine, operations: NonNullable<RequestRecord['o
   if (operations.length > 1) line.fixed(after.calls);
 }
 
-interface RouteText extends Pick<RequestRecord, 'listener' | 'owner' | 'pipelineTitle'> {
+interface RouteText extends Pick<RequestRecord, 'listener' | 'owner' | 'rule' | 'pathIndex' | 'pipelineTitle'> {
   /** The members before and after the request ID. */
   readonly start: FixedText;
   readonly end: FixedText;
 }
 
-/** At this number of texts, about 12 MiB, the cache is cleared and refilled on use. */
-const maxRoutes = 16_384;
-/** By rule, then by the index of the path. */
-const routes = new Map<string, Map<number, RouteText>>();
-let routeCount = 0;
+/** By the router's path, so that a text is freed with its route. Records without a path share one entry. */
+const routeTexts = new WeakMap<object, RouteText>();
+const noPath = {};
 
-function routeText({ listener, owner, rule, pathIndex, pipelineTitle }: RequestRecord): RouteText {
-  const known = routes.get(rule)?.get(pathIndex);
-  if (known?.listener === listener && known.owner === owner && known.pipelineTitle === pipelineTitle) return known;
-  if (known === undefined && ++routeCount > maxRoutes) {
-    routes.clear();
-    routeCount = 1;
-  }
+function routeText(record: RequestRecord): RouteText {
+  const { listener, owner, rule, pathIndex, pipelineTitle } = record;
+  const key = record.path ?? noPath;
+  const known = routeTexts.get(key);
+  const isSameRule = known?.rule === rule && known.pathIndex === pathIndex;
+  if (isSameRule && known.listener === listener && known.owner === owner && known.pipelineTitle === pipelineTitle)
+    return known;
   const start = fixed(`,"easegress.listener":"${escaped(listener, 'json')}"`);
   const path = rule === '' ? '' : `,"easegress.path":${pathIndex}`;
   const end = fixed(member('owner', owner) + member('rule', rule) + path + member('pipeline', pipelineTitle));
-  const text = { listener, owner, pipelineTitle, start, end };
-  routes.set(rule, (routes.get(rule) ?? new Map<number, RouteText>()).set(pathIndex, text));
+  const text = { listener, owner, rule, pathIndex, pipelineTitle, start, end };
+  routeTexts.set(key, text);
   return text;
 }
 
