@@ -37,6 +37,6 @@ export const loginRows = [
     'token refreshes of the last minute that the threads of a proxy share',
     `${count(refreshTableEntries)}, in ${size(refreshTableWords * 4)}`,
     'none',
-    'the oldest are overwritten, and another thread may repeat them; the filter events `refreshed` and `refresh_failed`',
+    'the oldest are overwritten, and another thread may repeat them; the filter events `refreshed` and `refresh_failed`, `easegress_proxy_table_fill_ratio{table="logins"}`',
   ],
 ] as const;

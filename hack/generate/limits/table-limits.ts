@@ -46,7 +46,7 @@ export const tableRows = [
     'table of the busy instances of functions that have a `concurrency`',
     count(maxBusyInstances),
     'none',
-    'calls of further instances wait',
+    `calls of further instances wait; ${fill('instances')}`,
   ],
   [
     'table of the rate limits with `scope: fleet`, with a counter for each route or client in a period',

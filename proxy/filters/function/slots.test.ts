@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { TestDeps } from '#test/support/harness/pipeline-deps.ts';
 import { CounterLease } from '#proxy/common/process/counter-lease.ts';
-import { InstanceSlots, Slots } from './slots.ts';
+import { InstanceSlots, instanceTableFill, maxBusyInstances, Slots } from './slots.ts';
 
 function threads() {
   const { now, timer, shared } = new TestDeps();
@@ -28,7 +28,8 @@ it("reclaims a crashed thread's slots of an instance too", () => {
 });
 
 it('has room for any number of instances over time', () => {
-  const slots = new InstanceSlots(threads()(0));
+  const thread = threads()(0);
+  const slots = new InstanceSlots(thread);
   const busy = slots.keyOf('busy');
   slots.take(busy, 1);
   const refused = Array.from({ length: 12_000 }, (_, pod) => pod).filter((pod) => {
@@ -37,4 +38,5 @@ it('has room for any number of instances over time', () => {
     return entry === 0;
   });
   expect([refused, slots.take(busy, 1)]).toEqual([[], 0]);
+  expect(instanceTableFill(thread)).toBe(1 / maxBusyInstances);
 });

@@ -55,6 +55,19 @@ export const maxBusyInstances = buckets * ways;
 const word = { salt: 0, lock: 1, entries: 2 } as const;
 const field = { first: 0, second: 1, total: 2, threads: 3 } as const;
 
+function openInstanceTable({ shared, count }: Pick<ThreadDeps, 'shared' | 'count'>): Int32Array {
+  return shared('function instances', word.entries + maxBusyInstances * (field.threads + count));
+}
+
+/** The share of the entries of InstanceSlots that is in use. */
+export function instanceTableFill(threads: Pick<ThreadDeps, 'shared' | 'count'>): number {
+  const words = openInstanceTable(threads);
+  let busy = 0;
+  for (let entry: number = word.entries; entry < words.length; entry += field.threads + threads.count)
+    if (words[entry + field.total] !== 0) busy++;
+  return busy / maxBusyInstances;
+}
+
 /** Requests in progress at each instance that has a `concurrency`. An instance has an entry only while it is busy. */
 export class InstanceSlots {
   private readonly words: Int32Array;
@@ -64,7 +77,7 @@ export class InstanceSlots {
   constructor({ shared, index, count }: ThreadDeps) {
     this.entryWords = field.threads + count;
     this.own = field.threads + index;
-    const words = (this.words = shared('function instances', word.entries + buckets * ways * this.entryWords));
+    const words = (this.words = openInstanceTable({ shared, count }));
     // The salt prevents anyone from choosing names that fill the bucket of another tenant's instance.
     Atomics.compareExchange(words, word.salt, 0, randomInt(1, 2 ** 31));
     for (let entry: number = word.entries; entry < words.length; entry += this.entryWords) {

@@ -60,6 +60,18 @@ export class RefreshTable {
     withLock(this.words, 0, () => this.write(this.entryFor(digest), digest, until, result));
   }
 
+  /** The share of the entries or of the ring that unexpired refreshes take, whichever is larger. */
+  fill(now: number): number {
+    const { bytes } = this;
+    let [entries, resultBytes] = [0, 0];
+    for (let entry = entriesAt; entry < resultsAt; entry += entryBytes) {
+      if (bytes.readDoubleLE(entry + field.monotonic) <= now) continue;
+      entries++;
+      resultBytes += bytes.readUInt32LE(entry + field.length);
+    }
+    return Math.min(1, Math.max(entries / refreshTableEntries, resultBytes / (bytes.length - resultsAt)));
+  }
+
   /** The entry with this digest, or else the entry of its bucket that is needed least. */
   private entryFor(digest: Buffer): number {
     const first = entriesAt + (digest.readUInt16LE(0) % buckets) * bucketEntries * entryBytes;

@@ -78,3 +78,10 @@ it('drops old results from a full table, and not a refresh that is running', () 
   for (let user = 2; user < 100; user++) table.finish(digestOf(user), 'done', expiryIn(60_000, user));
   expect(table.claim(digestOf(1), 100, 20_000)).toBe('running');
 });
+
+it('a table is as full as its entries or its results make it, until they expire', () => {
+  const table = new RefreshTable(new Int32Array(new SharedArrayBuffer(refreshTableWords * 4)));
+  table.claim(randomBytes(32), 0, 2000);
+  table.finish(randomBytes(32), randomBytes(200_000).toString('base64url'), { monotonic: 1000, wall: Infinity });
+  expect([0, 1000, 2000].map((now) => table.fill(now))).toEqual([expect.closeTo(0.1), 1 / 4096, 0]);
+});

@@ -15,7 +15,7 @@ import { BudgetTable } from '#proxy/limits/usage/budget-table.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
 import type { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
 import { clientTableKey, clientTableWords } from '#proxy/limits/rate/client-table.ts';
-import { refreshTableKey, refreshTableWords } from '#proxy/filters/oidc-adaptor/refresh-table.ts';
+import { RefreshTable, refreshTableKey, refreshTableWords } from '#proxy/filters/oidc-adaptor/refresh-table.ts';
 import { createArena, SharedArena } from './shared-arena.ts';
 import type { SharedBlock } from './thread-messages.ts';
 
@@ -32,19 +32,19 @@ export class SharedMemory {
   readonly budgets = new Map(
     (['tokens', 'usage'] as const).map((topic) => [topic, new BudgetTable(topic, this.main.counters, processNow)]),
   );
+  /** A refresh of a session may end after its filter. */
+  readonly refreshes = new RefreshTable(this.main.counters(refreshTableKey, refreshTableWords));
   /** Connections of each client. */
   readonly addresses: SharedArrayBuffer;
   readonly clients: SharedArrayBuffer;
-  private readonly series: SeriesTable;
-  private readonly threads: number;
+  readonly series: SeriesTable;
+  readonly threads: number;
   private readonly connections = new Map<string, SharedArrayBuffer>();
   /** The number of pages already sent to each thread. */
   private readonly sentPages: number[] = [];
 
   constructor(series: SeriesTable, threads: number) {
     this.fleetCounters.initialize(Date.now() - processNow(), randomInt(2 ** 32));
-    // A refresh of a session may end after its filter.
-    this.main.counters(refreshTableKey, refreshTableWords);
     this.series = series;
     this.threads = threads;
     this.addresses = createAddressTable(threads);

@@ -28,7 +28,7 @@ const boundedRecords = [
   // The latest reports, which the next ones replace.
   'LiveStates.labels|DemandReports.busy|ThreadParts.parts|Reports.newest|FleetParts.senders|FleetSharing.results|Fleet.(parts|received)',
   // Caches with a size limit.
-  '(PackedUnits|SharedTexts|SharedValues|TextCache)[.].*|[.](recentSpecs|validatedPairs|routes)',
+  '(PackedUnits|SharedTexts|SharedValues|TextCache)[.].*|[.](recentSpecs|validatedPairs)',
   // The keys of weak references, which are removed after a garbage collection.
   'WeakValueMap.(values|forgotten)|ProviderChecks.byUpstream',
   // The test itself.
@@ -218,7 +218,8 @@ it('keeps nothing of objects that were created, edited and deleted', async () =>
     operatorFlags: { 'ingress-ports': `${lasting.shared},${await reservePort()}`, 'nginx-class': 'nginx' },
   });
   for (let round = 0; round < 3; round++) await comeAndGo(world, `review-app${round}`, lasting);
-  for (const table of ['counters', 'clients', 'fleet']) await expect.poll(() => fillOf(world, table)).toBe(0);
+  for (const table of ['counters', 'clients', 'fleet', 'logins', 'instances'])
+    await expect.poll(() => fillOf(world, table)).toBe(0);
   // Lasting objects may know the first names and the last, such as the request that started a timer.
   const ignored = new RegExp(`^(${boundedRecords.join('|')})$`);
   expect(await pathsTo(/review-app[1]/, ignored)).toEqual([]);

@@ -25,7 +25,7 @@ const promptTables = {
 
 /** A proxy keeps entries of these tables for a documented time. */
 const expiringTables = [
-  ...['clients', 'fleet', 'tokens'].map(fill),
+  ...['clients', 'fleet', 'tokens', 'logins', 'instances'].map(fill),
   'easegress_metrics_names',
   'easegress_metrics_backend_series',
   'easegress_figures_memory_bytes',
