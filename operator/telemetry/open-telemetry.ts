@@ -3,7 +3,7 @@
 
 import { collectorUrl } from '#proxy/common/contract/units/collector.ts';
 import { proxyVariable, serverOfUrl } from '#proxy/common/primitives/net/proxy-variables.ts';
-import { httpProxyFor, isOutside, usesEnvProxy } from '#proxy/common/process/egress/route.ts';
+import { httpProxyFor, isBehindProxy, usesEnvProxy } from '#proxy/common/process/egress/route.ts';
 import type { Telemetry, TelemetryDeps } from './sdk.ts';
 
 export async function openTelemetry(deps: TelemetryDeps): Promise<Telemetry> {
@@ -33,7 +33,7 @@ async function routeExporters(env: NodeJS.ProcessEnv): Promise<void> {
     const endpoint = env[`OTEL_EXPORTER_OTLP_${signal}_ENDPOINT`] || env['OTEL_EXPORTER_OTLP_ENDPOINT'] || '';
     const to = serverOfUrl(new URL(collectorUrl(endpoint) ?? 'http://localhost'));
     const proxy = httpProxyFor(to, env);
-    if (proxy !== '' && (await isOutside(to.host, () => true)))
+    if (proxy !== '' && (await isBehindProxy(to.host, () => true)))
       env['grpc_proxy'] = env[proxyVariable(to).toLowerCase()] = proxy;
     else env['no_proxy'] = [env['no_proxy'] || env['NO_PROXY'], to.host].filter(Boolean).join();
   }

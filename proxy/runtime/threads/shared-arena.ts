@@ -56,7 +56,7 @@ export class SharedArena {
     this.thread = thread;
   }
 
-  /** See OpenCounters. New counters start at zero. */
+  /** All threads get the same counters for a key. New counters start at zero, and are permanent without a lease. */
   readonly counters = (key: string, slots: number, lease?: CounterLease): Int32Array => {
     if (lease?.hasEnded === true) return new Int32Array(slots);
     const digest = sha256(`${slots} ${key}`);

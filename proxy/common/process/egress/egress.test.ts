@@ -15,7 +15,7 @@ import { nameCache } from '../dns/name-cache.ts';
 import { listen } from '../http-server.ts';
 import { Outbound } from '../outbound.ts';
 import { applyHttpProxyFlags } from './flags.ts';
-import { httpProxyAdvice, httpProxyFor, isOutside } from './route.ts';
+import { httpProxyAdvice, httpProxyFor, isBehindProxy } from './route.ts';
 
 const company = testAuthority('company');
 const { certificate: cert, key } = company.server('far.test', '127.0.0.1');
@@ -53,8 +53,8 @@ it('judges the addresses to which only the HTTP proxy may have a route', async (
     fullName: 'far.test',
   };
   vi.spyOn(nameCache, 'tryResolve').mockResolvedValue(resolved);
-  await expect(isOutside('far.test', (address) => address !== 'fd00::1')).rejects.toThrow('forbidden');
-  expect(await isOutside('far.test', () => true)).toBe(true);
+  await expect(isBehindProxy('far.test', (address) => address !== 'fd00::1')).rejects.toThrow('forbidden');
+  expect(await isBehindProxy('far.test', () => true)).toBe(true);
 });
 
 it.each(['socks5://ada:hidden@squid', 'http://ada:hidden/@squid', 'http://ada:12#hidden@squid'])(

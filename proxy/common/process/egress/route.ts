@@ -1,5 +1,5 @@
 // Decides whether a call goes through the company's HTTP proxy. That is opt-in, because the variables are often set where
-// direct calls work. `httpProxyFor` judges the name as written, and `isOutside` then asks DNS and the connect policy.
+// direct calls work. `httpProxyFor` judges the name as written, and `isBehindProxy` then asks DNS and the connect policy.
 
 import { isIP } from 'node:net';
 import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
@@ -42,7 +42,7 @@ export function httpProxyAdvice(to: Destination, env = process.env): string {
  * False for a name that leads to a Service or to loopback. A name that does not resolve here is left to the proxy. The
  * proxy picks the address itself, so this rejects unless the connect policy `allows` all addresses.
  */
-export async function isOutside(host: string, allows: (address: string) => boolean): Promise<boolean> {
+export async function isBehindProxy(host: string, allows: (address: string) => boolean): Promise<boolean> {
   const resolved = await nameCache.tryResolve(host);
   if (resolved === null) return true;
   const addresses = resolved.addresses.map(({ address }) => address);

@@ -12,7 +12,7 @@ import { explained } from '../../primitives/net/outbound-errors.ts';
 import { proxyVariable, serverOfUrl } from '../../primitives/net/proxy-variables.ts';
 import { socketLookup } from '../dns/name-cache.ts';
 import { parseProxyUrl } from './flags.ts';
-import { type Destination, httpProxyFor, isOutside } from './route.ts';
+import { type Destination, httpProxyFor, isBehindProxy } from './route.ts';
 import { trustSystemCas } from './system-cas.ts';
 
 const tcpKeepAliveMs = 60_000;
@@ -26,7 +26,7 @@ export async function openTunnel(
   allows: (address: string) => boolean,
   signal: AbortSignal,
 ): Promise<Socket> {
-  const isProxied = await isOutside(to.host, allows);
+  const isProxied = await isBehindProxy(to.host, allows);
   signal.throwIfAborted();
   const socket = await (isProxied ? askProxy(to, signal) : connectDirectly(to, allows, signal));
   return socket.setNoDelay(true).setKeepAlive(true, tcpKeepAliveMs);
