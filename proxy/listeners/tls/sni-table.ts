@@ -31,7 +31,7 @@ export class SniTable {
   private readonly exact = new Map<string, Use[]>();
   /** `.a.io` for `*.a.io`. */
   private readonly wildcard = new Map<string, Use[]>();
-  /** By name or wildcard: certificates that are only alternatives to the selected one. */
+  /** By `NAMESPACE NAME`, where the name may be a wildcard: certificates that are only alternatives to the selected one. */
   private readonly fallbacks = new Map<string, Use[]>();
   /** All types of key that were ever added. Most ports have one, and need no search for mixed ones. */
   private readonly keyTypes = new Set<string | undefined>();
@@ -45,7 +45,7 @@ export class SniTable {
   add(names: readonly string[], use: Use, fallbackNames: readonly string[] = []): void {
     this.hasMixedKeys = null;
     this.keyTypes.add(use.keyType);
-    for (const [map, key] of this.placesOf(names, fallbackNames)) {
+    for (const [map, key] of this.placesOf(use.certificate, names, fallbackNames)) {
       const uses = [...(map.get(key) ?? []), use];
       map.set(
         key,
@@ -56,7 +56,7 @@ export class SniTable {
 
   remove(names: readonly string[], certificate: string, owner: string, fallbackNames: readonly string[] = []): void {
     this.hasMixedKeys = null;
-    for (const [map, key] of this.placesOf(names, fallbackNames)) {
+    for (const [map, key] of this.placesOf(certificate, names, fallbackNames)) {
       const rest = (map.get(key) ?? []).filter((use) => use.certificate !== certificate || use.owner !== owner);
       if (rest.length === 0) map.delete(key);
       else map.set(key, rest);
@@ -83,7 +83,7 @@ export class SniTable {
   /** The other certificates for the host in the namespace of the `selected` one, in order of preference. */
   alternatives(host: string, selected: string): string[] {
     const namespace = scopeOfUnit(selected);
-    return this.usesOf(host)
+    return this.usesOf(host, namespace)
       .map(({ certificate }) => certificate)
       .filter((certificate) => certificate !== selected && scopeOfUnit(certificate) === namespace);
   }
@@ -95,29 +95,33 @@ export class SniTable {
   }
 
   private findMixedKeys(): boolean {
-    // Thousands of hosts may share a wildcard that thousands of namespaces have, so each wildcard is searched only once.
+    // Thousands of hosts may share a wildcard that thousands of namespaces have, so each list is searched only once,
+    // and a host then compares only the first entries of its lists.
     const isMixed = (uses: readonly Use[]): boolean => uses.some(({ keyType }) => keyType !== uses[0]?.keyType);
-    for (const domain of this.wildcard.keys()) if (isMixed(this.usesOf(`*${domain}`))) return true;
-    for (const host of this.exact.keys()) if (isMixed(this.usesOf(host, 1))) return true;
-    return false;
+    const isMixedFor = (host: string, uses: readonly Use[]): boolean =>
+      uses.some(({ certificate }) => isMixed(this.usesOf(host, scopeOfUnit(certificate), 1)));
+    for (const [domain, uses] of this.wildcard) if (isMixed(uses) || isMixedFor(`*${domain}`, uses)) return true;
+    for (const [host, uses] of this.exact) if (isMixed(uses) || isMixedFor(host, uses)) return true;
+    return [...this.fallbacks.values()].some(isMixed);
   }
 
-  private usesOf(host: string, maxWildcards?: number): Use[] {
+  private usesOf(host: string, namespace: string, maxOfEach?: number): Use[] {
     const dot = host.indexOf('.');
     const domain = dot > 0 ? host.slice(dot) : '';
     return [
-      ...(this.exact.get(host) ?? []),
-      ...(this.fallbacks.get(host) ?? []),
-      ...(this.wildcard.get(domain)?.slice(0, maxWildcards) ?? []),
-      ...(this.fallbacks.get(`*${domain}`)?.slice(0, maxWildcards) ?? []),
+      ...(this.exact.get(host)?.slice(0, maxOfEach) ?? []),
+      ...(this.fallbacks.get(`${namespace} ${host}`)?.slice(0, maxOfEach) ?? []),
+      ...(this.wildcard.get(domain)?.slice(0, maxOfEach) ?? []),
+      ...(this.fallbacks.get(`${namespace} *${domain}`)?.slice(0, maxOfEach) ?? []),
     ];
   }
 
   private *placesOf(
+    certificate: string,
     names: readonly string[],
     fallbackNames: readonly string[],
   ): Generator<[Map<string, Use[]>, string]> {
     for (const name of names) yield name.startsWith('*.') ? [this.wildcard, name.slice(1)] : [this.exact, name];
-    for (const name of fallbackNames) yield [this.fallbacks, name];
+    for (const name of fallbackNames) yield [this.fallbacks, `${scopeOfUnit(certificate)} ${name}`];
   }
 }

@@ -108,3 +108,27 @@ it('keeps a certificate whose replacement a proxy cannot use, and reports that u
   await world.write('rsa.yaml', manifest(secret('rsa', files.rsa)));
   await world.until('the finding is gone', () => !objects.some(isReported));
 });
+
+it("lets a wildcard that an Ingress lists for one host stand in for the namespace's other hosts", async () => {
+  const expired = issueServer(authority, 'ca', ['*.b.test', 'expired'], validFor(-1));
+  const site = (name: string, file: string) => [
+    secret(name, file),
+    ingress(name, {
+      tls: [{ hosts: [`${name}.b.test`], secretName: name }],
+      rules: [hostRule(`${name}.b.test`, { '/': 'app' })],
+    }),
+  ];
+  await world.write(
+    'wildcard.yaml',
+    manifest(
+      ...site('exact', ecdsa('exact.b.test', 90)),
+      ...site('old', expired.key + expired.certificate),
+      ...site('renewed', openssl(request('*.b.test', 'rsa:2048'))),
+    ),
+  );
+  const served = async (servername: string, client = {}) =>
+    (await askTls({ port: ports.Ingress, servername, ...client })).names;
+  expect(await served('exact.b.test')).toBe('a.test, exact.b.test');
+  expect(await served('exact.b.test', rsaOnly)).toBe('a.test, *.b.test');
+  expect(await served('old.b.test')).toBe('a.test, *.b.test');
+});

@@ -79,7 +79,7 @@ function namespaceOf(id: string): string {
 interface SecretUseState {
   /** Hosts for which the certificate is served. */
   readonly names: readonly string[];
-  /** Hosts that list this Secret, but for which another Secret of the same namespace takes precedence. */
+  /** Hosts and wildcards for which another Secret of the same namespace takes precedence. */
   readonly fallbackNames: readonly string[];
   /** Host whose owner lists the unit. Null if the certificate is not used. */
   readonly carrier: string | null;
@@ -103,6 +103,8 @@ export const secretUseCell: CellKind<SecretUseState> = {
         else if (chosen !== secret && namespaceOf(id) === namespaceOf(use.id)) fallbackNames.add(host);
       }
     }
+    // A wildcard certificate can also stand in for the hosts of other entries. The unit only keeps the names that it covers.
+    for (const wildcard of Array.from(names, wildcardOf)) if (!names.has(wildcard)) fallbackNames.add(wildcard);
     return { names: [...names].toSorted(), fallbackNames: [...fallbackNames].toSorted(), carrier };
   },
 };
