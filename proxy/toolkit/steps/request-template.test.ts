@@ -269,3 +269,15 @@ it.each([
   const json = '{"req": {"JSONBody": {"id": 1, "none": null}}, "data": {"id": 1}}';
   expect(errorOf(() => print({ body }, json))?.blamesClient).toBe(expected);
 });
+
+it.each([
+  ['{{ eq .req.JSONBody.word true }}', true],
+  ['{{ gt .req.JSONBody.word 100 }}', true],
+  ['{{ upper .req.JSONBody.flag }}', true],
+  ['{{ concat .req.JSONBody.word }}', true],
+  ['{{ eq .req.JSONBody.word .data.flag }}', false],
+  ['{{ eq .req.Method true }}', false],
+])('blames the client for the wrong type in %s: %s', (body, expected) => {
+  const json = '{"req": {"Method": "GET", "JSONBody": {"word": "yes", "flag": true}}, "data": {"flag": true}}';
+  expect(errorOf(() => print({ body }, json))?.blamesClient).toBe(expected);
+});

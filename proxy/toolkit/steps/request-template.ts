@@ -7,7 +7,7 @@ import { isMapping, listOf } from '#proxy/common/primitives/mapping.ts';
 import { escapeUrl } from '#proxy/common/primitives/paths/request-path.ts';
 import { controlCharacter } from '#proxy/toolkit/fields/header-schema.ts';
 import { bytesOfText } from '#proxy/toolkit/template/bytes.ts';
-import { FieldFault, TemplateError } from '#proxy/toolkit/template/errors.ts';
+import { FieldFault, TemplateError, TypeFault } from '#proxy/toolkit/template/errors.ts';
 import { jsonString, toJson } from '#proxy/toolkit/template/formats/json.ts';
 import { percentEncoded } from '#proxy/toolkit/template/functions/builtin.ts';
 import { maxDepth, spendText } from '#proxy/toolkit/template/limits.ts';
@@ -130,9 +130,10 @@ export class RequestTemplate {
     const fields = fieldsAround(tree, offset);
     if (cause instanceof ValueFault && !cause.isMissing)
       return fields.some(({ names }) => this.clientData.has(names[0] ?? ''));
-    if (!(cause instanceof ValueFault || cause instanceof FieldFault)) return false;
+    if (!(cause instanceof ValueFault || cause instanceof FieldFault || cause instanceof TypeFault)) return false;
+    const chosen = cause instanceof TypeFault ? typedByClient : sentByClient;
     const isSent = ({ names }: FieldUse): boolean =>
-      names[0] === 'item' ? this.clientData.has('item') : sentByClient.test(names.join('.'));
+      names[0] === 'item' ? this.clientData.has('item') : chosen.test(names.join('.'));
     return fields.length > 0 && fields.every(isSent);
   }
 
@@ -214,6 +215,8 @@ function asBoolean(value: unknown, name: string): boolean {
 }
 
 const sentByClient = /^(?:req|requests\.DEFAULT)\.(?:JSONBody|YAMLBody|Header|FormValue|URL\.Query)\b/;
+/** Headers and parameters are always text, so a wrong type there is a mistake of the template. */
+const typedByClient = /^(?:req|requests\.DEFAULT)\.(?:JSONBody|YAMLBody)\b/;
 
 /**
  * The fields from which the value at `offset` may come: the field at that offset, or else those of its action. Inside

@@ -40,3 +40,6 @@ export class LimitFault extends Fault {}
 
 /** A template has read a field of a value that has no such field, such as null or a string. */
 export class FieldFault extends Fault {}
+
+/** A function or action has got a value of a type that it cannot use. */
+export class TypeFault extends Fault {}

@@ -7,7 +7,7 @@
 //                                         TemplateError
 
 import { EffortError } from '#proxy/common/primitives/text/regexp.ts';
-import { Fault, TemplateError } from './errors.ts';
+import { Fault, TemplateError, TypeFault } from './errors.ts';
 import { type Eval, Evaluator, type Run } from './evaluate.ts';
 import { missingValuesPrinted, printed } from './formats/format.ts';
 import { functionProblem, functions } from './functions/index.ts';
@@ -281,6 +281,6 @@ function* itemsOf(value: unknown, withKeys: boolean): Generator<readonly [key: u
     for (let i = 0n; i < end; i++) yield [undefined, typeof value === 'bigint' ? i : new Int(value.type, i)];
   } else {
     const types = withKeys ? 'a list or map when it has two variables' : 'a list, a map or an integer';
-    throw new Fault(`\`range\` needs ${types}, not a value of type ${typeOf(value)}`);
+    throw new TypeFault(`\`range\` needs ${types}, not a value of type ${typeOf(value)}`);
   }
 }

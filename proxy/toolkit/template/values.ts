@@ -12,7 +12,7 @@
 // Objects may come from untrusted JSON. Only own properties count, so `constructor` and `__proto__` are ordinary keys.
 
 import { compareDecimals, parseDecimal } from '#proxy/common/primitives/decimal.ts';
-import { Fault, FieldFault } from './errors.ts';
+import { Fault, FieldFault, TypeFault } from './errors.ts';
 import { spend } from './limits.ts';
 
 export type IntType = 'int64' | 'int32' | 'uint8' | 'uint32';
@@ -339,5 +339,5 @@ export const typeNames: Readonly<Record<Param, string>> = {
 
 function wrongType(expected: string, value: unknown): Fault {
   const found = value === undefined ? 'nothing (the field or key is missing)' : value === null ? 'null' : typeOf(value);
-  return new Fault(`expected ${expected}, found ${found}`);
+  return new TypeFault(`expected ${expected}, found ${found}`);
 }

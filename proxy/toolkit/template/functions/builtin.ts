@@ -1,7 +1,7 @@
 // The built-in functions of text/template. `and` and `or` are in evaluate.ts, because they do not evaluate all arguments.
 
 import { lengthOf, sliceBytes, bytesOfText } from '../bytes.ts';
-import { Fault } from '../errors.ts';
+import { Fault, TypeFault } from '../errors.ts';
 import { printed, sprintAll, sprintf, sprint } from '../formats/format.ts';
 import { replaceEach, spendText } from '../limits.ts';
 import {
@@ -52,12 +52,13 @@ function lengthOfValue(value: unknown): number {
   if (typeof value === 'object' && value !== null && !(value instanceof Int) && !(value instanceof GoObject)) {
     return sizeOf(value);
   }
-  throw new Fault(`a value of type ${typeOf(value)} has no length`);
+  throw new TypeFault(`a value of type ${typeOf(value)} has no length`);
 }
 
 function position(key: unknown, length: number): number {
   const index = integerOf(key);
-  if (index === null) throw new Fault(`lists and strings need an integer as index, not a value of type ${typeOf(key)}`);
+  if (index === null)
+    throw new TypeFault(`lists and strings need an integer as index, not a value of type ${typeOf(key)}`);
   if (index < 0n || index > BigInt(length)) throw new Fault(`index ${index} is out of range; the length is ${length}`);
   return Number(index);
 }
@@ -72,10 +73,10 @@ function itemOf(item: unknown, key: unknown): unknown {
     return item[index] ?? null;
   }
   if (item !== null && kindOf(item) === 'map') {
-    if (typeof key !== 'string') throw new Fault(`maps need a string as key, not a value of type ${typeOf(key)}`);
+    if (typeof key !== 'string') throw new TypeFault(`maps need a string as key, not a value of type ${typeOf(key)}`);
     return memberOf(item as object, key) ?? (item instanceof GoMap ? item.zero : null);
   }
-  throw new Fault(`cannot index a value of type ${typeOf(item)}`);
+  throw new TypeFault(`cannot index a value of type ${typeOf(item)}`);
 }
 
 function byteAt(bytes: Uint8Array, key: unknown): Int {
@@ -88,7 +89,7 @@ function sliceOf(value: unknown, ...indexes: readonly unknown[]): unknown {
   if (indexes.length > 3) throw new Fault('`slice` takes at most three indexes');
   const text = stringOf(value);
   const isList = Array.isArray(value) || value instanceof Uint8Array;
-  if (text === null && !isList) throw new Fault(`cannot slice a value of type ${typeOf(value)}`);
+  if (text === null && !isList) throw new TypeFault(`cannot slice a value of type ${typeOf(value)}`);
   if (text !== null && indexes.length === 3) throw new Fault('`slice` of a string takes at most two indexes');
   const length = text === null ? (value as unknown[]).length : lengthOf(text);
   const [start = 0, end = length, max = length] = indexes.map((index) => position(index, length));
@@ -105,7 +106,7 @@ function basicOf(value: unknown): Basic {
 }
 
 function incomparable(a: unknown, b: unknown): Fault {
-  return new Fault(`cannot compare values of type ${typeOf(a)} and ${typeOf(b)}`);
+  return new TypeFault(`cannot compare values of type ${typeOf(a)} and ${typeOf(b)}`);
 }
 
 function isEqual(a: unknown, b: unknown): boolean {

@@ -1,6 +1,6 @@
 // Sprig functions for lists. None of them modifies its arguments.
 
-import { Fault } from '../errors.ts';
+import { Fault, TypeFault } from '../errors.ts';
 import { spend } from '../limits.ts';
 import { GoMap, GoObject, Int, compareNumbers, isTrue, sortedEntries, typeOf, typedList } from '../values.ts';
 import { func, variadic, type Func, type Functions } from './define.ts';
@@ -76,7 +76,7 @@ function withMust(name: string, definition: Func): Functions {
 
 function itemsOf(list: unknown): readonly unknown[] {
   if (!Array.isArray(list) && !(list instanceof Uint8Array)) {
-    throw new Fault(`expected a list, found a value of type ${typeOf(list)}`);
+    throw new TypeFault(`expected a list, found a value of type ${typeOf(list)}`);
   }
   spend(list.length);
   return Array.isArray(list) ? list : Array.from(list, (byte) => new Int('uint8', BigInt(byte)));

@@ -1,6 +1,6 @@
 // Sprig functions for maps with string keys. Only `set`, `unset`, `merge` and `mergeOverwrite` modify their argument.
 
-import { Fault } from '../errors.ts';
+import { Fault, TypeFault } from '../errors.ts';
 import { spend } from '../limits.ts';
 import { type Dict, hasMember, isDict, setMember, sortedEntries, typeOf, typedList } from '../values.ts';
 import { func, variadic, type Functions } from './define.ts';
@@ -63,8 +63,9 @@ function dig(...args: unknown[]): unknown {
   if (keys.length === 0) throw new Fault('`dig` takes one or more keys, a default and a map');
   let found: unknown = map;
   for (const key of keys) {
-    if (!isDict(found)) throw new Fault(`\`dig\` expected a map, found a value of type ${typeOf(found)}`);
-    if (typeof key !== 'string') throw new Fault(`\`dig\` needs strings as keys, not a value of type ${typeOf(key)}`);
+    if (!isDict(found)) throw new TypeFault(`\`dig\` expected a map, found a value of type ${typeOf(found)}`);
+    if (typeof key !== 'string')
+      throw new TypeFault(`\`dig\` needs strings as keys, not a value of type ${typeOf(key)}`);
     if (!hasMember(found, key)) return fallback;
     found = found[key] ?? null;
   }

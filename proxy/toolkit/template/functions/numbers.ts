@@ -1,7 +1,7 @@
 // Functions for numbers. Functions without an `f` in their name convert all arguments to 64-bit integers.
 
 import { readFloat } from '../constants.ts';
-import { Fault } from '../errors.ts';
+import { Fault, TypeFault } from '../errors.ts';
 import { sprint } from '../formats/format.ts';
 import { host, spend } from '../limits.ts';
 import { Int, JsonNumber, int64, stringOf, typedList, typeOf } from '../values.ts';
@@ -98,7 +98,7 @@ function number(value: unknown): number {
   if (text !== null) throw new Fault('the string is not a number');
   if (typeof value === 'number') return value;
   if (typeof value === 'bigint' || value instanceof Int) return Number(toInt64(value));
-  throw new Fault(`a value of type ${typeOf(value)} is not a number`);
+  throw new TypeFault(`a value of type ${typeOf(value)} is not a number`);
 }
 
 function divisor(value: bigint): bigint {
