@@ -52,14 +52,21 @@ export function readFields<S extends z.ZodType>(schema: S, value: unknown, optio
 function wholeIssues(root: z.ZodType, value: unknown, issues: readonly Issue[]): Issue[] {
   const reported = new Set<string>();
   return issues.flatMap((issue): Issue[] => {
+    // If a value has the type of one option of a union and is only too large, the message names that limit.
+    const [excess] = (issue.code === 'invalid_union' && issue.errors.find(isOnlyTooBig)) || [];
+    if (excess !== undefined) return [{ ...excess, path: issue.path }];
     const field = issue.path.findIndex((_, end) => isSourced(locate(root, value, issue.path.slice(0, end)).schema));
-    if (field === -1) return [issue];
+    if (field === -1 || (issue.code === 'too_big' && typeof issue.path[field] === 'number')) return [issue];
     const path = issue.path.slice(0, field);
     const id = path.join('/');
     if (reported.has(id)) return [];
     reported.add(id);
     return [{ code: 'invalid_union', errors: [], path, message: '' }];
   });
+}
+
+function isOnlyTooBig(issues: readonly Issue[]): boolean {
+  return issues.every(({ code, path }) => code === 'too_big' && path.length === 0);
 }
 
 type Issue = z.core.$ZodIssue;
