@@ -3,12 +3,14 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
 import { createSecureServer, type Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
+import type { Server, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setDefaultCACertificates } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
 import { readOptionalFile } from '#proxy/common/process/optional-file.ts';
 import { site, specFor } from '#test/support/clients/login-browser.ts';
 import { cli } from '#test/support/command.ts';
@@ -44,11 +46,15 @@ beforeAll(async () => {
     }),
   );
   writeFileSync(file('acme-root.pem'), pebble.root);
-  const servers = [
+  const servers: Server[] = [
     createSecureServer({ cert, key, allowHTTP1: true }, answerOutside).listen(443, '127.0.0.1'),
     createServer((request, response) => request.pipe(response)).listen(80, '127.0.0.1'),
     createServer(({ socket }, response) => response.end(`from ${socket.remoteAddress}`)).listen(8000, edgeAddress),
   ];
+  const echo = new WebSocketServer({ noServer: true });
+  const upgrade = (request: IncomingMessage, socket: Socket, head: Buffer): void =>
+    echo.handleUpgrade(request, socket, head, (client) => client.on('message', (data) => client.send(data)));
+  for (const server of servers) server.on('upgrade', upgrade);
   await Promise.all(servers.map((server) => once(server.unref(), 'listening')));
   const directoryURL = pebble.directory.replace('127.0.0.1', 'acme.far.test');
   writeFileSync(file('objects.yaml'), manifestsFor({ login: specFor(login), directoryURL, otherCa: other.ca }));
@@ -196,6 +202,14 @@ describe('with --use-env-proxy', () => {
       .repeat(30);
     expect((await textOf(target, { method: 'PUT', body })) === body).toBe(true);
     await expect.poll(() => seen).toContain('site.far.test/health');
+  });
+
+  it.each(['/pool', '/cleartext'])('carries a WebSocket through the pool %s', async (target) => {
+    const socket = new WebSocket(`ws://${podAddress}:8000${target}`);
+    await once(socket, 'open');
+    socket.send('from far away');
+    expect(String((await once(socket, 'message'))[0])).toBe('from far away');
+    socket.terminate();
   });
 
   it('names no working server as failing, and none of its addresses without a route', async () => {
