@@ -79,6 +79,14 @@ export class SideEffects implements SideEffectRecords {
     if (response !== null && body !== null) response.body = body.copy();
   }
 
+  forgetCallsTo(upstream: string): void {
+    for (const effect of this.records.values()) {
+      if (effect.call?.response?.upstream?.name !== upstream) continue;
+      effect.call.body?.release(null);
+      effect.call = null;
+    }
+  }
+
   leaveRoute(): void {
     this.uses.clear();
   }

@@ -86,8 +86,9 @@ class RequestAdaptor implements FilterInstance<Result> {
 
   private change(ctx: RequestContext, request: PipelineRequest, changes: RequestChanges): ResultOrToken<Result> {
     // After a snippet's rewrite within the same Ingress, the path already has this filter's edit, such as a prefix.
-    const isClientPath = changes.path !== null && ctx.namespace === defaultNamespace;
-    const pathEdit = isClientPath ? ctx.sideEffects?.of(`${this.scope.id} ${ctx.ruleUnit}`) : undefined;
+    // The filters of a listener have no rule, and begin again with the path that the client sent.
+    const isRoutedPath = changes.path !== null && ctx.namespace === defaultNamespace && ctx.ruleUnit !== '';
+    const pathEdit = isRoutedPath ? ctx.sideEffects?.of(`${this.scope.id} ${ctx.ruleUnit}`) : undefined;
     const { target } = request;
     applyChanges(ctx, request, pathEdit?.isDone === true ? { ...changes, path: null } : changes);
     if (pathEdit !== undefined) pathEdit.isDone ||= request.target !== target;

@@ -67,8 +67,11 @@ export class SignatureCheck implements Check {
     const secret = this.secrets.get(claimed.keyId);
     if (secret === undefined) return this.unknown;
     // After a snippet's rewrite within the same Ingress, the request no longer has the path that the client has signed.
+    // The filters of a listener have no rule. They run again after an edit, which may have changed the secret.
     const verified =
-      ctx.namespace === defaultNamespace ? ctx.sideEffects?.of(`${this.scope.id} ${ctx.ruleUnit}`) : undefined;
+      ctx.namespace === defaultNamespace && ctx.ruleUnit !== ''
+        ? ctx.sideEffects?.of(`${this.scope.id} ${ctx.ruleUnit}`)
+        : undefined;
     const verdict = (bodyHash: string): Refusal | null => {
       if (verified?.isDone !== true && !this.isSigned(request, claimed, secret, bodyHash)) return this.wrong;
       if (verified !== undefined) verified.isDone = true;

@@ -273,6 +273,7 @@ function startListenerFilters(
   const edge = through.map(({ current }) => current?.edge).reduce(prevailingEdge, null);
   if (edge !== run.edge && !passEdge(run, edge, isChallenge)) return;
   const sent = { ...exchange.head, headers: exchange.head.headers.clone() };
+  const rerouting = prepareRerouting(run, sent);
   const request = forwardedRequest(exchange, run, listener.port.trustedPeers);
   request.target = normalisedTarget ?? request.target;
   const pipelines = new AttachedPipelines({ through, after: null });
@@ -280,25 +281,30 @@ function startListenerFilters(
     name,
     pipelines,
     sent,
-    restartIfEdited: () => restartIfEdited(run),
+    restartIfEdited: () => restartIfEdited(run, rerouting),
     route: () => guarded(serveRoute, run, match),
   });
 }
 
 /**
  * The current routes rely on the current filters of their listener, for example after a login has moved from a route to
- * the listener. A request that has passed former filters therefore begins again, as the client sent it.
+ * the listener. A request that has passed former filters therefore begins again, as the client sent it. Limits that
+ * have counted the request, and unsafe calls that it has made, do not act again.
  */
-function restartIfEdited(run: RequestRun): boolean {
+function restartIfEdited(run: RequestRun, rerouting: Rerouting): boolean {
   const { listener, listenerFilters: filters, ctx, filteredRequest: request } = run;
   if (filters === null || ctx === null || request === null) return false;
   const passed = filters.pipelines.through;
   const names = listener.hosts.named(filters.name)?.content.listenerFilters?.pipelines;
   const isCurrent = (pipeline: PipelineInstance, index: number): boolean =>
     pipeline.retirement === null && pipeline.name === names?.[index];
-  if (names?.length === passed.length && passed.every(isCurrent)) return false;
+  if (names?.length === passed.length && passed.every(isCurrent)) {
+    rerouting.stay(ctx);
+    return false;
+  }
   request.target = filters.sent.target;
-  prepareRerouting(run, filters.sent).leave(run, ctx);
+  rerouting.forgetReplacedServers(passed);
+  rerouting.leave(run, ctx);
   return true;
 }
 

@@ -6,6 +6,8 @@
 // On any route it keeps its workflow, and the record of what must not happen twice (pipeline/side-effects.ts). It does not
 // keep its consumer, because the new route may accept other credentials than the former route did.
 
+import { sameValue } from '#proxy/common/primitives/same-value.ts';
+import type { PipelineInstance } from '#proxy/pipeline/pipeline.ts';
 import { type Context, defaultNamespace } from '#proxy/pipeline/context.ts';
 import { SideEffects } from '#proxy/pipeline/side-effects.ts';
 import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
@@ -27,7 +29,7 @@ export const maxReroutes = 10;
 /** These headers go with the body, which a filter of the former route may have decompressed, replaced or dropped. */
 const bodyHeaders = ['Content-Encoding', 'Content-Length'];
 
-/** Only exists for requests on a route whose filters may hand them over, or whose listener's filters were edited. */
+/** Only exists for requests on a route whose filters may hand them over, or whose listener has filters. */
 export class Rerouting {
   private readonly headers: HeaderList;
   private readonly route: () => void;
@@ -43,6 +45,24 @@ export class Rerouting {
   /** The request as the former route has left it. The client's body can only be read once, so this body replaces it. */
   get formerRequest(): PipelineRequest | null {
     return this.former?.request ?? null;
+  }
+
+  /** Ends the recording for a request that has passed its listener's filters on the first try, so that its route pays nothing. */
+  stay({ shared }: Context): void {
+    if (this.former !== null) return;
+    shared.hasServerResponded = this.sideEffects.hasServerResponded;
+    shared.sideEffects = null;
+  }
+
+  /** A response from a server that an edit has replaced, such as a token, must not be used with the new configuration. */
+  forgetReplacedServers(passed: readonly PipelineInstance[]): void {
+    for (const [{ name, content: now }, kept] of passed.flatMap(({ retirement }) => [
+      ...(retirement?.upstreams ?? []),
+    ])) {
+      const before = kept.upstream.content;
+      if (before?.endpoints !== now?.endpoints || !sameValue(before?.servers, now?.servers))
+        this.sideEffects.forgetCallsTo(name);
+    }
   }
 
   /** Drops the response hooks of the former route, except those of limits that have counted the request. */

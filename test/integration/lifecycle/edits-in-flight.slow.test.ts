@@ -335,6 +335,39 @@ describe('a request in the filters of its listener, which is not routed yet,', (
     expect(calls.get('login')).toEqual(expected);
   });
 
+  it.each([
+    ['first', ['first step', 'first old', 'first new', 'first new']],
+    ['second', ['first step', 'first old', 'second step', 'first new', 'first new']],
+  ] as const)('is counted and rewritten once, and sends a POST once to the %s server', async (server, expected) => {
+    const guarded = (key: string, port: number) => {
+      const policy = { name: server, limitForPeriod: 1, limitRefreshPeriod: '1h', timeoutDuration: '0s' };
+      const filters = [
+        { name: 'limit', kind: 'RateLimiter', policies: [policy], urls: [{ url: { prefix: '/' }, policyRef: server }] },
+        {
+          name: 'audit',
+          kind: 'Proxy',
+          pools: [{ servers: [{ url: `http://127.0.0.1:${port}` }], timeout: key === 'old' ? '1m' : '2m' }],
+        },
+        { ...setsKey(key), path: { addPrefix: '/v1' } },
+        login(),
+      ];
+      const request = { method: 'POST', path: '/', headers: { 'X-Key': 'step' }, copyHeaders: ['X-Wait'] };
+      const flow = [
+        { filter: 'limit' },
+        { filter: 'audit', namespace: 'audit', request },
+        { filter: 'key' },
+        { filter: 'login' },
+      ];
+      return [
+        ...gateway(...filters).with(1, pipeline('guard', filters, { flow })),
+        edgeRoute('app', { matches: [{ path: { type: 'Exact', value: '/v1/' } }] }),
+      ];
+    };
+    expect(await across(guarded('old', ports.first), guarded('new', ports[server]))).toBe('200 "first"');
+    expect(calls.get('login')).toEqual(expected);
+    expect((await send('next')).status).toBe(429);
+  });
+
   it('cannot miss a check that moves from its route to the listener', async () => {
     const check = { name: 'check', ...keyCheck };
     const ofRoute = [
