@@ -18,6 +18,12 @@ import type { WhyAnswer } from './types.ts';
 const folder = mkdtempSync(path.join(tmpdir(), 'easegress-why-'));
 let control: Control;
 
+const streamRoute = { parentRefs: [{ name: 'a' }], rules: [{ backendRefs: [{ name: 'a', port: 80 }] }] };
+
+function gatewayObject(kind: string, spec: object) {
+  return { apiVersion: 'gateway.networking.k8s.io/v1', kind, metadata: { name: 'a', namespace: 'streams' }, spec };
+}
+
 beforeAll(async () => {
   const objects = [
     ingress(
@@ -37,6 +43,16 @@ beforeAll(async () => {
       spec: { controller: 'x.io/y' },
     },
     ...service('a', 8000, { namespace: 'a' }),
+    ...service('a', 8000, { namespace: 'streams' }),
+    gatewayObject('Gateway', {
+      gatewayClassName: 'easegress',
+      listeners: [
+        { name: 'tcp', protocol: 'TCP', port: 9000 },
+        { name: 'tls', protocol: 'TLS', port: 9443, tls: { mode: 'Passthrough' } },
+      ],
+    }),
+    gatewayObject('TCPRoute', streamRoute),
+    gatewayObject('TLSRoute', { ...streamRoute, hostnames: ['sealed.test'] }),
   ];
   writeFileSync(path.join(folder, 'all.yaml'), manifest(...objects));
   const log = watchedLog();
@@ -92,4 +108,11 @@ it("samples all requests for a namespace's own hosts, but only its rules on a sh
     { filter: '', units },
     { filter: '', units: [] },
   ]);
+});
+
+it.each([
+  ['tcp://any.test:9000', 'The TCP connection is passed through.'],
+  ['https://sealed.test:9443', 'The TLS connection is passed through.'],
+])('names the protocol of %s, whose requests the gateway cannot see', async (url, summary) => {
+  expect((await answerTo(url))?.summary).toBe(summary);
 });
