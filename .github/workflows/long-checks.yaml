@@ -31,9 +31,11 @@ jobs:
           - lifecycle
           - controllers
           - oldest kubernetes
+          - newest kubernetes
           - mutants
           - chaos
           - chaos with kills
+          - ordinary month
           - day of failures
           - bench
           - oldest node
