@@ -41,6 +41,7 @@ import { type KeySupport, supportIn } from './client-support.ts';
 import { ClientVerifier } from './client-verifier.ts';
 import { failureOf, type HandshakeFailure } from './handshake-failure.ts';
 import { alpnNames } from '../protocols.ts';
+import { renewTickets } from './ticket-renewal.ts';
 import { TlsContexts, type ContextCount, type ServedCertificate } from './tls-contexts.ts';
 
 export interface CertificateSource {
@@ -375,6 +376,7 @@ export class TlsAcceptor {
         (name, socket) => this.contextFor(name, socket) ?? (served === null ? this.defaultContext() : undefined),
       ),
     });
+    renewTickets(server);
     server.on('secureConnection', (socket) => guarded(socket, () => this.onSecure(socket))());
     server.on('tlsClientError', (error, socket) => guarded(socket, () => this.onError(error, socket))());
     if (clientAuth !== 'none' && this.verifier === null) {

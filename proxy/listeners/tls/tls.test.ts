@@ -1,6 +1,7 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type ClientHttp2Session } from 'node:http2';
-import { connect as tlsConnect } from 'node:tls';
+import { connect as tlsConnect, createServer } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import type { Body, Exchange } from '#proxy/protocols/exchange/exchange.ts';
@@ -14,6 +15,8 @@ import { RawClient } from '#test/support/clients/raw-client.ts';
 import { goodClient, revocationList, revokedClient, revokingCa } from '#test/support/fixtures/revoked.ts';
 import { askTls, certificateContent, testAuthority } from '#test/support/fixtures/tls.ts';
 import { pair, startTls } from '#test/support/harness/tls-listener.ts';
+import { listen } from '#test/support/ports.ts';
+import { renewTickets } from './ticket-renewal.ts';
 
 const authority = testAuthority('servers');
 const a = authority.server('a.test');
@@ -281,6 +284,44 @@ describe('session tickets', () => {
       });
     },
   );
+
+  // This fails if a new version of Node lacks the private callback that ticket-renewal.ts needs.
+  it.each(['', 'x.b.test'])(
+    'are renewed at each resumption, for the same listener and epoch (name "%s")',
+    async (servername) => {
+      let now = Date.now();
+      const common = { secret: newTicketSecret(now), now: () => now };
+      await using own = await startTls(both, { defaultCertificate: 'c/a' }, common);
+      await using other = await startTls(
+        both,
+        { defaultCertificate: 'c/a' },
+        { ...common, listener: 'listener/other' },
+      );
+      const visit = ({ listener }: typeof own, session: Buffer | null) =>
+        askTls({ port: listener.port, servername, session: session ?? undefined });
+      let answer = await visit(own, null);
+      for (let visits = 0; visits < 3; visits++) {
+        answer = await visit(own, answer.session);
+        expect(answer).toMatchObject({ error: '', resumed: true, session: expect.any(Buffer) });
+      }
+      expect(await visit(other, answer.session)).toMatchObject({ error: '', resumed: false });
+      now += 12 * 3_600_000;
+      expect(await visit(own, answer.session)).toMatchObject({ error: '', resumed: false });
+    },
+  );
+
+  it('stay valid between servers with and without the callback for renewals, as in an upgrade', async () => {
+    const options = { ...pair(a), ticketKeys: randomBytes(48) };
+    await using renewing = createServer(options, (socket) => socket.resume().end());
+    await using plain = createServer(options, (socket) => socket.resume().end());
+    Reflect.set(Reflect.get(plain, '_sharedCreds').context, 'enableTicketKeyCallback', undefined);
+    for (const server of [renewing, plain]) renewTickets(server);
+    const ports = [await listen(renewing), await listen(plain)];
+    for (const [first = 0, second = 0] of [ports, ports.toReversed()]) {
+      const { session } = await askTls({ port: first });
+      expect(await askTls({ port: second, session: session ?? undefined })).toMatchObject({ error: '', resumed: true });
+    }
+  });
 
   it('are valid in the epoch in which they were issued', async () => {
     let now = 1000;
