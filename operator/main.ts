@@ -7,7 +7,7 @@ import { startAdmin } from '#proxy/common/process/admin.ts';
 import { build, warnOfUntestedNode } from '#proxy/common/process/build.ts';
 import { watchClockJumps } from '#proxy/common/process/clock-jumps.ts';
 import { systemClock } from '#proxy/common/process/clock.ts';
-import { limitOperatorHeap, scavengeAlone } from '#proxy/common/process/engine-flags.ts';
+import { limitOperatorHeap } from '#proxy/common/process/v8/heap-flags.ts';
 import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger, linePrinter } from '#proxy/common/process/logger.ts';
@@ -207,7 +207,6 @@ export async function runOperator(settings: OperatorSettings, loadRouter: LoadRo
   warnOfUntestedNode(log);
   // The signals that make a proxy reopen its access log must not end an operator, which has none.
   using _reopen = onReopen(() => log.info({}, 'the operator has no log file to reopen'));
-  scavengeAlone();
   const liftLimit = limitOperatorHeap();
   const { signal } = shutdown;
   try {

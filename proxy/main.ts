@@ -4,10 +4,10 @@ import { warnOfUntestedNode } from '#proxy/common/process/build.ts';
 import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashes.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onShutdown, onReopen } from '#proxy/common/process/shutdown.ts';
-import { trimAfterStart } from '#proxy/common/process/trim.ts';
+import { trimAfterStart } from '#proxy/common/process/v8/after-load.ts';
 import { type Proxy, type ProxyOptions, startProxyWith } from '#proxy/runtime/start-proxy.ts';
 import type { ProxySettings } from '#proxy/settings.ts';
-import { keepHeapsSmall } from '#proxy/common/process/engine-flags.ts';
+import { keepHeapsSmall } from '#proxy/common/process/v8/heap-flags.ts';
 import { features } from './features/index.ts';
 
 export function startProxy(settings: ProxySettings, options: Partial<ProxyOptions> = {}): Promise<Proxy> {

@@ -4,8 +4,7 @@
 import { build } from '#proxy/common/process/build.ts';
 import { type Clock, runLater, systemClock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
-import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
-import { trimAfter, trimHeap } from '#proxy/common/process/trim.ts';
+import { trimAfter } from '#proxy/common/process/v8/after-load.ts';
 import { logBugsTo, contain } from '#proxy/common/process/contain.ts';
 import { createCompiler, type Compiler } from '#operator/compile/compile.ts';
 import type { CompilerOptions } from '#operator/compile/options.ts';
@@ -168,7 +167,7 @@ export async function startControl(options: ControlOptions): Promise<Control> {
         for (const part of added) deliver(delta, (some) => part.published?.(some));
         contain({ work: 'feature', feature: 'recent changes' }, () => recent.published(delta));
         contain(verdicts, () => history.published(delta));
-        trimAfter(delta.upserts.length, trimMemory, expectsWork);
+        trimAfter(delta.upserts.length, expectsWork);
       },
       status: (change) => contain({ work: 'feature', feature: 'status' }, () => reporter.update(change)),
       // An exception that reaches the loop has left no consistent state, so it must end the process.
@@ -201,13 +200,6 @@ export async function startControl(options: ControlOptions): Promise<Control> {
 }
 
 const verdicts = { work: 'feature', feature: 'verdicts' } as const;
-
-function trimMemory(): void {
-  // Also beforehand, because compacting the heap needs new pages, and is the peak of the operator's memory.
-  releaseFreedMemory();
-  trimHeap();
-  releaseFreedMemory();
-}
 
 function unlessAborted(work: Promise<void>, signal?: AbortSignal): Promise<void> {
   if (signal === undefined) return work;

@@ -2,7 +2,8 @@
 // process grows, each worker's heap and buffers are measured, and a worker above its limit is terminated. If the
 // process stays above its limit, or V8 cannot stop a thread, the process has to restart.
 
-import { setFlagsFromString } from 'node:v8';
+import { keepHeapsMeasurable } from '#proxy/common/process/v8/heap-flags.ts';
+import { keepLoopsInterruptible } from '#proxy/common/process/v8/compiler-flags.ts';
 import type { Log, LogFields } from '#proxy/common/process/log.ts';
 import { FunctionWorker, type WorkerOptions, type WorkerOwner } from './function-worker.ts';
 import { nextCapacity, timeToNextCall } from './worker-capacity.ts';
@@ -40,12 +41,8 @@ export class Workers {
     this.options = options;
     this.log = options.log;
     this.fit(process.memoryUsage.rss());
-    // The heap size only reflects a function's usage if little of it is garbage.
-    setFlagsFromString('--heap-growing-percent=40');
-    setFlagsFromString('--initial-old-space-size=16');
-    // With loop unrolling, V8 14 can optimise away a loop's interrupt check, as in `for (;;) new Array(1000).fill(0)`.
-    // Nothing can stop or measure such a thread.
-    setFlagsFromString('--no-turboshaft-loop-unrolling');
+    keepHeapsMeasurable();
+    keepLoopsInterruptible();
   }
 
   get hasRoom(): boolean {

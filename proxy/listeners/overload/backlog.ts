@@ -6,6 +6,7 @@
 //       └── no ─▶ queue of its host ─┬─ fits into the host's share of a turn ─▶ begin()
 //                                    └─ has waited for 5 s, or for 200 ms while the host's clients give up ─▶ refuse()
 
+import { lastRequest } from '#proxy/common/process/v8/at-rest.ts';
 import { chargeTo } from '#proxy/protocols/exchange/cpu-meter.ts';
 import { isBudgetShort } from '#proxy/protocols/exchange/memory-budget.ts';
 import { pressure } from '#proxy/protocols/exchange/pressure.ts';
@@ -47,7 +48,7 @@ export class Backlog {
   admits(now: number): boolean {
     if (!this.isScheduled) {
       this.schedule();
-      this.turnBeganAt = now;
+      this.turnBeganAt = lastRequest.at = now;
       // A thread that was behind a moment ago queues all requests, so that no host escapes the measurement of its cost.
       this.admittedMs = this.isRehearsing || now - this.behindAt < recentMs ? sliceMs : 0;
     }

@@ -2,7 +2,7 @@
 
 import { Worker } from 'node:worker_threads';
 import { asError } from '#proxy/common/primitives/errors.ts';
-import { holdYoungGeneration } from '#proxy/common/process/engine-flags.ts';
+import { holdYoungGeneration, withoutMemoryReducer } from '#proxy/common/process/v8/heap-flags.ts';
 import { startLockingWorker } from '#proxy/common/process/thread-lock.ts';
 import { hostDataPlane, type DataPlane } from './thread-host.ts';
 import { packedMessage } from './packed-message.ts';
@@ -78,9 +78,11 @@ export function workerPort(workerData: object): ThreadPort {
     workerData: { ...workerData, role: dataThreadRole },
     resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb },
   };
+  using starting = withoutMemoryReducer();
   const worker = startLockingWorker(() => new Worker(entry, options));
+  const loading = starting.move();
+  loading.use(holdYoungGeneration());
   // The first message shows that the worker has loaded its code.
-  const loading = holdYoungGeneration();
   for (const event of ['message', 'exit']) worker.once(event, () => loading[Symbol.dispose]());
   let failure: Error | null = null;
   const port: ThreadPort = {

@@ -1,19 +1,20 @@
 // The main thread's side of the warm-up: keeps a new proxy unready while its data threads warm up. That begins once
 // the first units are served, because they show which protocols are needed.
 
-import { compileEagerly, holdYoungGeneration } from '#proxy/common/process/engine-flags.ts';
+import { compileEagerly } from '#proxy/common/process/v8/compiler-flags.ts';
+import { holdYoungGeneration } from '#proxy/common/process/v8/heap-flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { releaseFreedMemory } from '#proxy/common/process/system-calls.ts';
-import { trimStartNow } from '#proxy/common/process/trim.ts';
+import { trimStart } from '#proxy/common/process/v8/after-load.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { unitKinds } from '#proxy/common/contract/units/units.ts';
 import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import type { WarmUpRequest, WarmUpResult } from './warm-up.ts';
 
 /** Readiness never waits longer, even for a thread that does not answer. */
-const maxWaitMs = 1000;
-/** Leaves the threads time to close their sockets. */
-const limits = { maxMs: maxWaitMs - 100, maxRequests: 5000 };
+const maxWaitMs = 1250;
+/** Leaves the threads time to close their sockets and to collect their garbage. */
+const limits = { maxMs: 900, maxRequests: 5000 };
 /** V8's compilers may work through their queue for some seconds after the warm-up. */
 const compilersDoneMs = 8000;
 
@@ -29,7 +30,7 @@ export function warmUpBeforeReady(runtime: Runtime, log: Log): void {
       // The timer lets the proxy acknowledge its units first.
       runtime.setTimer('warm-up', 0, () => {
         // At its usual time, this collection would compete with the warm-up or with the first clients.
-        trimStartNow();
+        trimStart();
         void warmUpThreads(runtime, protocols.includes('https'), log).then(() => (state = 'done'));
       });
     },

@@ -5,9 +5,7 @@
 // These data planes share only code with the one that serves users: they have their own units, counters and limits, and
 // their logs are discarded. There are two, because V8 would otherwise tie the code to the callbacks of a single plane.
 //
-// Users' filters and HTTP/3 stay cold. Three further steps were left out on purpose:
-// - A forced collection at the end makes V8 discard compiled code in every pause, and bursts of HTTP/2 then cost up to twice
-//   the CPU.
+// Users' filters and HTTP/3 stay cold. Two further steps were left out on purpose:
 // - A lower priority for V8's compiler threads cuts the p99 of the first seconds to a third on one core, but a saturated proxy
 //   would starve those threads.
 // - Sidecars are not warmed up, because each would need the compilers' memory even if it is never busy.

@@ -22,7 +22,8 @@ import {
 import type { Cut } from '#proxy/protocols/exchange/cut.ts';
 import type { PipelineDeps } from '#proxy/pipeline/pipeline.ts';
 import { shareTexts, SharedTexts } from '#proxy/common/primitives/text/shared-texts.ts';
-import { resolveLazyGlobals } from '#proxy/common/process/engine-flags.ts';
+import { resultWithin } from '#proxy/common/process/clock.ts';
+import { resolveLazyGlobals } from '#proxy/common/process/v8/compiler-flags.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { threadCell, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
 import { Tunnels } from '#proxy/runtime/request/tunnels.ts';
@@ -269,10 +270,8 @@ class ThreadPlane implements ServingPlane {
 
   /** A feature may wait for a silent server, which must not use up the time for the last logs and spans. */
   private async closeParts(withinMs: number): Promise<void> {
-    const late = Promise.withResolvers<boolean>();
-    const cancel = this.deps.port.timer(withinMs, () => late.resolve(false));
-    const closed = Promise.all(this.parts.map(async (part) => part.close?.())).then(() => true);
-    if (!(await Promise.race([closed, late.promise]).finally(cancel)))
+    const closed = Promise.all(this.parts.map(async (part) => part.close?.()));
+    if ((await resultWithin(withinMs, closed, this.deps.port.timer)) === null)
       this.deps.log.warn({}, 'the deadline has passed; unfinished work, such as wills of MQTT clients, may be lost');
   }
 

@@ -3,7 +3,8 @@
 // The watch also limits garbage while memory is short, and pauses V8's top-tier compiler while CPU is short.
 
 import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/container-memory.ts';
-import { pauseOptimizer } from '#proxy/common/process/engine-flags.ts';
+import { pauseOptimizer } from '#proxy/common/process/v8/compiler-flags.ts';
+import { GarbageLimit, type Heap } from '#proxy/common/process/v8/garbage-limit.ts';
 import { memoryFor } from '#proxy/common/process/memory-room.ts';
 import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
 import type { HandshakeScheduler } from '#proxy/listeners/overload/handshake-scheduler.ts';
@@ -23,7 +24,6 @@ import type { ThreadLoads } from '#proxy/runtime/threads/thread-load.ts';
 import type { IdleConnections } from '#proxy/upstream/connections/idle.ts';
 import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
 import { type PoolRefusals, takePoolRefusals } from '#proxy/upstream/resilience/shedding.ts';
-import { GarbageLimit, type Heap } from './garbage-limit.ts';
 
 /** The subject of a data thread's notices to the main thread. */
 export const overloadNotice = 'overload';

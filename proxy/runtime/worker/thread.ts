@@ -28,7 +28,10 @@ import {
   threadCell,
   tunnelCells,
 } from '#proxy/common/process/metrics/series.ts';
-import { collectIfLarge, trimHeap } from '#proxy/common/process/trim.ts';
+import { compactAfterWarmUp, trimFirstUnits } from '#proxy/common/process/v8/after-load.ts';
+import { shrinkThreadAtRest } from '#proxy/common/process/v8/at-rest.ts';
+import { collectAfterBursts } from '#proxy/common/process/v8/burst-watch.ts';
+import { trimHeap } from '#proxy/common/process/v8/collect.ts';
 import { logBugsTo, contain, containRejections } from '#proxy/common/process/contain.ts';
 import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
 import { slotWanted } from '#proxy/telemetry/metrics/backend-series.ts';
@@ -51,7 +54,6 @@ import { MeshClient } from '#proxy/upstream/connections/mesh-client.ts';
 import { originSockets } from '#proxy/upstream/connections/origin-memory.ts';
 import { startTimer } from '#proxy/common/process/timers.ts';
 import { mostUrgent } from '#proxy/common/contract/reports/live-state.ts';
-import { collectAfterBursts } from './burst-watch.ts';
 import { createDataPlane } from './data-plane.ts';
 import { openAccessLog } from './open-access-log.ts';
 import { PortTls } from './port-tls.ts';
@@ -69,12 +71,13 @@ export function startPlane(
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
   const plane = assemblePlane(start, answer, features, new Backlog(start.earlyRefusal ?? true));
   const clients = new ClientSlots(start.maxClients, start.clients);
+  const hasClients = (): boolean => clients.open > 0;
   plane.answers['warmUp'] = (request: WarmUpRequest) =>
     warmUp(request, {
       start,
       startPlane: (isolated, feature, backlog) => assemblePlane(isolated, () => {}, [feature], backlog),
-      hasClients: () => clients.open > 0,
-    });
+      hasClients,
+    }).finally(() => compactAfterWarmUp(hasClients));
   return plane;
 }
 
@@ -298,19 +301,18 @@ export function runThread(features: readonly ThreadFeature[]): void {
   containRejections();
   const start = workerData as ThreadStart;
   const clients = new ClientSlots(start.maxClients, start.clients);
-  const plane = collectingAfterLoad(startPlane(start, answer, features), () =>
-    collectAfterBursts(() => clients.open / (start.count ?? 1) + originSockets()),
-  );
+  const plane = afterFirstLoad(startPlane(start, answer, features), () => {
+    trimFirstUnits();
+    shrinkThreadAtRest();
+    collectAfterBursts(() => clients.open / (start.count ?? 1) + originSockets());
+  });
   const receive = hostDataPlane(plane, answer);
   port.on('message', (message: SentMessage) => receive(unpackedMessage(message)));
   answer({ type: 'ready' });
 }
 
-/**
- * Collects the garbage of a large initial load, while the thread has no clients that the pause could delay. Calls
- * `onLoaded` once, after that load.
- */
-function collectingAfterLoad(plane: DataPlane, onLoaded: () => void): DataPlane {
+/** Calls `onLoaded` once, when the thread has applied its first units. */
+function afterFirstLoad(plane: DataPlane, onLoaded: () => void): DataPlane {
   let version = '';
   let isLoaded = false;
   return {
@@ -322,9 +324,8 @@ function collectingAfterLoad(plane: DataPlane, onLoaded: () => void): DataPlane 
     commit(rejected) {
       plane.commit(rejected);
       if (isLoaded) return;
-      setImmediate(collectIfLarge);
       isLoaded = version !== '';
-      if (isLoaded) onLoaded();
+      if (isLoaded) setImmediate(onLoaded);
     },
   };
 }

@@ -10,12 +10,12 @@ import { maxStatsBytes, openStats } from '#proxy/telemetry/traffic/open-stats.ts
 import { logTo } from '#proxy/common/process/log.ts';
 import { SeriesPages, threadCell } from '#proxy/common/process/metrics/series.ts';
 import { SeriesTable } from '#proxy/common/process/metrics/series-table.ts';
-import { trimHeap } from '#proxy/common/process/trim.ts';
+import { trimHeap } from '#proxy/common/process/v8/collect.ts';
 import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
 import { createObserver } from '#proxy/telemetry/observer.ts';
 import type { RequestRecord } from '#proxy/telemetry/metrics/record.ts';
 import { familyOf, seriesFamilies } from '#proxy/telemetry/metrics/series-names.ts';
-import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
+import { keepRequestsYoung } from '#proxy/common/process/v8/heap-flags.ts';
 import { openPath } from '#proxy/common/contract/units/open-path.ts';
 import { compileRule } from '#proxy/router/rule.ts';
 import { createArena, SharedArena } from '#proxy/runtime/threads/shared-arena.ts';

@@ -7,7 +7,7 @@ import type { TracingContent } from '#proxy/common/contract/units/tracing.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { logTo } from '#proxy/common/process/log.ts';
-import { keepRequestsYoung } from '#proxy/common/process/engine-flags.ts';
+import { keepRequestsYoung } from '#proxy/common/process/v8/heap-flags.ts';
 import { Tracing } from '#proxy/telemetry/tracing/tracing.ts';
 import { allowAll } from '#proxy/common/primitives/net/connect-policy.ts';
 import { serveLocally } from '#test/support/servers/spans.ts';

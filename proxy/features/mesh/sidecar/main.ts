@@ -19,11 +19,13 @@ import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashe
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
-import { trimAfterStart, trimAtRest, trimHeap } from '#proxy/common/process/trim.ts';
+import { trimAfterStart, trimUnlessServing } from '#proxy/common/process/v8/after-load.ts';
+import { shrinkProcessAtRest } from '#proxy/common/process/v8/at-rest.ts';
 import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
 import { startProxyWith, type Proxy } from '#proxy/runtime/start-proxy.ts';
-import { compileWhenBusy, keepHeapsSmall } from '#proxy/common/process/engine-flags.ts';
+import { compileWhenBusy } from '#proxy/common/process/v8/compiler-flags.ts';
+import { keepHeapsSmall } from '#proxy/common/process/v8/heap-flags.ts';
 import { containRejections } from '#proxy/common/process/contain.ts';
 import { Announcer } from './announcer.ts';
 import { CallMetrics } from './call-metrics.ts';
@@ -172,8 +174,8 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   trimAfterStart();
   using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
   // The first view and the key leave garbage, which an idle process would keep.
-  void sidecar.identity.certified.then(() => setTimeout(trimHeap, trimAfterMs).unref());
-  using _trimming = trimAtRest();
+  void sidecar.identity.certified.then(() => setTimeout(trimUnlessServing, trimAfterMs).unref());
+  using _trimming = shrinkProcessAtRest();
   compileWhenBusy(() => sidecar.calls());
   if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
   log.info({ graceMs: settings.grace, deadlineMs: settings.deadline }, 'sidecar is shutting down');

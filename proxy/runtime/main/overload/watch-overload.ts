@@ -6,7 +6,7 @@ import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/con
 import type { Log } from '#proxy/common/process/log.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
 import { threadCell } from '#proxy/common/process/metrics/series.ts';
-import { FreedMemory } from '#proxy/common/process/trim.ts';
+import { FreedMemory } from '#proxy/common/process/v8/freed-memory.ts';
 import { statIndex, turnedAway } from '#proxy/listeners/stats.ts';
 import { overloadNotice, type OverloadReport } from '#proxy/runtime/worker/pressure-watch.ts';
 import { ofListeners } from '../metrics/runtime-metrics.ts';

@@ -1,8 +1,8 @@
 // Collects a data thread's garbage when a burst has ended. Requests that wait long reach the old generation, which V8
 // only collects when it grows further. Ordinary requests die young, so the memory of a burst would stay indefinitely.
 
-import { repeatContained } from '#proxy/common/process/clock.ts';
-import { collectIncrementally, lastingBytes } from '#proxy/common/process/trim.ts';
+import { sampleUtilization } from './at-rest.ts';
+import { collectIncrementally, lastingBytes } from './collect.ts';
 
 interface ThreadSample {
   readonly sockets: number;
@@ -20,11 +20,7 @@ const leastSamplesBetween = 10;
 
 export function collectAfterBursts(openSockets: () => number): Disposable {
   const watch = new BurstWatch();
-  let before = performance.eventLoopUtilization();
-  return repeatContained(1000, () => {
-    const now = performance.eventLoopUtilization();
-    const busy = performance.eventLoopUtilization(now, before).utilization;
-    before = now;
+  return sampleUtilization((busy) => {
     if (watch.hasEnded({ sockets: openSockets(), busy, bytes: lastingBytes() })) collectIncrementally();
   });
 }

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { afterEach, expect, it, vi } from 'vitest';
-import { compileWhenBusy } from './engine-flags.ts';
+import { compileWhenBusy } from './compiler-flags.ts';
 
 afterEach(() => void vi.useRealTimers());
 
@@ -35,7 +35,7 @@ it.each([
   ['stays off if the user has turned off all optimising compilers', ['--disable-optimizing-compilers'], 'false false'],
 ])('the top-tier compiler %s', (_, flags, expected) => {
   const script = `
-    const { pauseOptimizer } = await import(${JSON.stringify(new URL('engine-flags.ts', import.meta.url).href)});
+    const { pauseOptimizer } = await import(${JSON.stringify(new URL('compiler-flags.ts', import.meta.url).href)});
     function work(n) { let sum = 0; for (let i = 0; i < 20; i++) sum += (i * n) & 7; return sum; }
     function isOptimised() { for (let n = 0; n < 200_000; n++) work(n); return %ActiveTierIsTurbofan(work); }
     %NeverOptimizeFunction(isOptimised);

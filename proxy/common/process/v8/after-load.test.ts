@@ -1,5 +1,7 @@
+import { GCProfiler } from 'node:v8';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { trimAfter, trimAtRest } from './trim.ts';
+import { trimAfter, trimUnlessServing } from './after-load.ts';
+import { lastRequest } from './at-rest.ts';
 
 let busy = 0;
 const usage = process.cpuUsage.bind(process);
@@ -19,7 +21,7 @@ afterEach(() => {
 test('trims the heap once after a large change, when the process is idle', () => {
   const trim = vi.fn();
   busy = 0.9;
-  trimAfter(1000, trim);
+  trimAfter(1000, () => false, trim);
   vi.advanceTimersByTime(20_000);
   expect(trim).not.toHaveBeenCalled();
   busy = 0.1;
@@ -30,7 +32,7 @@ test('trims the heap once after a large change, when the process is idle', () =>
 test('trims after a minute if the process is never idle', () => {
   const trim = vi.fn();
   busy = 1.5;
-  trimAfter(5000, trim);
+  trimAfter(5000, () => false, trim);
   vi.advanceTimersByTime(58_000);
   expect(trim).not.toHaveBeenCalled();
   vi.advanceTimersByTime(60_000);
@@ -40,31 +42,20 @@ test('trims after a minute if the process is never idle', () => {
 test('does not pause to trim after a small change', () => {
   const trim = vi.fn();
   busy = 0;
-  trimAfter(999, trim);
+  trimAfter(999, () => false, trim);
   vi.advanceTimersByTime(120_000);
   expect(trim).not.toHaveBeenCalled();
 });
 
-test('trims a heap that traffic has grown once, when the process is idle again', () => {
-  let megabytes = 20;
-  const trim = vi.fn(() => void (megabytes = 40));
-  using _trimming = trimAtRest(trim, () => megabytes * 2 ** 20);
-  busy = 0;
-  vi.advanceTimersByTime(60_000);
-  [busy, megabytes] = [0.9, 80];
-  vi.advanceTimersByTime(60_000);
-  expect(trim).not.toHaveBeenCalled();
-  busy = 0;
-  vi.advanceTimersByTime(60_000);
-  expect(trim).toHaveBeenCalledOnce();
-});
-
-test('trims at rest when only memory outside the heap has grown', () => {
-  const trim = vi.fn();
-  const resident = vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(80 * 2 ** 20);
-  using _trimming = trimAtRest(trim);
-  busy = 0;
-  resident.mockReturnValue(110 * 2 ** 20);
-  vi.advanceTimersByTime(60_000);
-  expect(trim).toHaveBeenCalledOnce();
+test.each([
+  ['blocks a thread whose last request was ten seconds ago', 10_000, true],
+  ['does not block a thread that has had a request since', 9000, false],
+])('%s', (_, ageMs, blocks) => {
+  vi.useRealTimers();
+  const profiler = new GCProfiler();
+  lastRequest.at = performance.now() - ageMs;
+  profiler.start();
+  trimUnlessServing();
+  // A trim repeats the full collection, whereas V8 itself may finish one at any time.
+  expect(profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length > 1).toBe(blocks);
 });

@@ -1,0 +1,91 @@
+// Frees a thread's memory after the thread has loaded code or many objects, because V8 never collects the garbage of an
+// idle thread. After its start, a proxy without data threads needs 76 MB instead of 89.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { getHeapStatistics } from 'node:v8';
+import { releaseFreedMemory } from '../system-calls.ts';
+import { hadRecentRequest } from './at-rest.ts';
+import { collectIncrementally, compactIncrementally, trimHeap } from './collect.ts';
+
+/** Only thousands of units make a heap larger than this. */
+const smallHeapBytes = 64 * 1024 * 1024;
+/** The number of objects or units in a change that makes a collection worthwhile. */
+const largeChange = 1000;
+const checkMs = 2000;
+/** Fraction of one core, over all threads. Below it the process has no work that a collection would delay. */
+const calmShare = 0.2;
+/** A process that never becomes calm is trimmed after this many checks. */
+const maxChecks = 30;
+/** Compacting needs as much memory again for some seconds. */
+const maxCompactedBytes = 32 * 1024 * 1024;
+/** The objects of the warm-up only become garbage once its sockets have closed. */
+const socketsClosedMs = 50;
+const compactionMs = 150;
+
+let isStartTrimmed = false;
+let smallChangesSize = 0;
+let calmWatch: NodeJS.Timeout | undefined;
+
+/** Never blocks a thread that serves requests, as even the main thread does in a sidecar and with `--threads 0`. */
+export function trimUnlessServing(): void {
+  isStartTrimmed = true;
+  if (hadRecentRequest()) collectIncrementally();
+  else trimHeap();
+}
+
+/** Collects the garbage of the start, unless that has been done or a large load is under way. */
+export function trimStart(): void {
+  if (!isStartTrimmed && getHeapStatistics().used_heap_size < smallHeapBytes) trimUnlessServing();
+  isStartTrimmed = true;
+}
+
+export function trimAfterStart(): void {
+  setTimeout(trimStart, 1000).unref();
+}
+
+/** For a data thread that has applied its first units. Its warm-up has not begun, so there is no compiled code to lose. */
+export function trimFirstUnits(): void {
+  if (getHeapStatistics().used_heap_size >= smallHeapBytes) trimUnlessServing();
+}
+
+/** Frees about 6 MB in a data thread, and keeps the compiled code. Readiness should wait, so that no client meets the pause. */
+export async function compactAfterWarmUp(hasClients: () => boolean): Promise<void> {
+  await sleep(socketsClosedMs);
+  if (hasClients() || getHeapStatistics().used_heap_size > maxCompactedBytes) return;
+  compactIncrementally();
+  await sleep(compactionMs);
+}
+
+/** Does not wait until the process is calm. `size` is the number of loaded units. */
+export function trimIfLarge(size: number): void {
+  if (size >= largeChange) trimUnlessServing();
+}
+
+/**
+ * Call with the size of every change. The heap is trimmed once the process is calm after the last large change, unless
+ * `expectsWork` says that the process is only waiting for more.
+ */
+export function trimAfter(size: number, expectsWork = () => false, trim = trimUnlessServing): void {
+  if (size < largeChange) return releaseAfterMany(size);
+  clearInterval(calmWatch);
+  let before = process.cpuUsage();
+  let checks = 0;
+  calmWatch = setInterval(() => {
+    const { user, system } = process.cpuUsage(before);
+    before = process.cpuUsage();
+    if (++checks < maxChecks && (user + system > calmShare * checkMs * 1000 || expectsWork())) return;
+    clearInterval(calmWatch);
+    trim();
+  }, checkMs).unref();
+}
+
+/**
+ * Many small changes leave as much freed memory behind as one large change. That memory is returned to the system at
+ * once, because doing so needs no garbage collection.
+ */
+function releaseAfterMany(size: number): void {
+  smallChangesSize += size;
+  if (smallChangesSize < largeChange) return;
+  smallChangesSize = 0;
+  releaseFreedMemory();
+}

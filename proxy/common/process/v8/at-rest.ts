@@ -1,0 +1,71 @@
+// Shrinks the heap of a thread that serves requests, once the thread rests. Traffic grows the young generation, and V8
+// only shrinks it during a collection, which may not happen for hours in an idle thread.
+
+import { repeatContained } from '../clock.ts';
+import { residentBytes } from '../container-memory.ts';
+import { collectYoung, lastingBytes, trimHeap } from './collect.ts';
+
+const restMs = 10_000;
+/** Streams and MQTT keep a thread busy for this share of several seconds in a row, which its own statistics do not. */
+const steadyWork = { share: 0.02, seconds: 3 };
+const worthwhileBytes = 8 * 1024 * 1024;
+/** Only thousands of routes make a data thread's heap this large. Below this size, compiled code is worth more. */
+const largeHeapBytes = 48 * 1024 * 1024;
+
+/** When this thread last received a request, by performance.now(). */
+export const lastRequest = { at: Number.NEGATIVE_INFINITY };
+
+export function hadRecentRequest(): boolean {
+  return performance.now() - lastRequest.at < restMs;
+}
+
+/** For a data thread. Keeps the compiled code, unless the heap is large and has grown since it was last trimmed. */
+export function shrinkThreadAtRest(): Disposable {
+  const trimIfGrown = trimmerOf(lastingBytes, trimHeap);
+  return onEachRest(() => {
+    collectYoung();
+    if (lastingBytes() >= largeHeapBytes) trimIfGrown();
+  });
+}
+
+/**
+ * For a sidecar, whose memory counts in every Pod. The resident size decides, because V8's compilers leave freed memory
+ * in the allocator even if the heap has hardly grown.
+ */
+export function shrinkProcessAtRest(trim = trimHeap): Disposable {
+  return onEachRest(trimmerOf(residentBytes, trim));
+}
+
+/** Returns a function that calls `trim` if the size has grown enough since it was smallest. */
+function trimmerOf(size: () => number, trim: () => void): () => void {
+  let smallest = size();
+  return () => {
+    smallest = Math.min(smallest, size());
+    if (size() - smallest < worthwhileBytes) return;
+    trim();
+    smallest = size();
+  };
+}
+
+/** Calls `shrink` after every ten seconds without a request or steady work. */
+function onEachRest(shrink: () => void): Disposable {
+  let workedAt = performance.now();
+  let busySeconds = 0;
+  return sampleUtilization((busy) => {
+    busySeconds = busy > steadyWork.share ? busySeconds + 1 : 0;
+    if (busySeconds >= steadyWork.seconds) workedAt = performance.now();
+    if (hadRecentRequest() || performance.now() - workedAt < restMs) return;
+    workedAt = performance.now();
+    shrink();
+  });
+}
+
+/** Calls `onSample` once a second, with the share of that second in which the thread was working. */
+export function sampleUtilization(onSample: (busy: number) => void): Disposable {
+  let before = performance.eventLoopUtilization();
+  return repeatContained(1000, () => {
+    const { utilization } = performance.eventLoopUtilization(before);
+    before = performance.eventLoopUtilization();
+    onSample(utilization);
+  });
+}
