@@ -1,61 +1,65 @@
-// The row `distance`: how long a distant client needs for an upload over HTTP/2, with each gateway's default windows. The
-// link only delays data. It has no slow start and no limit of bandwidth, so the time shows what flow control costs.
+// The row `distance`: how long a distant client needs for an upload over a new HTTP/2 connection, with each gateway's
+// default windows. The link delays packets, so TCP's slow start applies. bench.ts runs this program in a network namespace.
 
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempDisposableSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { startTcpRelay } from '#test/support/servers/relay.ts';
+import { listen } from '#test/support/ports.ts';
 import { makeCertificate } from './compare/certificates.ts';
 import { startContestant } from './compare/contestant.ts';
-import { atMost, type Figure, type Settings, shown } from './figures.ts';
-import { caddy } from './peers/caddy.ts';
+import { headlinePeers } from './compare/rows.ts';
+import { atMost, type Figure, median, report, shown } from './figures.ts';
 import { easegress } from './peers/easegress.ts';
 import { envoy } from './peers/envoy.ts';
-import { nginx } from './peers/nginx.ts';
 import { plainTask } from './peers/peer.ts';
-import { traefik } from './peers/traefik.ts';
 
 const roundTripMs = 200;
 const bodyBytes = 12 * 2 ** 20;
-/** The uploads mostly wait, so they overlap. They start this far apart, so that the fast ones do not compete for CPU. */
-const staggerMs = 3000;
-const peers = [caddy, traefik, nginx, envoy, easegress];
+const distantAddress = '192.0.2.1';
+const rounds = process.argv.includes('--short') ? 1 : 3;
 
-export async function measureDistance({ dir }: Settings): Promise<Figure[]> {
+report(await measureDistance());
+
+async function measureDistance(): Promise<Figure> {
+  if (process.env['EASEGRESS_POD_ADDRESSES'] === undefined)
+    throw new Error('run this through hack/cluster/pod-network.sh');
   await using parts = new AsyncDisposableStack();
+  const dir = parts.use(mkdtempDisposableSync(path.join(tmpdir(), 'distance-'))).path;
+  const linkArgs = [path.join(import.meta.dirname, 'distant-link.py'), distantAddress, String(roundTripMs / 2)];
+  const link = parts.use(spawn('python3', linkArgs, { stdio: ['ignore', 'pipe', 'inherit'] }));
+  await once(link.stdout, 'data');
   const origin = createServer((request, response) => {
     let bytes = 0;
     request.on('data', (data: Buffer) => (bytes += data.length)).on('end', () => response.end(String(bytes)));
   });
-  await once(origin.listen(0, '127.0.0.1'), 'listening');
   parts.defer(() => origin.close().closeAllConnections());
   const task = { ...plainTask, certificate: makeCertificate(dir), large: true };
-  const options = { task, dir, cores: '0', upstreamPort: (origin.address() as AddressInfo).port };
-  const contestants = [];
-  for (const peer of peers) contestants.push(parts.use(await startContestant(peer, options)));
+  const options = { task, dir, cores: '1', upstreamPort: await listen(origin) };
 
-  const results = await Promise.all(
-    contestants.map(async ({ peer, port }, index) => {
-      await sleep(index * staggerMs);
-      return [peer.name, await uploadSeconds(port)] as const;
-    }),
-  );
-  const values = Object.fromEntries(results);
+  const values: Record<string, number> = {};
+  for (const peer of [easegress, ...headlinePeers]) {
+    await using gateway = await startContestant(peer, options);
+    const seconds = [];
+    while (seconds.length < rounds) seconds.push(await uploadSeconds(gateway.port));
+    values[peer.name] = median(seconds);
+  }
   const title = `an upload of 12 MiB over HTTP/2, ${roundTripMs} ms away`;
-  const ratio = (values[easegress.name] ?? Number.NaN) / (values[caddy.name] ?? Number.NaN);
-  const detail = results.map(([name, seconds]) => `${name} ${shown(seconds, ' s')}`).join(', ');
-  return [{ ...atMost(`${title}: time ÷ caddy`, 1, ratio), detail, headline: { title, unit: ' s', values } }];
+  const ratio = (values[easegress.name] ?? Number.NaN) / (values[envoy.name] ?? Number.NaN);
+  const detail = Object.entries(values)
+    .map(([name, seconds]) => `${name} ${shown(seconds, ' s')}`)
+    .join('; ');
+  return { ...atMost(`${title}: time ÷ envoy`, 1.1, ratio), detail, headline: { title, unit: ' s', values } };
 }
 
 /** From the end of the TLS handshake to the end of the response. */
 async function uploadSeconds(port: number): Promise<number> {
-  await using link = await startTcpRelay(port);
-  link.delayMs = roundTripMs / 2;
   const options = { servername: 'bench.test', rejectUnauthorized: false, maxSessionMemory: 100 };
-  const session = connect(`https://127.0.0.1:${link.port}`, options);
+  const session = connect(`https://${distantAddress}:${port}`, options);
   // Errors also reach the request.
   session.on('error', () => {});
   const signal = AbortSignal.timeout(120_000);

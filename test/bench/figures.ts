@@ -36,7 +36,7 @@ export type PlainCost = number;
 
 /**
  * A number is a goal. A guard is no goal: it is a value that we have measured, with room for noise, and only reveals
- * that the figure has become worse. README.md says how much room a guard gets.
+ * that the figure has become worse. docs/internals/benchmark-targets.md says how much room a guard gets.
  */
 export type Limit = number | { readonly guard: number };
 

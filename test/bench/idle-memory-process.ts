@@ -1,12 +1,12 @@
 // The processes that idle-memory.ts starts: a bare server, the gateway, or the clients of either. They answer its
 // messages, and exit when it disconnects.
 
-import { createServer as createTcp, type AddressInfo, connect, type Socket } from 'node:net';
+import { createServer as createTcp, connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, createServer as createTls } from 'node:tls';
 import { mock, manifest, route, server } from '#test/support/fixtures/manifests.ts';
 import { fieldBlock, frame } from '#test/support/clients/http2-peer.ts';
-import { reservePort } from '#test/support/ports.ts';
+import { listen, reservePort } from '#test/support/ports.ts';
 import { testAuthority } from '#test/support/fixtures/tls.ts';
 import { inline } from '#test/support/fixtures/tls-manifests.ts';
 import { startWorld } from '#test/support/gateway/world.ts';
@@ -49,8 +49,7 @@ async function startBare(): Promise<number> {
     kind === 'plain'
       ? createTcp({ noDelay: true }, serveBare)
       : createTls({ cert: certificate, key, ALPNProtocols: ['h2', 'http/1.1'] }, serveBare);
-  await new Promise<void>((resolve) => listening.listen(0, '127.0.0.1', resolve));
-  return (listening.address() as AddressInfo).port;
+  return listen(listening);
 }
 
 function serveBare(socket: Socket): void {

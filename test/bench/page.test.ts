@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { releaseCheck } from './figures.ts';
-import { drawChart, withResults } from './page.ts';
+import { drawChart, pages, withResults } from './page.ts';
 
 const headline = { title: 'CPU', unit: ' µs', values: { traefik: 40, nginx: 10, easegress: 20, envoy: 30, caddy: 80 } };
 
@@ -14,12 +14,12 @@ it('replaces both tables and keeps the text around them', () => {
   expect(page).not.toContain('stale');
 });
 
-it('leaves no figure of an earlier run on the real page, and no comparison with the last release', () => {
+it('leaves no figure of an earlier run on the real pages, and no comparison with the last release', () => {
   const results = [
     { row: 'overload', what: 'capacity', value: '2' },
     { row: 'base', ...releaseCheck('CPU ÷ the release', [1], [1]) },
   ];
-  const page = withResults(readFileSync(new URL('README.md', import.meta.url), 'utf8'), 'today', results);
+  const page = pages.map((file) => withResults(readFileSync(file, 'utf8'), 'today', results)).join('');
   expect(page).toContain('| `overload` | capacity | 2 |');
   expect(page).not.toMatch(/÷ the release|\| (met|held|missed) \||commit [\da-f]{8}/);
 });

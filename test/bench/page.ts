@@ -1,4 +1,4 @@
-// Writes the results of a whole run into README.md, between its markers, and draws the first table as chart.svg.
+// Writes the results of a whole run between the markers of two pages, and draws the first table as chart.svg.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -8,10 +8,14 @@ export type Result = Figure & { readonly row: string };
 
 const gateways = Object.entries({ easegress: 'Easegress', nginx: 'nginx', envoy: 'Envoy', traefik: 'Traefik' });
 
+/** The page for users, with the headlines, and the page for contributors, with all figures. */
+export const pages = ['README.md', '../../docs/internals/benchmark-targets.md'].map((file) =>
+  path.join(import.meta.dirname, file),
+);
+
 /** `run` names the date, the commit and the machine. */
 export function writePage(run: string, results: readonly Result[]): void {
-  const page = path.join(import.meta.dirname, 'README.md');
-  writeFileSync(page, withResults(readFileSync(page, 'utf8'), run, results));
+  for (const page of pages) writeFileSync(page, withResults(readFileSync(page, 'utf8'), run, results));
   writeFileSync(path.join(import.meta.dirname, 'chart.svg'), drawChart(headlinesOf(results)));
 }
 

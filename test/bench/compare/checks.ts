@@ -19,6 +19,7 @@ const exactCounts = {
   calls: 2000,
   downloads: 40,
   handshakes: 200,
+  resumptions: 200,
 } as const;
 
 /** Describes the conditions that did not hold. */
@@ -93,19 +94,19 @@ async function checkTls({ peer, port }: Contestant, row: Row): Promise<string[]>
   });
   const faults = await new Promise<string[]>((resolve, reject) => {
     socket.once('error', reject);
-    socket.once('secureConnect', () => resolve(tlsFaults(socket)));
+    socket.once('secureConnect', () => resolve(tlsFaults(socket, row)));
   });
   socket.destroy();
   return faults.map((fault) => `${peer.name} ${fault}`);
 }
 
-function tlsFaults(socket: TLSSocket): string[] {
+function tlsFaults(socket: TLSSocket, row: Row): string[] {
   const faults: string[] = [];
   const suite = socket.getCipher().standardName;
   if (suite !== cipherSuite) faults.push(`took ${suite} in place of ${cipherSuite}`);
   if (socket.alpnProtocol !== 'h2') faults.push('did not agree on HTTP/2');
   const key = socket.getPeerX509Certificate()?.publicKey.asymmetricKeyType;
-  if (key !== 'ec') faults.push(`showed a certificate with a key of kind ${key}`);
+  if (key !== (row.tls === 'rsa' ? 'rsa' : 'ec')) faults.push(`showed a certificate with a key of kind ${key}`);
   return faults;
 }
 

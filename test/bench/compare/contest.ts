@@ -78,7 +78,7 @@ function taskOf(row: Row, dir: string): Task {
     path: row.path,
     gzip: row.gzip,
     cached: row.cached === true,
-    certificate: row.tls === 'none' ? null : makeCertificate(dir),
+    certificate: row.tls === 'none' ? null : makeCertificate(dir, row.tls),
     grpc: row.traffic === 'calls',
     large: row.path === '/10m',
   };

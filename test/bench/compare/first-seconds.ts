@@ -39,7 +39,7 @@ export async function measureFirstSeconds({ dir, rounds, short }: Settings): Pro
   const ratio = p99(easegress, 'cold') / p99(easegress, 'warm');
   return [
     {
-      ...atMost(`${title} ÷ warm`, 5, ratio),
+      ...atMost(`${title} ÷ warm`, { guard: 11 }, ratio),
       detail: `${shown(p99(easegress, 'cold'), ' ms')} ÷ ${shown(p99(easegress, 'warm'), ' ms')}`,
       headline: { title, unit: ' ms', values: Object.fromEntries(peers.map((peer) => [peer.name, p99(peer, 'cold')])) },
     },

@@ -1,8 +1,9 @@
 // What a gateway does to the header fields of a request: one raw request goes through it to an origin that records the
 // head.
 
-import { connect, createServer, type AddressInfo } from 'node:net';
+import { connect, createServer } from 'node:net';
 import path from 'node:path';
+import { listen } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import { startContestant } from './contestant.ts';
 import { plainTask, type Peer } from '../peers/peer.ts';
@@ -30,8 +31,7 @@ export async function forwardedHeaders(peer: Peer, dir: string): Promise<string[
       socket.end('HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n');
     });
   });
-  await new Promise<void>((resolve) => origin.listen(0, '127.0.0.1', resolve));
-  const upstreamPort = (origin.address() as AddressInfo).port;
+  const upstreamPort = await listen(origin);
   try {
     const options = { task: plainTask, upstreamPort, dir: path.join(dir, 'headers'), cores: '1' };
     await using contestant = await startContestant(peer, options);

@@ -37,6 +37,7 @@ export const keyGroup = 'X25519';
 export async function load(target: Target, seconds: number): Promise<LoadResult> {
   switch (target.row.traffic) {
     case 'requests':
+    case 'resumptions':
       return wrk(target, seconds);
     case 'steady':
       return steadily(target, seconds);
@@ -66,6 +67,7 @@ async function wrk({ row, port, dir, hosts }: Target, seconds: number): Promise<
   const args = ['-t', '1', '-c', String(row.connections), '-d', `${seconds}s`, '--timeout', '20s', '--latency'];
   if (hosts !== undefined) args.push('-s', hostScript(dir, hosts, row.path));
   if (row.path === annotatedPath) args.push('-H', 'Origin: https://shop.example');
+  if (row.traffic === 'resumptions') args.push('-H', 'Connection: close');
   if (row.gzip !== undefined) args.push('-H', 'Accept-Encoding: gzip');
   return parseWrk(await runGenerator(['wrk', ...args, ...browserFlags(row), url(row, port)], dir));
 }

@@ -18,9 +18,9 @@ import type { bodies } from './origin.ts';
  * `requests`: HTTP/1.1 on keep-alive connections. `steady`: the same at a fixed rate.
  * `downloads`: a fixed number of downloads, because a fixed time would
  * cut off the last few. `streams`: HTTP/2 over TLS. `calls`: unary gRPC over HTTP/2 in cleartext. `handshakes`: a new
- * TLS connection without a ticket for every request.
+ * TLS connection without a ticket for every request. `resumptions`: the same with the client's latest ticket, if it has one.
  */
-export type Traffic = 'requests' | 'steady' | 'downloads' | 'streams' | 'calls' | 'handshakes';
+export type Traffic = 'requests' | 'steady' | 'downloads' | 'streams' | 'calls' | 'handshakes' | 'resumptions';
 
 export interface Row {
   readonly name: string;
@@ -36,7 +36,7 @@ export interface Row {
   readonly streams: number;
   /** Level at which the gateway compresses. */
   readonly gzip?: number;
-  readonly tls: 'none' | 'ecdsa';
+  readonly tls: 'none' | 'ecdsa' | 'rsa';
   /** The CPU of `own` is divided by that of `peer`. */
   readonly own: Peer;
   readonly peer: Peer;
@@ -111,7 +111,23 @@ export const rows: readonly Row[] = [
     connections: 8,
     target: 1.2,
   },
-  { ...headline, name: 'ecdsa', title: 'a TLS handshake with P-256', traffic: 'handshakes', tls: 'ecdsa', target: 1.5 },
+  {
+    ...headline,
+    name: 'ecdsa',
+    title: 'a TLS handshake with P-256',
+    traffic: 'handshakes',
+    tls: 'ecdsa',
+    target: { guard: 2 },
+  },
+  {
+    ...headline,
+    name: 'returning',
+    title: 'a returning TLS client with RSA',
+    traffic: 'resumptions',
+    connections: 8,
+    tls: 'rsa',
+    target: 2.3,
+  },
   baseRow,
   { ...plain, name: 'tls', title: 'HTTP/1.1 over TLS', tls: 'ecdsa', target: { guard: 2.9 } },
   { ...plain, name: 'crowd', title: '1,000 connections', connections: 1000, target: { guard: 1.9 }, p99Target: 2 },

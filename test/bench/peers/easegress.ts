@@ -22,7 +22,7 @@ export const easegress: Peer = gateway('easegress', cli);
 export const easegressOne: Peer = gateway('one', cli, 1);
 export const easegressTwo: Peer = gateway('two', cli, 2);
 /** The last release, which hack/install/bench-peers.sh builds. The comparison with it finds regressions. */
-export const released: Peer = gateway('0.5.0', installed('release-29c93689/easegress.js'));
+export const released: Peer = gateway('0.6.0', installed('release-e1cb7906/easegress.js'));
 
 function gateway(name: string, command: string, threads?: number): Peer {
   return {
