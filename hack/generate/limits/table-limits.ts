@@ -1,6 +1,7 @@
 // The rows of docs/reference/limits.md about a proxy's fixed tables, and about long uptimes.
 
 import { ledgers } from '#proxy/common/contract/reports/budgets.ts';
+import { maxCachedNames } from '#proxy/common/process/dns/name-cache.ts';
 import { maxTimerMs } from '#proxy/common/process/timers.ts';
 import { maxBusyInstances } from '#proxy/filters/function/slots.ts';
 import { maxClientLimiters } from '#proxy/limits/rate/client-table.ts';
@@ -41,6 +42,12 @@ export const tableRows = [
     `${count(ledgers.usage.rows)}; ${count(ledgers.tokens.rows)}`,
     'none',
     `503 for further ones; ${fill('usage')}, ${fill('tokens')}`,
+  ],
+  [
+    "cached DNS answers for the gateway's own calls, such as those to an identity provider, per data thread",
+    count(maxCachedNames),
+    'none',
+    `the least recently used name is dropped, and resolved again at its next call; ${fill('dns')}`,
   ],
   [
     'table of the busy instances of functions that have a `concurrency`',

@@ -2,6 +2,7 @@
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { runContained } from '#proxy/common/process/clock.ts';
+import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
 import { CacheStore } from '#proxy/toolkit/cache/store/store.ts';
 import { upstreamEvents, upstreamEventSeries } from '#proxy/common/contract/reports/upstream-events.ts';
@@ -139,6 +140,7 @@ function assemblePlane(
     sendToMain: (subject, value) => answer({ type: 'notice', subject, value }),
   });
   const idle = countedIdle(series.thread);
+  countCachedNames(series.thread);
   const handshakes = new HandshakeScheduler(start.earlyRefusal ?? true, backlog);
   const watch = watchPressure(start, { idle, backlog, handshakes }, answer);
   const plane = createDataPlane({
@@ -274,6 +276,10 @@ function watchPressure(
     loads: new ThreadLoads(room.loads),
     report: (value) => answer({ type: 'notice', subject: overloadNotice, value }),
   });
+}
+
+function countCachedNames({ cells, base }: SeriesHandle): void {
+  nameCache.watchSize((names) => void (cells[base + threadCell.cachedNames] = names));
 }
 
 /** Resets the counter, which may still hold the value from a thread that crashed. */

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { codeOf } from '../../primitives/errors.ts';
 import { LookupError } from '../../primitives/net/resolver.ts';
-import { NameCache } from './name-cache.ts';
+import { maxCachedNames, NameCache } from './name-cache.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -39,4 +39,12 @@ it.each([
   ['gives up on an optional name', 'tryResolve', 'silent', 2, 'none none'],
 ] as const)('%s', async (...[, method, answers, seconds, expected]) => {
   expect(await results(method, answers.split(' '), seconds, expected.split(' ').length)).toBe(expected);
+});
+
+it('reports its size, which stops at the limit', async () => {
+  const cache = new NameCache((fullName) => Promise.resolve({ addresses: [], fullName }));
+  const sizes: number[] = [];
+  cache.watchSize((names) => sizes.push(names));
+  for (let n = 0; n <= maxCachedNames; n++) await cache.resolve(`host-${n}`);
+  expect([sizes[0], sizes[1], sizes.at(-1)]).toEqual([0, 1, maxCachedNames]);
 });

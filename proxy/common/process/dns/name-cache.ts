@@ -10,7 +10,7 @@ import { type Resolved, resolveName } from './lookup.ts';
 import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
 
 /** Functions choose their own names. The least recently used name is dropped. */
-const maxNames = 1000;
+export const maxCachedNames = 1000;
 /** How long a call waits for DNS if it has an older answer. */
 const staleWaitMs = 250;
 /** How long a call waits for DNS if it can do without an answer. */
@@ -28,9 +28,16 @@ interface Entry {
 export class NameCache {
   private readonly entries = new Map<string, Entry>();
   private readonly lookUp: typeof resolveName;
+  private onSize: ((names: number) => void) | null = null;
 
   constructor(lookUp = resolveName) {
     this.lookUp = lookUp;
+  }
+
+  /** Reports the number of names now, and after each call. */
+  watchSize(onSize: (names: number) => void): void {
+    this.onSize = onSize;
+    onSize(this.entries.size);
   }
 
   /** A name without an answer is asked for each time, because its Service may just have been created. */
@@ -59,7 +66,8 @@ export class NameCache {
     };
     entries.delete(name);
     entries.set(name, entry);
-    evictOldest(entries, maxNames);
+    evictOldest(entries, maxCachedNames);
+    this.onSize?.(entries.size);
     return entry;
   }
 

@@ -32,7 +32,7 @@ export const cell = {
 } as const;
 
 /**
- * Cells of slot 1. Two are not counters: `building` is 1 + the index, in its change, of the unit being built or
+ * Cells of slot 1. Not all are counters. For example, `building` is 1 + the index, in its change, of the unit being built or
  * installed, and `idleConnections` is the number of idle origin connections.
  */
 export const threadCell = {
@@ -51,6 +51,7 @@ export const threadCell = {
   shedGreedy: 12,
   idleConnections: 13,
   retiredPipelines: 14,
+  cachedNames: 15,
   // 16 to 29 count TLS (runtime/worker/tls-cells.ts).
   spans: 30,
   spansDropped: 31,

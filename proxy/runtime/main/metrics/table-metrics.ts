@@ -1,6 +1,8 @@
-// How full the fixed tables in a proxy's shared memory are.
+// How full a proxy's fixed tables are.
 
+import { maxCachedNames } from '#proxy/common/process/dns/name-cache.ts';
 import type { Metrics, Sample } from '#proxy/common/process/metrics/metrics.ts';
+import { threadCell } from '#proxy/common/process/metrics/series.ts';
 import { instanceTableFill } from '#proxy/filters/function/slots.ts';
 import { clientTableFill } from '#proxy/limits/rate/client-table.ts';
 import { processNow } from '#proxy/pipeline/clock.ts';
@@ -15,6 +17,7 @@ export function registerTableMetrics(metrics: Metrics, memory: SharedMemory): vo
       [{ table: 'fleet' }, memory.fleetCounters.fill(processNow())],
       [{ table: 'logins' }, memory.refreshes.fill(processNow())],
       [{ table: 'instances' }, instanceTableFill({ shared: memory.main.counters, count: memory.threads })],
+      [{ table: 'dns' }, nameCacheFill(memory)],
       ...Array.from(memory.budgets, ([table, { fill }]): Sample => [{ table }, fill]),
     ],
   );
@@ -25,4 +28,10 @@ export function registerTableMetrics(metrics: Metrics, memory: SharedMemory): vo
     },
     () => memory.main.unsharedLeases,
   );
+}
+
+/** Each data thread has its own cache, and the fullest one counts. */
+function nameCacheFill({ series, threads }: SharedMemory): number {
+  const sizes = Array.from({ length: threads }, (_, thread) => series.threadValue(thread, threadCell.cachedNames));
+  return Math.max(...sizes) / maxCachedNames;
 }
