@@ -30,9 +30,13 @@ type ReaderSettings = z.infer<typeof readerSettings>;
 type Answer = ReturnType<typeof relayTo>;
 
 const reviewMs = 5_000;
-const rulesReview = z.object({
-  status: z.object({ incomplete: z.boolean(), resourceRules: z.array(z.object({ verbs: z.array(z.string()) })) }),
-});
+const resourceRule = z.object({ verbs: z.array(z.string()), apiGroups: z.array(z.string()).default([]) });
+const rulesReview = z.object({ status: z.object({ incomplete: z.boolean(), resourceRules: z.array(resourceRule) }) });
+/**
+ * The API groups whose objects the console shows: the core group, ours, and those of Ingress, the Gateway API and Knative.
+ * Other rights do not count, because clusters give some to every account, as Kubernetes 1.37 does for ClusterTrustBundles.
+ */
+const shownGroups = /^\*?$|easegress|networking/;
 
 export class ConsoleReader implements Disposable {
   private readonly settings: ReaderSettings;
@@ -110,7 +114,8 @@ async function checkRights(viewer: Cluster, namespace: string): Promise<void> {
   // The console checks the token too, and reports an invalid token or an unreachable API server.
   const status = rulesReview.safeParse(await request.catch(() => null)).data?.status;
   if (status === undefined || status.incomplete) return;
-  if (status.resourceRules.some(({ verbs }) => verbs.includes('get') || verbs.includes('*'))) return;
+  const rules = status.resourceRules.filter(({ apiGroups }) => apiGroups.some((group) => shownGroups.test(group)));
+  if (rules.some(({ verbs }) => verbs.includes('get') || verbs.includes('*'))) return;
   throw new SettingsError(
     `the token may read nothing in the namespace ${namespace}; bind its account to the role \`view\` there`,
   );

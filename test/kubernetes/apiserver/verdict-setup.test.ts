@@ -98,6 +98,12 @@ describe.skipIf(!existsSync(join(pki, 'client.pem')))('with a client certificate
     expect(await mistakeOf(wait({ EASEGRESS_CONSOLE_TOKEN: '' }))).toContain('set EASEGRESS_CONSOLE_TOKEN');
     expect(await mistakeOf(wait({ EASEGRESS_CONSOLE_TOKEN: 'expired' }))).toContain('does not accept the token');
     expect(await mistakeOf(wait({ EASEGRESS_CONSOLE_TOKEN_FILE: '/nowhere' }))).toContain('cannot be read');
+    // Newer clusters give every service account such unrelated rights.
+    const unrelated = `unrelated-${Date.now()}`;
+    shell(`kubectl create role ${unrelated} -n kube-public --verb=get --resource=leases`);
+    shell(
+      `kubectl create rolebinding ${unrelated} -n kube-public --role=${unrelated} --group=system:serviceaccounts:${name}`,
+    );
     expect(await mistakeOf(wait({}, 'kube-public'))).toContain('may read nothing in the namespace kube-public');
     expect(await mistakeOf(wait({ PATH: pki }))).toContain('kubectl is not in the PATH');
   });
