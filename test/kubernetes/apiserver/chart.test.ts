@@ -1,11 +1,20 @@
 // A real API server validates the chart's objects field by field, without storing them, and Pod Security admission
 // checks its Pods.
 
+import { readFileSync } from 'node:fs';
+import { load } from 'js-yaml';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import type { ApiClient } from '#operator/kubernetes/client/client.ts';
 import { combinations } from '#test/kubernetes/chart/combinations.ts';
 import { clientFor } from '#test/support/kubernetes/api-server.ts';
-import { at, render, type ChartObject, type Rendering, type Values } from '#test/support/kubernetes/chart.ts';
+import {
+  at,
+  chartFolder,
+  render,
+  type ChartObject,
+  type Rendering,
+  type Values,
+} from '#test/support/kubernetes/chart.ts';
 import { ClusterCatalogue } from '#test/support/kubernetes/cluster-catalogue.ts';
 
 let client: ApiClient;
@@ -43,7 +52,12 @@ function podOf(rendering: Rendering, component: 'operator' | 'proxy'): ChartObje
   return { ...template, apiVersion: 'v1', kind: 'Pod', metadata: { ...template.metadata, name: component, namespace } };
 }
 
-const allOf = { ...combinations, CRDs: { crds: { install: true } } };
+/** This API server lacks the kinds of the Prometheus operator. */
+const production = {
+  ...(load(readFileSync(`${chartFolder}/values-production.yaml`, 'utf8')) as Values),
+  metrics: { enabled: true, dashboards: { enabled: true } },
+};
+const allOf = { ...combinations, production, CRDs: { crds: { install: true } } };
 
 describe.each(Object.entries(allOf))('%s', (_name, values) => {
   const namespace = onNode(values) ? 'chart-privileged' : 'chart-restricted';

@@ -17,7 +17,7 @@ import { Gateway, poll } from './gateway.ts';
 import { allPairs, chance, type DaySettings, type FailureName, type Pair, plan } from './plan.ts';
 import { PodLogs } from './pod-logs.ts';
 import { favourPods } from './pod-priority.ts';
-import { openSites, type Sites, workflowOfSteps } from './sites.ts';
+import { openSites, type Sites } from './sites.ts';
 import { formatOutcome, formatTable, judgeTraffic, type Outcome, type Period } from './verdict.ts';
 
 const settings: DaySettings = JSON.parse(process.env['EASEGRESS_DAY'] ?? '');
@@ -88,11 +88,10 @@ class Day {
   }
 
   upgrade(): Promise<void> {
-    const { gateway, sites } = this.parts;
+    const { gateway } = this.parts;
     return this.step(`upgrade from ${settings.previous.tag}`, async () => {
       await gateway.upgrade();
       await gateway.settled();
-      await sites.space.apply([workflowOfSteps]);
       await this.recover();
     });
   }

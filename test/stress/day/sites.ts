@@ -61,7 +61,7 @@ export async function openSites(run: AsyncDisposableStack): Promise<Sites> {
     site(hosts.grpc, 'grpc'),
     site(hosts.webSocket, 'chat'),
     site(hosts.fragile, 'fragile', { 'easegress.ingress.kubernetes.io/proxy-timeout': '10s' }),
-    workflowOfBuilders,
+    workflow,
     object('HTTPServer', 'workflow', {
       port: 80,
       rules: [{ host: hosts.workflow, paths: [{ pathRegexp: '^/orders/(?P<id>\\d+)$', backend: 'workflow' }] }],
@@ -84,27 +84,7 @@ const join = {
   parts: ['order', 'payment'].map((namespace) => ({ namespace, key: namespace, pick: ['path'] })),
 };
 
-const workflowOfBuilders = pipeline(
-  'workflow',
-  [
-    { name: 'get', kind: 'RequestBuilder', template: 'url: "/orders/{{ base .req.URL.Path }}"' },
-    { name: 'pay', kind: 'RequestBuilder', template: '{ method: POST, url: "/pay/{{ base .req.URL.Path }}" }' },
-    shop,
-    join,
-  ],
-  {
-    flow: [
-      { filter: 'get', namespace: 'order' },
-      { filter: 'shop', namespace: 'order' },
-      { filter: 'pay', namespace: 'payment' },
-      { filter: 'shop', alias: 'bank', namespace: 'payment' },
-      { filter: 'join' },
-    ],
-  },
-);
-
-/** The same workflow with steps, which the previous release does not have. */
-export const workflowOfSteps = pipeline('workflow', [shop, join], {
+const workflow = pipeline('workflow', [shop, join], {
   flow: [
     { filter: 'shop', namespace: 'order', request: { path: '/orders/{{ .params.id }}' } },
     {
