@@ -111,7 +111,7 @@ export class TestSpace {
   /** Objects, or a manifest as text. */
   apply(manifest: string | readonly object[]): Promise<string> {
     const text =
-      typeof manifest === 'string' ? manifest : manifest.map((object) => JSON.stringify(object)).join('\n---\n');
+      typeof manifest === 'string' ? manifest : JSON.stringify({ apiVersion: 'v1', kind: 'List', items: manifest });
     return command('kubectl', ['--namespace', this.name, 'apply', '-f', '-'], text);
   }
 
