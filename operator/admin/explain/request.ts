@@ -1,13 +1,18 @@
 // Shared by `easegress explain` and the console: parses a request and queries the router of each listener that could
 // receive it. The router is injected, because the operator does not depend on the proxy.
 
-import type { ExplainedUpstream, Explanation, Question } from '#proxy/common/contract/reports/explanation.ts';
+import {
+  type ExplainedUpstream,
+  type Explanation,
+  type Question,
+  withStatus,
+} from '#proxy/common/contract/reports/explanation.ts';
 import { isSidecarListener } from '#proxy/common/contract/sidecar.ts';
 import type { AnyUnit, Unit } from '#proxy/common/contract/units/units.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
 import type { ReadOptions } from '#operator/resources/kind.ts';
 import type { RawObject } from '#operator/resources/object.ts';
-import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
+import { noBackendFilter, portOfListener, scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 import { callsOf, type FunctionCall } from './function-calls.ts';
 
 /** `listener` is the name of a unit. */
@@ -68,7 +73,7 @@ export function askListeners(
     return {
       url: streams === undefined ? `${scheme}://${authority}${target}` : `${streams}://${place.host}:${port}`,
       ...explanation,
-      ...withoutBackend(explanation),
+      ...withoutBackend(explanation, units),
       ...(functions.length === 0 ? {} : { functions }),
     };
   });
@@ -77,13 +82,18 @@ export function askListeners(
 }
 
 /** A rule of the Gateway API without a valid backend still has a pipeline, which ends in an error. */
-function withoutBackend({ pipeline }: Explanation): Partial<Pick<Explanation, 'status' | 'answer'>> {
-  const kind = scopeOfUnit(pipeline?.name ?? '');
-  if ((kind !== 'HTTPRoute' && kind !== 'GRPCRoute') || pipeline?.flow.at(-1) !== 'no-backend (Mock)') return {};
+function withoutBackend(
+  { pipeline }: Explanation,
+  units: ReadonlyMap<string, AnyUnit>,
+): Partial<Pick<Explanation, 'status' | 'answer'>> {
+  const unit = units.get(pipeline?.name ?? '');
+  if (unit?.kind !== 'pipeline' || unit.content.filters.at(-1)?.name !== noBackendFilter) return {};
+  const kind = scopeOfUnit(unit.name);
+  if (kind !== 'HTTPRoute' && kind !== 'GRPCRoute') return {};
   // A Pipeline among the filters may answer the request itself.
-  if (pipeline.flow.some((step) => step.includes(' ['))) return {};
+  if ([...(pipeline?.through ?? []), ...(pipeline?.after ?? [])].length > 0) return {};
   const status = kind === 'GRPCRoute' ? 503 : 500;
-  return { status, answer: `${status}: the rule is invalid or has no valid backend` };
+  return { status, answer: withStatus(status, 'the rule is invalid or has no valid backend') };
 }
 
 /** The host that the request is for, without a port. */
@@ -143,7 +153,7 @@ export function headerOf(text: string): [name: string, value: string] | null {
 
 /** The port that clients use. A proxy may bind a different port. */
 function portOf({ name }: Unit<'listener'>): number {
-  return Number(name.slice(name.lastIndexOf(':') + 1));
+  return Number(portOfListener(name));
 }
 
 /** A TCP or UDP port takes any host, so it only counts if the question names its port or its protocol. */

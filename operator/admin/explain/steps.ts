@@ -1,7 +1,11 @@
 // Splits an explanation into the steps of the request. The texts of a step mention only its own objects, so that the
 // console can hide each step from viewers without permission.
 
-import type { ExplainedPipeline, ExplainedUpstream } from '#proxy/common/contract/reports/explanation.ts';
+import {
+  type ExplainedPipeline,
+  type ExplainedUpstream,
+  withoutStatus,
+} from '#proxy/common/contract/reports/explanation.ts';
 import { portOfListener } from '#proxy/common/contract/units/names.ts';
 import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import { isServed, waitsFor, type ListenerAnswer } from './request.ts';
@@ -154,7 +158,7 @@ function relayedProtocol({ owner, routes, url }: ListenerAnswer, units: Units): 
 }
 
 function causeOf({ answer, owner, status }: ListenerAnswer): string {
-  // That text names the listener.
+  // The router's answer would show the name of the listener's unit.
   if (owner === null && status === 503) return 'no object answers ACME challenges for this host';
-  return answer.replace(/^\d+: /, '');
+  return withoutStatus(answer);
 }

@@ -7,7 +7,7 @@ import type { AnyUnit, PathContent, Unit } from '#proxy/common/contract/units/un
 import { type Mapping, mappingOf, mappingsIn, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
-import { parsePoolTitle } from '#proxy/common/contract/units/names.ts';
+import { parsePoolTitle, poolPipelinePattern, serverOfPoolPipeline } from '#proxy/common/contract/units/names.ts';
 
 /** The lookups that labels need. */
 interface Units {
@@ -27,7 +27,8 @@ export function indexPools(all: Iterable<AnyUnit>): Units {
 }
 
 export function pipelineLabel({ content: { title }, origins: [origin] }: Unit<'pipeline'>): string {
-  if (origin?.kind === 'HTTPServer') return title.replace(/^(.*\/)?GENERATED-(.+)-\d+-\d+$/, 'backendPool of $1$2');
+  const server = serverOfPoolPipeline(title);
+  if (origin?.kind === 'HTTPServer') return server === null ? title : `backendPool of ${server}`;
   return origin?.kind === 'Filter' ? title.replace('/', ' ') : title.replaceAll('#', ': ');
 }
 
@@ -45,6 +46,8 @@ export function poolLabel(units: Units, pool: Unit<'upstream'>): string {
   return name;
 }
 
+const poolOrPipelineTitle = new RegExp(String.raw`[\w.~-]+#[a-z]+(?:#\d+)?|${poolPipelinePattern}`, 'gu');
+
 /**
  * Replaces the titles of these pipelines and their pools in `text` with labels. The text is first written with titles,
  * because JSON output must keep them.
@@ -54,7 +57,7 @@ export function withLabels(units: Units, pipelines: readonly Unit<'pipeline'>[],
     content.filters.flatMap(({ upstreams }) => Object.values(upstreams)),
   );
   const pools = names.flatMap((name) => units.unit(name, 'upstream') ?? []);
-  return text.replaceAll(/[\w.~-]+#[a-z]+(?:#\d+)?|(?:[\w-]+\/)*GENERATED-[\w.~-]+\d/g, (title) => {
+  return text.replaceAll(poolOrPipelineTitle, (title) => {
     const pool = pools.find(({ content }) => content.title === title);
     const pipeline = pipelines.find(({ name }) => name.endsWith(title));
     return pool === undefined

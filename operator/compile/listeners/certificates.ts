@@ -6,7 +6,7 @@
 import type { Diagnostic } from '#proxy/common/contract/diagnostics.ts';
 import type { CertificateContent } from '#proxy/common/contract/units/units.ts';
 import type { HttpServerSpec } from '#operator/resources/http-server/http-server.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { certificateOfField } from '#proxy/common/contract/units/names.ts';
 import { digest, emitOver, type Source } from '../engine/emit.ts';
 import { refusal } from '../tenancy/grants.ts';
 import type { Reader } from '../engine/graph.ts';
@@ -85,10 +85,5 @@ export function defaultCertificateOf(
 const maxLabelLength = 253;
 
 function certificateName(label: string, { origin }: Source): string {
-  // An HTTPServer may have the same name.
-  const kind = origin.kind === 'MQTTProxy' ? 'MQTTProxy/' : '';
-  return unitName(
-    'certificate',
-    `${kind}${origin.namespace}/${origin.name}/${label.length > maxLabelLength ? digest(label) : label}`,
-  );
+  return certificateOfField(origin, label.length > maxLabelLength ? digest(label) : label);
 }

@@ -12,7 +12,7 @@ import { isObjectName } from '#proxy/common/primitives/text/names.ts';
 import { ownValue } from '#proxy/common/primitives/mapping.ts';
 import type { FilterEntry, PipelineSpec } from '#operator/resources/pipeline/pipeline.ts';
 import { keyOf } from '#operator/resources/object.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { generatedPrefix, poolPipelineName, unitName } from '#proxy/common/contract/units/names.ts';
 import type { BackendScope } from '../backend-policies/apply.ts';
 import { emit, type Output, sameOutput, type Source } from '../engine/emit.ts';
 import { withCanonicalPem } from './filter-tls.ts';
@@ -145,7 +145,6 @@ export const globalFilterStateCell: CellKind<GlobalFilterState> = {
 
 // A `backendPool` is defined as a pipeline with one filter of this kind.
 const poolFilter = { name: 'proxy', kind: backendPoolFilter.kind } as const;
-const generatedPrefix = 'GENERATED-';
 
 /** The pipeline of the `backendPool` at `path`. `place`: `<ruleIndex>-<pathIndex>`. */
 export function poolPipeline(
@@ -154,7 +153,7 @@ export function poolPipeline(
   from: { readonly source: Source; readonly imported: boolean; readonly place: string; readonly path: string },
 ): PipelineOutput & { readonly name: string } {
   const { namespace, name: server } = from.source.origin;
-  const name = `${generatedPrefix}${server}-${from.place}`;
+  const name = poolPipelineName(server, from.place);
   const entry: FilterEntry = {
     name: poolFilter.name,
     kind: poolFilter.kind,

@@ -1,5 +1,6 @@
 // `easegress explain --from` for a caller whose sidecar intercepts. The host stands for the address of its Service.
 
+import { withStatus } from '#proxy/common/contract/reports/explanation.ts';
 import { type Explain, hostOf, type ListenerAnswer, type Request } from '#operator/admin/explain/request.ts';
 import { serviceSchema } from '#operator/resources/builtin/service.ts';
 import { noMetadata, type RawObject } from '#operator/resources/object.ts';
@@ -128,9 +129,13 @@ export function askIntercepting(
     meshUnit('owner', member, 'incoming'),
     rule,
   );
-  if (received.pipeline === null) return [...before, { ...received, answer: `404: ${title} does not admit ${id}` }];
+  if (received.pipeline === null)
+    return [...before, { ...received, answer: withStatus(404, `${title} does not admit ${id}`) }];
   if (lastPartOfUnit(received.pipeline.name) !== 'forbidden') return [...before, received];
-  return [...before, { ...received, status: 403, answer: `403: ${title} does not let ${id} use this method and path` }];
+  return [
+    ...before,
+    { ...received, status: 403, answer: withStatus(403, `${title} does not let ${id} use this method and path`) },
+  ];
 }
 
 function podsIn(units: Units, objects: readonly RawObject[]): Pod[] {

@@ -1,5 +1,6 @@
 // `easegress explain --from SERVICE`: a call in the mesh, as the caller's sidecar and then the receiver's would route it.
 
+import { withStatus } from '#proxy/common/contract/reports/explanation.ts';
 import { workloadId } from '#proxy/common/contract/mesh-identity.ts';
 import { type MeshServiceName, sidecarListener } from '#proxy/common/contract/sidecar.ts';
 import { SettingsError } from '#proxy/common/process/flags.ts';
@@ -19,7 +20,7 @@ export function askSidecars(units: Units, { from, request, objects }: Call, expl
   const question = { method, authority, target: place.target, scheme: 'http', headers, ip } as const;
   const url = `http://${authority}${place.target}`;
   const sent = { url, ...explain(units, sidecarListener(caller, 'outgoing'), question) };
-  if (sent.owner === null) return [{ ...sent, answer: `404: ${whyUnknown(units, caller, authority)}` }];
+  if (sent.owner === null) return [{ ...sent, answer: withStatus(404, whyUnknown(units, caller, authority)) }];
   const called = parseMeshUnit('pipeline', sent.pipeline?.name ?? '');
   if (called?.side !== 'outgoing') return [sent];
   const { namespace, name } = called;
@@ -27,7 +28,10 @@ export function askSidecars(units: Units, { from, request, objects }: Call, expl
   const seen = asSeenBy(units, meshUnit('rule', namespace, name, 'incoming'), workloadId(caller.namespace, account));
   const received = { url, ...explain(seen, sidecarListener({ namespace, name }, 'incoming'), question) };
   if (parseMeshUnit('pipeline', received.pipeline?.name ?? '')?.rest[0] !== 'forbidden') return [sent, received];
-  const answer = `403: \`allow\` of ${namespace}/${name} does not let ${caller.name} use this method and path`;
+  const answer = withStatus(
+    403,
+    `\`allow\` of ${namespace}/${name} does not let ${caller.name} use this method and path`,
+  );
   return [sent, { ...received, status: 403, answer }];
 }
 

@@ -4,7 +4,7 @@
 // and clients would reject it where the default one may be valid. A lookup takes two map accesses and the owner of the host,
 // regardless of the number of certificates. The runtime updates the table with owners and certificates.
 
-import { scopeOfUnit, unitName } from '#proxy/common/contract/units/names.ts';
+import { scopeOfUnit } from '#proxy/common/contract/units/names.ts';
 
 export interface HostOwner {
   /** Name of its unit. */
@@ -74,7 +74,7 @@ export class SniTable {
     if (owner === null) return first.certificate;
     const isOfGateway = (use: Use): boolean => use.isGateway === true && owner.accepts?.(use.owner) !== false;
     const own = (use: Use): boolean => use.owner === owner.name && (use.isGateway !== true || isOfGateway(use));
-    const near = (use: Use): boolean => use.certificate.startsWith(unitName('certificate', `${owner.namespace}/`));
+    const near = (use: Use): boolean => scopeOfUnit(use.certificate) === owner.namespace;
     const found = exact?.find(own) ?? wildcard?.find(own) ?? exact?.find(near) ?? wildcard?.find(near);
     if (found !== undefined || owner.isGateway !== true) return found?.certificate ?? null;
     return (exact?.find(isOfGateway) ?? wildcard?.find(isOfGateway))?.certificate ?? null;

@@ -2,12 +2,13 @@
 // `easegress explain` and the console. It uses the real router, so its output always matches the traffic. It builds the
 // routing tables for each question, so it is not for the hot path. It does not check client certificates or SNI.
 
-import type {
-  ExplainedCertificate,
-  ExplainedPipeline,
-  ExplainedUpstream,
-  Explanation,
-  Question,
+import {
+  type ExplainedCertificate,
+  type ExplainedPipeline,
+  type ExplainedUpstream,
+  type Explanation,
+  type Question,
+  withStatus,
 } from '#proxy/common/contract/reports/explanation.ts';
 import { streamProtocolOf } from '#proxy/common/contract/units/stream-unit.ts';
 import { allNodes, type NodeContent, requestLine } from '#proxy/common/contract/units/flow.ts';
@@ -81,7 +82,7 @@ export function explain(units: Units, listener: string, question: Question): Exp
   } catch (error) {
     if (!(error instanceof EffortError)) throw error;
     const { status } = proxyErrors.UriTooLong;
-    return { ...nothing(`${status}: ${error.message}`), status, listener };
+    return { ...nothing(withStatus(status, error.message)), status, listener };
   }
 }
 
@@ -109,7 +110,7 @@ function explainServing(units: Units, listener: string, question: Question): Exp
   if (owner === undefined) {
     const code = isAcmeChallenge(head.target) ? 'RouteUnavailable' : 'NoRoute';
     const { status } = proxyErrors[code];
-    const answer = `${status}: no object on ${listener} has the host ${JSON.stringify(question.authority)}`;
+    const answer = withStatus(status, `no object on ${listener} has the host ${JSON.stringify(question.authority)}`);
     return { ...nothing(answer), status, listener };
   }
   const certifier = hostOwnerOf(table, head.authority);
@@ -122,7 +123,8 @@ function withListenerFilters(units: Units, explanation: Explanation, filters: Ro
   const { answer, pipeline } = explanation;
   const names = filters.content.listenerFilters?.pipelines ?? null;
   const holder = originsOf(units, filters.name).join(', ');
-  if (names === null) return { ...explanation, answer: `503: a listener of ${holder} has filters that cannot run` };
+  if (names === null)
+    return { ...explanation, answer: withStatus(503, `a listener of ${holder} has filters that cannot run`) };
   const steps = names.map(slotOf(units)).map(summaryOf);
   return {
     ...explanation,
@@ -168,9 +170,9 @@ function explainStream(units: Units, owner: Router, ip: string): Explanation {
 }
 
 function refusedAlways({ method, target }: Question): { readonly answer: string; readonly status: number } | null {
-  if (method === 'TRACE') return { answer: '405: TRACE is refused everywhere', status: 405 };
-  if (method === 'CONNECT') return { answer: '501: only forward proxies accept CONNECT', status: 501 };
-  return target === '*' ? { answer: '204: the gateway itself answers', status: 204 } : null;
+  if (method === 'TRACE') return { answer: withStatus(405, 'TRACE is refused everywhere'), status: 405 };
+  if (method === 'CONNECT') return { answer: withStatus(501, 'only forward proxies accept CONNECT'), status: 501 };
+  return target === '*' ? { answer: withStatus(204, 'the gateway itself answers'), status: 204 } : null;
 }
 
 interface Found {
@@ -193,13 +195,13 @@ function explained(found: Found): Explanation {
   const { sent, target, redirect, leaves } = applied(found, found.head, ip);
   const shares = slot?.current ? poolShares(slot.current, sent, ip) : new Map<string, number>();
   const refusal = leaves ? 'BadRequest' : found.refusal;
-  const answer = leaves ? `400: ${prefixEscapeMessage}` : answerOf(refusal, slot?.name ?? null);
+  const answer = leaves ? withStatus(400, prefixEscapeMessage) : answerOf(refusal, slot?.name ?? null);
   const form = match.target === null ? '' : `; the path is normalised to ${rawPathOf(match.target)}`;
   const rivals = rivalsOf(found);
   const losing = (name: string): string =>
     `${name} (${originsOf(units, name).join(', ')}): also claims the host, but ${owner.name} takes precedence`;
   return {
-    answer: redirect === null ? answer + form : `${redirect.status}: redirected to HTTPS`,
+    answer: redirect === null ? answer + form : withStatus(redirect.status, 'redirected to HTTPS'),
     status: refusal === null ? (redirect?.status ?? null) : proxyErrors[refusal].status,
     listener,
     owner: owner.name,
@@ -228,7 +230,7 @@ function originsOf(units: Units, name: string): string[] {
 function answerOf(refusal: ProxyErrorCode | null, pipeline: string | null): string {
   if (refusal === null) return `served by ${pipeline ?? ''}`;
   const texts: Partial<Record<ProxyErrorCode, string>> = refusalTexts;
-  return `${proxyErrors[refusal].status}: ${texts[refusal] ?? refusal}`;
+  return withStatus(proxyErrors[refusal].status, texts[refusal] ?? refusal);
 }
 
 function pipelineOf(

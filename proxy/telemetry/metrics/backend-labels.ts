@@ -10,6 +10,7 @@ import {
   isSidecarEndpoints,
   backendPoolTitles,
   isCanaryPool,
+  serverOfPoolPipeline,
 } from '#proxy/common/contract/units/names.ts';
 import type { BackendLabels, NginxLabels, RouteLabels } from './backend-series.ts';
 import type { RecordedPath, RequestRecord } from './record.ts';
@@ -35,7 +36,7 @@ export function backendOfCall(call: UpstreamNote, record: RequestRecord, route: 
 export function backendOfPipeline({ pipelineTitle, path }: RequestRecord, route: RouteLabels): BackendLabels {
   // A request that was redirected to HTTPS ran no pipeline.
   const title = pipelineTitle || (path?.slot?.current?.title ?? '');
-  const [name = '', port = ''] = /#|(^|\/)GENERATED-/.test(title) ? [] : title.split(':');
+  const [name = '', port = ''] = title.includes('#') || serverOfPoolPipeline(title) !== null ? [] : title.split(':');
   return { name: relativeTo(route, name), port, isCanary: false };
 }
 

@@ -108,9 +108,19 @@ export function prefixOfEndpoints(unit: string): string {
   return unit.slice(0, unit.lastIndexOf('/') + 1);
 }
 
-/** `certificate/NAMESPACE/OBJECT/FIELD`, and then a label if the field has several certificates. */
+/**
+ * `certificate/NAMESPACE/OBJECT/FIELD`, where the field ends with a label if it has several certificates. The key of an
+ * MQTTProxy begins with that kind, because an HTTPServer may have the same name.
+ */
+export function certificateOfField(object: QualifiedName & { readonly kind: string }, field: string): string {
+  if (object.kind === 'MQTTProxy') return objectUnit('certificate', object, field);
+  return unitName('certificate', object.namespace, object.name, field);
+}
+
 export function parseCertificate(unit: string): QualifiedName & { readonly path: readonly string[] } {
-  const [, namespace = '', name = '', field = '', ...label] = unit.split('/');
+  const [, namespace = '', name = '', field = '', ...label] = unit
+    .split('/')
+    .slice(scopeOfUnit(unit) === 'MQTTProxy' ? 1 : 0);
   return { namespace, name, path: label.length === 0 ? [field] : [field, label.join('/')] };
 }
 
@@ -162,6 +172,26 @@ export function destinationUnit(address: string, callers = ''): string {
 export function addressOfDestination(unit: string): string {
   return unit.split('/')[2] ?? '';
 }
+
+/** Users cannot give a Pipeline a name that begins like this. */
+export const generatedPrefix = 'GENERATED-';
+
+/** The name of the pipeline for a `backendPool` of an HTTPServer. `place` is `RULE INDEX-PATH INDEX`. */
+export function poolPipelineName(server: string, place: string): string {
+  return `${generatedPrefix}${server}-${place}`;
+}
+
+/** Finds the title or unit of such a pipeline in a text. The groups are all that precedes the name, and the HTTPServer. */
+export const poolPipelinePattern = String.raw`((?:[\p{L}\w.~-]+/)*)${generatedPrefix}([\p{L}\w.~-]+)-\d+-\d+`;
+const poolPipelineTitle = new RegExp(`^${poolPipelinePattern}$`, 'u');
+
+/** The HTTPServer, with its namespace if the title has one. Null unless the pipeline is that of a `backendPool`. */
+export function serverOfPoolPipeline(title: string): string | null {
+  return poolPipelineTitle.exec(title)?.slice(1).join('') ?? null;
+}
+
+/** The filter that ends the pipeline for a rule of the Gateway API without a valid backend. */
+export const noBackendFilter = 'no-backend';
 
 /** The title of an upstream in logs and metrics. A role may end with an index, as in `candidate#0`. */
 export function poolTitle(filter: string, role: string): string {

@@ -5,6 +5,7 @@
 //   filters ─▶ ExtensionRef ─▶ filters, backend's filters, Proxy
 //   └──────── `through` ────┘  └────────── `pipeline` ─────────┘
 
+import { noBackendFilter } from '#proxy/common/contract/units/names.ts';
 import { diagnostic, type Diagnostic, type Statement } from '#proxy/common/contract/diagnostics.ts';
 import type { PersistenceContent } from '#proxy/common/contract/units/session-persistence.ts';
 import type { PathContent } from '#proxy/common/contract/units/units.ts';
@@ -393,8 +394,8 @@ export class RuleActions {
   /** Ends a request that has no backend. gRPC clients map 503 to UNAVAILABLE, which the specification requires. */
   private failure(before: readonly Step[] = []): Plan {
     const code = this.source.origin.kind === 'GRPCRoute' ? 503 : 500;
-    const mock: FilterStep = { name: 'no-backend', kind: 'Mock', fields: { rules: [{ code }] }, path: 'spec' };
-    return { steps: [...before, mock], policies: [], title: this.title('no-backend') };
+    const mock: FilterStep = { name: noBackendFilter, kind: 'Mock', fields: { rules: [{ code }] }, path: 'spec' };
+    return { steps: [...before, mock], policies: [], title: this.title(noBackendFilter) };
   }
 
   private closed(): RuleTarget {
