@@ -25,7 +25,7 @@ export interface Output {
   readonly idle?: boolean;
   /**
    * Plain data for the extension that owns the kind, for example for its status. The core passes it on, and only reads
-   * the member `expiring` (control/status/expiry.ts).
+   * the members `expiring` and `certificates` (control/status/expiry.ts).
    */
   readonly facts?: object | undefined;
 }

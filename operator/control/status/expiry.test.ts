@@ -6,7 +6,7 @@ import { revocationList } from '#test/support/fixtures/revoked.ts';
 import type { CompiledUnit } from '#operator/compile/result.ts';
 import type { RawObject } from '#operator/resources/object.ts';
 import { type StatusTable } from './status.ts';
-import { createStatusTable } from '#test/support/extensions.ts';
+import { createCompiler, createStatusTable } from '#test/support/extensions.ts';
 
 const day = 86_400_000;
 const end = Date.parse('2027-01-31T12:00:00Z');
@@ -141,5 +141,46 @@ describe('the expiry of other key material', () => {
       'warning CertificateExpiring spec the revocation list expires',
       'warning CertificateExpired spec the revocation list expired',
     ]);
+  });
+});
+
+describe('the warning about a compiled certificate', () => {
+  const pairUntil = (to: number) => createAuthority('a', { from: new Date(end - 365 * day), to: new Date(to) });
+  const secret = (to: number): RawObject => {
+    const pair = pairUntil(to);
+    const stringData = { 'tls.crt': pair.certificate, 'tls.key': pair.key };
+    return { ...web, kind: 'Secret', name: 'shared', spec: { type: 'kubernetes.io/tls', stringData } };
+  };
+  const ingress = (name: string, host: string, tls = [{ secretName: 'shared' }]): RawObject => {
+    const paths = [{ path: `/${name}`, pathType: 'Prefix', backend: { service: { name, port: { number: 80 } } } }];
+    const spec = { ingressClassName: 'easegress', tls, rules: [{ host, http: { paths } }] };
+    return { ...web, kind: 'Ingress', name, spec };
+  };
+
+  /** Returns a function that applies objects, and then lists the objects and fields with the warning. */
+  function start(): (...all: RawObject[]) => string[] {
+    const compiler = createCompiler();
+    const table = createStatusTable(() => end - day);
+    return (...all) => {
+      const objects = all.map((object) => ({ type: 'upsert', object }) as const);
+      table.update({ objects, delta: compiler.update(objects) });
+      return [...table.all.values()]
+        .flatMap(({ diagnostics }) => diagnostics.filter(({ code }) => code === 'CertificateExpiring'))
+        .map(({ object, path }) => `${object.name} ${path}`);
+    };
+  }
+
+  it('is on every Ingress that names the Secret and on no other, until the renewal', () => {
+    const apply = start();
+    apply(ingress('a', 'a.test'), ingress('b', 'b.test'), ingress('plain', 'a.test', []));
+    expect(apply(secret(end))).toEqual(['a spec.tls', 'b spec.tls']);
+    expect(apply(ingress('a', 'a.test', []), ingress('c', 'c.test'))).toEqual(['b spec.tls', 'c spec.tls']);
+    expect(apply(secret(end + 365 * day))).toEqual([]);
+  });
+
+  it('names the field of an MQTTProxy', () => {
+    const { certificate: cert, key } = pairUntil(end);
+    const spec = { port: 8883, useTLS: true, certificate: [{ name: 'a', cert, key }] };
+    expect(start()({ ...web, kind: 'MQTTProxy', spec })).toEqual(['web spec.certificate[0]']);
   });
 });

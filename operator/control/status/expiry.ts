@@ -17,6 +17,13 @@ import { parseCertificate } from '#proxy/common/contract/units/names.ts';
 
 type Notice = Pick<Diagnostic, 'code' | 'path' | 'message'>;
 
+/** What the compiled facts of an object may say about expiry. */
+interface ExpiryFacts {
+  readonly expiring?: readonly Expiring[];
+  /** The certificate units that the object uses without being their origin, as an Ingress does. */
+  readonly certificates?: readonly string[];
+}
+
 interface Watched {
   /** Null for what the operator uses itself, such as the CA of a service registry. */
   readonly unit: AnyUnit | null;
@@ -29,8 +36,11 @@ export class ExpiryWatch {
   /** By the name of the unit, or else by the key of the object. */
   private readonly watched = new Map<string, Watched>();
   private readonly byObject = new ManyMap();
-  /** The owner units that list a certificate. An Ingress is not an origin of its certificates, so it is found this way. */
-  private readonly owners = new ManyMap();
+  /** The `certificates` in the facts of each object, and the reverse. */
+  private readonly used = new ManyMap();
+  private readonly users = new ManyMap();
+  /** The units that any proxy rejected at the last update. */
+  private rejected: ReadonlySet<string> = new Set();
 
   constructor(now: () => number) {
     this.now = now;
@@ -38,11 +48,15 @@ export class ExpiryWatch {
 
   /** Adds to `dirty` the objects whose findings may have changed. */
   take(delta: CompileDelta, dirty: Set<string>): void {
-    for (const name of delta.removes) this.forget(name, dirty);
+    for (const name of delta.removes) {
+      this.markDirty(name, dirty);
+      this.forget(name, dirty);
+    }
     for (const { unit } of delta.upserts)
       this.watch(unit.name, { unit, expiring: expiringIn(unit), notices: [] }, dirty);
     for (const [key, facts] of delta.facts ?? []) {
-      const { expiring = [] }: { readonly expiring?: readonly Expiring[] } = facts ?? {};
+      const { expiring = [], certificates = [] }: ExpiryFacts = facts ?? {};
+      this.setUsed(key, certificates, dirty);
       this.watch(key, { unit: null, expiring, notices: [] }, dirty);
     }
   }
@@ -58,20 +72,21 @@ export class ExpiryWatch {
     }
   }
 
-  /** Adds to `dirty` the objects that get the findings about this unit. */
-  markDirty(name: string, dirty: Set<string>): void {
-    for (const each of [name, ...this.owners.of(name)]) for (const key of this.originsOf(each)) dirty.add(key);
+  /** Adds to `dirty` the objects for which the acks of these units may have added or removed a rejection. */
+  takeAcks(acked: Iterable<string>, { sessions }: AckState, dirty: Set<string>): void {
+    const before = this.rejected;
+    this.rejected = new Set(sessions.flatMap(({ rejected }) => [...rejected.keys()]));
+    for (const name of acked) if (this.rejected.has(name)) this.markDirty(name, dirty);
+    for (const name of before) if (!this.rejected.has(name)) this.markDirty(name, dirty);
   }
 
   findings(object: Origin, { sessions }: AckState): Diagnostic[] {
-    const own = this.byObject.of(keyOf(object));
-    if (own.length === 0) return [];
+    const key = keyOf(object);
+    const names = [...this.byObject.of(key), ...this.used.of(key)];
+    if (names.length === 0) return [];
     const unitOf = (name: string) => this.watched.get(name)?.unit;
-    const listed = own
-      .flatMap((name) => ingressCertificates(unitOf(name)))
-      .filter((name) => soleSecretOf(unitOf(name))?.namespace === object.namespace);
     const rejecting = sessions.filter(({ rejected }) => rejected.size > 0);
-    const notices = [...own, ...listed].flatMap((name) =>
+    const notices = names.flatMap((name) =>
       (this.watched.get(name)?.notices ?? []).concat(rejectionsOf(unitOf(name), rejecting)),
     );
     // The pools of one object often have the same CA.
@@ -81,38 +96,53 @@ export class ExpiryWatch {
       .map(([, { code, path, message }]) => diagnostic(code, object, path, message));
   }
 
+  private setUsed(key: string, certificates: readonly string[], dirty: Set<string>): void {
+    if (this.used.has(key) || certificates.length > 0) dirty.add(key);
+    for (const name of this.used.of(key)) {
+      this.used.remove(key, name);
+      this.users.remove(name, key);
+    }
+    for (const name of certificates) {
+      this.used.add(key, name);
+      this.users.add(name, key);
+    }
+  }
+
   private watch(name: string, watched: Watched, dirty: Set<string>): void {
+    const before = this.watched.get(name)?.notices ?? [];
     this.forget(name, dirty);
     const { unit, expiring } = watched;
-    const listed = ingressCertificates(unit);
     // An empty certificate is unusable, which has already been reported.
     const isCertificate = unit?.kind === 'certificate' && unit.content.certificate !== '';
-    if (!isCertificate && expiring.length + listed.length === 0) return;
-    watched.notices = noticesOf(watched, this.now());
-    this.watched.set(name, watched);
-    for (const key of this.originsOf(name)) this.byObject.add(key, name);
-    for (const certificate of listed) this.owners.add(certificate, name);
-    this.markDirty(name, dirty);
+    if (isCertificate || expiring.length > 0) {
+      watched.notices = noticesOf(watched, this.now());
+      this.watched.set(name, watched);
+    }
+    for (const key of this.originsOf(name)) {
+      this.byObject.add(key, name);
+      dirty.add(key);
+    }
+    // Thousands of Ingresses may share a certificate, and each new host changes its unit, but not their findings.
+    if (this.rejected.has(name) || !sameValue(before, watched.notices)) this.markDirty(name, dirty);
   }
 
   private forget(name: string, dirty: Set<string>): void {
-    const watched = this.watched.get(name);
-    if (watched === undefined) return;
-    this.markDirty(name, dirty);
-    for (const key of this.originsOf(name)) this.byObject.remove(key, name);
-    for (const certificate of ingressCertificates(watched.unit)) this.owners.remove(certificate, name);
+    for (const key of this.originsOf(name)) {
+      this.byObject.remove(key, name);
+      dirty.add(key);
+    }
     this.watched.delete(name);
+  }
+
+  /** Adds to `dirty` the objects that get the findings about this unit. */
+  private markDirty(name: string, dirty: Set<string>): void {
+    for (const key of [...this.originsOf(name), ...this.users.of(name)]) dirty.add(key);
   }
 
   private originsOf(name: string): string[] {
     const unit = this.watched.get(name)?.unit;
     return unit === null ? [name] : (unit?.origins.map(keyOf) ?? []);
   }
-}
-
-function ingressCertificates(unit: AnyUnit | null | undefined): readonly string[] {
-  if (unit?.kind !== 'owner' || !unit.origins.some(({ kind }) => kind === 'Ingress')) return [];
-  return unit.content.certificates ?? [];
 }
 
 /** Returns the Secret if it is the unit's only origin, as for the certificates of Ingresses and the default certificate. */
@@ -165,6 +195,9 @@ function titleOf(unit: Unit<'certificate'>): string {
 }
 
 /** The field that holds the certificate, taken from the end of its unit's name. */
-function pathOf({ name }: Unit<'certificate'>): string {
-  return formatPath(['spec', ...parseCertificate(name).path]);
+function pathOf({ name, origins }: Unit<'certificate'>): string {
+  const { path } = parseCertificate(name);
+  // The list `certificate` of an MQTTProxy is compiled like the `certs` of an HTTPServer, with indexes as labels.
+  const isInList = origins[0]?.kind === 'MQTTProxy' && path[0] === 'certs';
+  return formatPath(isInList ? ['spec', 'certificate', Number(path[1])] : ['spec', ...path]);
 }

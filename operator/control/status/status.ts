@@ -138,14 +138,13 @@ export function createStatusTable(options: StatusTableOptions): StatusTable {
   };
 
   const takeAcked = (acked: Iterable<string> | 'all', dirty: Set<string>): void => {
+    const names = acked === 'all' ? [] : [...acked];
+    expiry.takeAcks(names, acks, dirty);
     if (acked === 'all') {
       for (const key of entries.keys()) dirty.add(key);
       return;
     }
-    for (const unit of acked) {
-      for (const key of units.objectsOf(unit)) dirty.add(key);
-      expiry.markDirty(unit, dirty);
-    }
+    for (const unit of names) for (const key of units.objectsOf(unit)) dirty.add(key);
   };
 
   const statusOf = (key: string, entry: Entry, before: ObjectStatus | undefined): ObjectStatus => {

@@ -22,7 +22,7 @@ import { hostRefusal, mayHave } from '#operator/compile/tenancy/hosts.ts';
 import { withTenantsFormat } from '#operator/compile/tenancy/log-formats.ts';
 import { autoCertUnits } from './auto-cert.ts';
 import { type Cover, covered } from '#operator/compile/pipelines/global-filters.ts';
-import { unitName } from '#proxy/common/contract/units/names.ts';
+import { certificateOfSecret, unitName } from '#proxy/common/contract/units/names.ts';
 import { attachmentsOf, pipelineChain } from './attached.ts';
 import { ingressBackend, isOwnBackend, ownBackend } from './backends.ts';
 import { anyHost, challengeKey, hostMatches, type HostPath, hostsOfIngress } from './claims.ts';
@@ -132,7 +132,14 @@ function compileIngress(
     units: rules.concat(closedOwners(read, parsed), backends.units, ordered.units),
     diagnostics: fitted(withoutFailedKeys(spec.nginx, diagnostics)),
     idle,
+    facts: certificateFacts(namespace, spec),
   };
+}
+
+/** An Ingress is no origin of its certificate units, so its status needs their names to warn of their expiry. */
+function certificateFacts(namespace: string, spec: IngressSpec): Output['facts'] {
+  const certificates = [...certifiedHosts(spec).keys()].map((secret) => certificateOfSecret(`${namespace}/${secret}`));
+  return certificates.length === 0 ? undefined : { certificates };
 }
 
 /** The rule of a host, and its variant that redirects to https. */
