@@ -8,6 +8,8 @@ import type { LimiterPolicy } from './limiter.ts';
 import { type RateAlgorithm, type Quota, refused } from './rate-algorithm.ts';
 
 const coarseMs = 100;
+/** About three years. Modulo 2^32, a time that is twice as far ahead would count as past. */
+const maxAheadMs = 2 ** 30 * coarseMs;
 /** Keeps distances comparable modulo 2^32. */
 const maxTicks = 2 ** 29;
 /** Ten million requests a second, more than a proxy can serve. */
@@ -40,13 +42,13 @@ export class LeakyBucket implements RateAlgorithm {
       // Word 0 must be valid before it counts a request. Otherwise another thread would ignore that request.
       if (isStale(staleFrom, now)) {
         if (Atomics.compareExchange(state, at, emptyAt, tick | 0) === emptyAt)
-          Atomics.compareExchange(state, at + 1, staleFrom, coarseAfter(now + this.cost * this.tickMs + coarseMs));
+          Atomics.compareExchange(state, at + 1, staleFrom, coarseAfter(now, this.cost * this.tickMs + coarseMs));
         continue;
       }
       const level = Math.max(0, (emptyAt - tick) | 0);
       if (level > this.waitLevel) return refused;
       if (Atomics.compareExchange(state, at, emptyAt, (tick + level + this.cost) | 0) !== emptyAt) continue;
-      Atomics.store(state, at + 1, coarseAfter(now + (level + this.cost) * this.tickMs));
+      Atomics.store(state, at + 1, coarseAfter(now, (level + this.cost) * this.tickMs));
       return Math.max(0, level - this.passLevel) * this.tickMs;
     }
   }
@@ -72,9 +74,9 @@ export class LeakyBucket implements RateAlgorithm {
   }
 }
 
-/** A value for word 1 that is not before `time`, and is never 0. */
-function coarseAfter(time: number): number {
-  return Math.ceil(time / coarseMs) | 1;
+/** A value for word 1 that lies `ms` ahead, and is never 0. */
+function coarseAfter(now: number, ms: number): number {
+  return Math.ceil((now + Math.min(ms, maxAheadMs)) / coarseMs) | 1;
 }
 
 function isStale(staleFrom: number, now: number): boolean {
