@@ -17,7 +17,7 @@ export interface ListenerFilters {
   readonly pipelines: AttachedPipelines;
   /** The request before the filters changed it. */
   readonly sent: RequestHead;
-  /** Called before `route`. Returns true if the request has begun again, because the filters were edited meanwhile. */
+  /** Called before `route`. Returns true if the filters were edited, so that the request has begun again or was refused. */
   readonly restartIfEdited: () => boolean;
   /** Called if all filters let the request continue. */
   readonly route: () => void;

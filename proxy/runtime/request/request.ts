@@ -276,6 +276,7 @@ function startListenerFilters(
   const rerouting = prepareRerouting(run, sent);
   const request = forwardedRequest(exchange, run, listener.port.trustedPeers);
   request.target = normalisedTarget ?? request.target;
+  rerouting.keepBody(request);
   const pipelines = new AttachedPipelines({ through, after: null });
   run.startListenerFilters(request, {
     name,
@@ -299,10 +300,14 @@ function restartIfEdited(run: RequestRun, rerouting: Rerouting): boolean {
   const isCurrent = (pipeline: PipelineInstance, index: number): boolean =>
     pipeline.retirement === null && pipeline.name === names?.[index];
   if (names?.length === passed.length && passed.every(isCurrent)) {
-    rerouting.stay(ctx);
+    rerouting.stay(ctx, request);
     return false;
   }
-  request.target = filters.sent.target;
+  if (!rerouting.restore(request, filters.sent)) {
+    const detail = "the listener's filters were edited after they had read a long body; send the request again";
+    run.refuse('RouteUnavailable', HeaderList.of(['Retry-After', '1']), detail);
+    return true;
+  }
   rerouting.forgetReplacedServers(passed);
   rerouting.leave(run, ctx);
   return true;

@@ -14,6 +14,7 @@ import type { PipelineRequest } from '#proxy/pipeline/filter.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { Variables, variablesOf } from '#proxy/toolkit/variables/variables.ts';
+import { RestorableBody } from './restorable-body.ts';
 
 /** The part of a RequestRun that is reset for another route. */
 interface RoutedRun {
@@ -34,6 +35,8 @@ export class Rerouting {
   private readonly headers: HeaderList;
   private readonly route: () => void;
   private readonly sideEffects = new SideEffects();
+  /** Null unless the request has a body, and its listener has filters. */
+  private sentBody: RestorableBody | null = null;
   private former: { readonly ctx: Context; readonly request: PipelineRequest; readonly rule: string } | null = null;
 
   /** `route` routes the head of the exchange, and serves the request. */
@@ -47,18 +50,38 @@ export class Rerouting {
     return this.former?.request ?? null;
   }
 
+  /** Call it before the filters of a listener run. */
+  keepBody(request: PipelineRequest): void {
+    if (request.body !== null) request.body = this.sentBody = new RestorableBody(request.body);
+  }
+
+  /**
+   * Gives `request` the target and the body that it had before its listener's filters. A body that is too long to be
+   * restored counts as unchanged if it still has its declared length. Otherwise this returns false.
+   */
+  restore(request: PipelineRequest, sent: RequestHead): boolean {
+    const { sentBody } = this;
+    request.target = sent.target;
+    if (sentBody === null) request.body = null;
+    else if (!sentBody.restore(request)) return sentBody.length >= 0 && sentBody.length === request.body?.length;
+    // leave() takes the headers that describe the body from here.
+    request.headers = sent.headers;
+    return true;
+  }
+
   /** Ends the recording for a request that has passed its listener's filters on the first try, so that its route pays nothing. */
-  stay({ shared }: Context): void {
+  stay({ shared }: Context, request: PipelineRequest): void {
     if (this.former !== null) return;
+    this.sentBody?.unwrap(request);
+    this.sentBody = null;
     shared.hasServerResponded = this.sideEffects.hasServerResponded;
     shared.sideEffects = null;
   }
 
   /** A response from a server that an edit has replaced, such as a token, must not be used with the new configuration. */
   forgetReplacedServers(passed: readonly PipelineInstance[]): void {
-    for (const [{ name, content: now }, kept] of passed.flatMap(({ retirement }) => [
-      ...(retirement?.upstreams ?? []),
-    ])) {
+    const edited = passed.flatMap(({ retirement }) => [...(retirement?.upstreams ?? [])]);
+    for (const [{ name, content: now }, kept] of edited) {
       const before = kept.upstream.content;
       if (before?.endpoints !== now?.endpoints || !sameValue(before?.servers, now?.servers))
         this.sideEffects.forgetCallsTo(name);
@@ -84,8 +107,13 @@ export class Rerouting {
     this.route();
     if (run.ctx !== null) return;
     // The request was answered before any flow of the new route started.
-    this.sideEffects.release();
+    this.release();
     ctx.shared.workflow?.end();
+  }
+
+  private release(): void {
+    this.sideEffects.release();
+    this.sentBody?.release();
   }
 
   /** Prepares the context of each route, including the first. */
@@ -94,7 +122,7 @@ export class Rerouting {
     ctx.shared.sideEffects = sideEffects;
     ctx.onResponse(() => sideEffects.release());
     ctx.onDone(() => {
-      if (this.former?.ctx !== ctx) sideEffects.release();
+      if (this.former?.ctx !== ctx) this.release();
     });
     if (this.former === null) return;
     const { ctx: former, rule } = this.former;

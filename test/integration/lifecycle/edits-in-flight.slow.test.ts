@@ -3,6 +3,7 @@
 
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { queryObjects } from 'node:v8';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
@@ -366,6 +367,26 @@ describe('a request in the filters of its listener, which is not routed yet,', (
     expect(await across(guarded('old', ports.first), guarded('new', ports[server]))).toBe('200 "first"');
     expect(calls.get('login')).toEqual(expected);
     expect((await send('next')).status).toBe(429);
+  });
+
+  const wrapsBody = { template: 'body: "({{ .req.Body }})"' };
+  const readsBody = { template: 'header: {set: {X-Size: "{{ len .req.Body }}"}}' };
+  const long = 'a'.repeat(100_000);
+
+  it.each([
+    ['has its body changed once', wrapsBody, wrapsBody, 'a', '200 (a)'],
+    ['gets back a body that only the former filters replace', { body: 'b' }, readsBody, long, `200 ${long}`],
+    ['keeps a long body that the filters only read', readsBody, readsBody, long, `200 ${long}`],
+    ['is refused if a changed body is too long to be restored', wrapsBody, wrapsBody, long, '503 '],
+  ])('%s', async (...[, former, current, body, expected]) => {
+    await using echo = await serveLocally((request, response) => void text(request).then((all) => response.end(all)));
+    const adapting = (key: string, settings: Fields) => [
+      ...gateway({ name: 'body', kind: 'RequestAdaptor', ...settings }, setsKey(key), login()),
+      ...service('echo', echo.port),
+      edgeRoute('app', { backendRefs: [{ name: 'echo', port: 80 }] }),
+    ];
+    const request = post('/', body, 'X-Wait: login').replace('a.test', 'one');
+    expect(await across(adapting('old', former), adapting('new', current), request)).toBe(expected);
   });
 
   it('cannot miss a check that moves from its route to the listener', async () => {
