@@ -48,6 +48,8 @@ export async function applyPlan(plan: UpdatePlan, deps: ApplyDeps): Promise<read
     for (const unit of blamed) {
       refused.set(unit.name, reject(unit, 'BuildFailed', '', 'a data thread crashed twice while building the unit'));
     }
+    // Some threads may have committed the change, so the rest of each group must be rolled back too.
+    for (const rejection of dependents([])) refused.set(rejection.unit, rejection);
   }
   // Threads keep crashing even without new units. The table that they restart with is still correct.
   accept([]);

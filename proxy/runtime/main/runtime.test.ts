@@ -191,6 +191,15 @@ describe('a pipeline and its pool', () => {
     expect(await edit(4, faulty)).toEqual([]);
     expect(world.runtime.units.accepted.get(sound)).toEqual(version(sound, 3));
   });
+
+  it('are both rolled back after a crash, because another thread may have committed them', async () => {
+    const world = await World.start();
+    const both = (number: number) => [version(pipeline, number), version(pool, number)];
+    await world.apply('1', both(1));
+    world.poison = { hash: version(pipeline, 2).hash, phase: 'commit' };
+    expect(names(await world.comeBack(world.apply('2', both(2))))).toEqual([pipeline, pool]);
+    expect(world.changes.at(-1)?.upserts).toEqual(both(1));
+  });
 });
 
 describe('a change', () => {
