@@ -523,7 +523,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
   private markSilent(now: number): void {
     // Idle connections to this endpoint are probably dead too.
     this.poolAt(this.address)?.doubt?.(now);
-    this.owner.silent.avoid(this.endpoint, now);
+    this.owner.silent.avoid(this.endpoint, now, this.target.isProxied);
     this.owner.timedOut(this.endpoint);
   }
 
@@ -533,7 +533,7 @@ export class Call implements UpstreamCall, ExchangeObserver, Destination, Connec
     const isSlow = now - (this.connectingSince ?? now) >= slowConnectMs;
     const isTimeout = cause.code === 'UpstreamTimeout';
     if (isSlow && isTimeout) this.markSilent(now);
-    else if (isSlow || isTimeout) this.owner.silent.avoid(this.endpoint, now);
+    else if (isSlow || isTimeout) this.owner.silent.avoid(this.endpoint, now, this.target.isProxied);
   }
 
   // ── the timeouts of the response body ──

@@ -8,6 +8,7 @@ import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { bracketed } from '#proxy/common/primitives/net/address.ts';
 import type { IpVersion } from '#proxy/common/primitives/net/ip.ts';
 import type { BalancerTarget } from './balancer.ts';
+import { usesHttpProxy } from '../connections/http-proxy.ts';
 import type { Pool } from '../connections/pool.ts';
 import type { SilentEndpoints } from '../health/silent.ts';
 
@@ -29,6 +30,8 @@ export class Target implements BalancerTarget {
   private readonly keepsHost: boolean;
   /** The server is given by a name, not by an address. */
   private readonly isNamed: boolean;
+  /** The server is behind the company's HTTP proxy. */
+  readonly isProxied: boolean;
   /** The Host header to send if the client sent none. */
   readonly ownHost: string;
   readonly pools: readonly Pool[];
@@ -52,6 +55,7 @@ export class Target implements BalancerTarget {
     this.ownHost = own === pool?.endpoint ? pool.endpoint : own;
     this.keepsHost = server.keepHost;
     this.isNamed = isIP(server.host) === 0;
+    this.isProxied = usesHttpProxy(server);
     this.pools = pools;
     this.upgrades = pool?.upgrades === true;
   }

@@ -6,7 +6,6 @@
 //
 // Probes only start when a request would have chosen the endpoint, so an endpoint that is no longer used gets none.
 
-import { isIP } from 'node:net';
 import { codeOf } from '#proxy/common/primitives/errors.ts';
 import { splitHostPort } from '#proxy/common/primitives/net/address.ts';
 import { connect, type ConnectDeps, connectTimeoutMs } from '../connections/connect.ts';
@@ -56,10 +55,10 @@ export class SilentEndpoints {
     return true;
   }
 
-  avoid(endpoint: string, now: number): void {
+  /** A probe cannot reach an endpoint behind the company's HTTP proxy, so a request tries such an endpoint instead. */
+  avoid(endpoint: string, now: number, isProxied = false): void {
     this.forgetOld(now);
-    // An endpoint with a name is behind the company's HTTP proxy, where a probe cannot reach it.
-    this.silences.set(endpoint, { until: now + avoidMs, needsProbe: isIP(splitHostPort(endpoint).host) !== 0 });
+    this.silences.set(endpoint, { until: now + avoidMs, needsProbe: !isProxied });
   }
 
   /** Records a connection attempt of a request. Other requests avoid the endpoint until its result is due. */

@@ -126,3 +126,20 @@ it('closes the connection to a silent proxy when a call gives up', async () => {
   await answer.finished();
   await expect.poll(() => events.slice(2)).toEqual(['closed', 'closed']);
 });
+
+it('tries a silent IP address behind the proxy again, without probing it directly', async () => {
+  const events = await startProxy(0);
+  using upstreams = new TestUpstreams();
+  const server = { scheme: 'https', host: '192.0.2.1', port: 443, useEnvProxy: true } as const;
+  const [upstream, answer] = [upstreams.create(upstreamContentOf({ servers: [server] })), new Answer()];
+  // Stands in for a network that drops direct traffic, so that no packet can leave the machine.
+  Reflect.set(upstream.silent, 'probe', () => {});
+  const isAvoided = () => upstream.silent.isAvoided('192.0.2.1:443', upstream.now());
+  upstream.send(makeRequest(), answer);
+  await expect.poll(() => events.length).toBe(1);
+  upstreams.clock.advance(10_000);
+  await answer.finished();
+  expect(isAvoided()).toBe(true);
+  upstreams.clock.advance(5000);
+  expect(isAvoided()).toBe(false);
+});
