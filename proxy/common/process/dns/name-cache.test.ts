@@ -34,6 +34,7 @@ it.each([
   ['keeps an answer while DNS fails or is silent', 'resolve', 'a fails fails silent', 60, 'a a a a a'],
   ['drops an answer after 30 s of NXDOMAIN', 'resolve', 'a gone gone gone b', 15, 'a a a gone b'],
   ['counts those 30 s anew after another failure', 'resolve', 'a gone fails gone gone', 15, 'a a a a a'],
+  ['drops an old answer at the first NXDOMAIN', 'resolve', 'a gone', 3600, 'a gone'],
   ['finds a new name at once', 'resolve', 'gone a', 1, 'gone a'],
   ['remembers that an optional name has no answer', 'tryResolve', 'gone a', 4, 'none none none a'],
   ['gives up on an optional name', 'tryResolve', 'silent', 2, 'none none'],

@@ -20,7 +20,7 @@ interface Entry {
   resolved: Resolved | null;
   error: unknown;
   askedAt: number;
-  /** Since when every answer has been NXDOMAIN. */
+  /** Since when the name counts as deleted. Null unless the last answer was NXDOMAIN. */
   goneSince: number | null;
   asking: Promise<void> | null;
 }
@@ -83,14 +83,17 @@ export class NameCache {
   }
 
   private async update(name: string, entry: Entry): Promise<void> {
-    const now = (entry.askedAt = performance.now());
+    const now = performance.now();
+    // A name that is rarely called may have been deleted long ago, so NXDOMAIN counts from when this query was due.
+    const dueAt = Math.min(now, entry.askedAt + refreshMs);
+    entry.askedAt = now;
     const previous = entry.resolved?.addresses.map(({ address }) => address);
     try {
       entry.resolved = await this.lookUp(name, previous);
       entry.goneSince = null;
     } catch (error) {
       entry.error = error;
-      entry.goneSince = isNameGone(error) ? (entry.goneSince ?? now) : null;
+      entry.goneSince = isNameGone(error) ? (entry.goneSince ?? dueAt) : null;
       if (now - (entry.goneSince ?? now) >= goneAfterMs) entry.resolved = null;
     }
   }
