@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { watchedLog } from '#test/support/logged-errors.ts';
+import { nameCache } from '#proxy/common/process/dns/name-cache.ts';
 import { ListenSockets } from '#proxy/listeners/listen-sockets.ts';
 import { startProxy } from '#proxy/main.ts';
 import { readProxySettings } from '#proxy/settings.ts';
@@ -60,6 +61,15 @@ it.each([false, true])('leaves no sockets, log lines or counts (TLS: %s)', async
   expect(messages).toEqual([]);
   await proxy.drain();
   expect(await readFile(accessLog, 'utf8')).toBe('');
+});
+
+it('leaves the metric of the DNS cache working', async () => {
+  await using run = new AsyncDisposableStack();
+  const { proxy, warmUp } = await start(run);
+  await warmUp({ maxMs: 50 });
+  await nameCache.tryResolve('127.0.0.1');
+  const metrics = await (await fetch(`http://127.0.0.1:${proxy.admin.port}/metrics`)).text();
+  expect(Number(/table="dns"\} (.+)/.exec(metrics)?.[1])).toBeGreaterThan(0);
 });
 
 it('stops at its time limit, and closes the connections that are in use', async () => {

@@ -70,6 +70,8 @@ export function startPlane(
 ): DataPlane {
   memoryBudget.limit = start.memoryBudget ?? Number.POSITIVE_INFINITY;
   memoryBudget.share = (memoryBudget.limit * (start.memoryShare ?? 100)) / 100;
+  // The cache belongs to the thread, so the planes of the warm-up must not report its size.
+  countCachedNames(new SeriesPages(start.firstPage).thread);
   const plane = assemblePlane(start, answer, features, new Backlog(start.earlyRefusal ?? true));
   const clients = new ClientSlots(start.maxClients, start.clients);
   const hasClients = (): boolean => clients.open > 0;
@@ -140,7 +142,6 @@ function assemblePlane(
     sendToMain: (subject, value) => answer({ type: 'notice', subject, value }),
   });
   const idle = countedIdle(series.thread);
-  countCachedNames(series.thread);
   const handshakes = new HandshakeScheduler(start.earlyRefusal ?? true, backlog);
   const watch = watchPressure(start, { idle, backlog, handshakes }, answer);
   const plane = createDataPlane({
