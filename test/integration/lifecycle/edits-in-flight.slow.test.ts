@@ -379,7 +379,7 @@ describe('a request in the filters of its listener, which is not routed yet,', (
     ['keeps a long body that the filters only read', readsBody, readsBody, long, `200 ${long}`],
     ['is refused if a changed body is too long to be restored', wrapsBody, wrapsBody, long, '503 '],
   ])('%s', async (...[, former, current, body, expected]) => {
-    await using echo = await serveLocally((request, response) => void text(request).then((all) => response.end(all)));
+    using echo = await serveLocally((request, response) => void text(request).then((all) => response.end(all)));
     const adapting = (key: string, settings: Fields) => [
       ...gateway({ name: 'body', kind: 'RequestAdaptor', ...settings }, setsKey(key), login()),
       ...service('echo', echo.port),
