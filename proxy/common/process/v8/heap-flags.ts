@@ -65,17 +65,15 @@ function scavengeAlone(): void {
 
 /**
  * Lowers the operator's peak of memory. So much survives its initial compile that V8 would grow both generations as far
- * as it can, and allocate temporary objects in the old one. Returns a function that restores the usual growth.
+ * as it can, and allocate temporary objects in the old one. Returns a function that lets the young generation grow
+ * again. The old one stays limited, because steady changes would fill it with three times its live size in garbage.
  */
 export function limitOperatorHeap(): () => void {
   scavengeAlone();
   keepRequestsYoung();
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
   const young = holdYoungGeneration();
-  return () => {
-    setFlagsFromString('--heap-growing-percent=0');
-    young[Symbol.dispose]();
-  };
+  return () => young[Symbol.dispose]();
 }
 
 /** For the threads of functions. The size of a heap only reflects a function's usage if little of the heap is garbage. */
