@@ -40,6 +40,11 @@ it('hides credentials, also where a server echoes them or a later step passes th
   expect(text).toContain('> GET /sessions/***');
 });
 
+it('hides a credential that a step has escaped in a parameter with a harmless name', () => {
+  const request = { line: 'GET /find?q=canary%21%28of%29', headers: [['X-Api-Key', 'canary!(of)']], body: '' } as const;
+  expect(linesOf({ request })).toContain('  > GET /find?q=***');
+});
+
 it('hides credentials in the objects of a list, and lists of credentials', () => {
   const body = '{"users":[{"id":7,"password":"canary-1"},{"pins":[1],"apiKeys":["canary-2"]}],"token":"canary-3"}';
   expect(linesOf({ response: { line: '200', headers: [], body } }).at(-1)).toBe(

@@ -9,6 +9,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { escapeControls } from '#proxy/common/primitives/text/control-characters.ts';
 import { isCredentialName } from '#proxy/common/primitives/text/credential-names.ts';
 import { abridged } from '#proxy/common/primitives/text/wording.ts';
+import { escapeComponent } from '#proxy/filters/schemas.ts';
 
 const mask = '***';
 /** Characters of a line, and so of a body. */
@@ -57,7 +58,7 @@ export function stepLines(notice: StepNotice, hide: (text: string) => string): s
     ...(error === '' ? [] : [`  ! ${error}`]),
   ];
   const spellings = [...credentials]
-    .flatMap((value) => [value, encodeURIComponent(value.toWellFormed()), JSON.stringify(value).slice(1, -1)])
+    .flatMap((value) => [value, encodeURIComponent(value.toWellFormed()), escapeComponent(value), JSON.stringify(value).slice(1, -1)])
     .toSorted((a, b) => b.length - a.length);
   return lines.map((line) => {
     const shown = spellings.reduce((rest, value) => rest.replaceAll(value, mask), line).replace(webToken, mask);
