@@ -6,7 +6,7 @@ import { debugPage } from '#test/support/gateway/fleet.ts';
 import { type Activities, demandEqual } from './activities.ts';
 import type { Gateway } from './processes.ts';
 import { balance, type Proxies, type ProxyClient } from './proxy-client.ts';
-import { fleetLimit, hosts, limitedPaths, maxConcurrent, type Shop } from './shop.ts';
+import { fleetLimit, hosts, maxConcurrent, type Shop } from './shop.ts';
 import { exactly, type Figure } from './verdict.ts';
 
 /** The client of the month-long limit sends three times as much. */
@@ -28,7 +28,7 @@ export class LimitClients {
     return [
       activities.repeat('requests at the month-long limit', 0.5, async (round) => {
         const proxy = balance(proxies, round);
-        const { status } = await proxy.ask(`http://${hosts.site}${limitedPaths.monthly}`, { statuses });
+        const { status } = await proxy.ask(`http://${hosts.limits}/k/1`, { statuses });
         if (status === 200) admitted.set(proxy, (admitted.get(proxy) ?? 0) + 1);
       }),
       activities.repeat('requests with a quota', 0.5, async (round) => {
@@ -60,7 +60,7 @@ async function exceedConcurrency(proxy: ProxyClient): Promise<void> {
   using streams = new DisposableStack();
   for (const wanted of [200, 429]) {
     const open = async (): Promise<void> => {
-      const response = await proxy.open(`http://${hosts.site}${limitedPaths.concurrent}`, { hasOwnConnection: true });
+      const response = await proxy.open(`http://${hosts.limits}/events`, { hasOwnConnection: true });
       streams.defer(() => response.destroy());
       demandEqual(`the status at the concurrency limit of ${proxy.name}`, response.statusCode ?? 0, wanted);
     };
@@ -75,10 +75,7 @@ async function exceedFleetLimit(proxies: Proxies, round: number): Promise<void> 
   let admitted = 0;
   for (let turn = 0; turn < fleetLimit + 2; turn++) {
     const headers = { 'x-client': String(round) };
-    const { status } = await balance(proxies, turn).ask(`http://${hosts.site}${limitedPaths.fleet}`, {
-      headers,
-      statuses,
-    });
+    const { status } = await balance(proxies, turn).ask(`http://${hosts.limits}/k/2`, { headers, statuses });
     if (status === 200) admitted++;
     await sleep(3000);
   }

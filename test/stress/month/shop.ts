@@ -22,7 +22,7 @@ export interface Shop {
   /** The Pods of `web` roll. Those of `chat` stay, because some of their WebSockets last for the whole month. */
   readonly web: Deployment;
   readonly chat: Deployment;
-  /** The requests for `limitedPaths.monthly` that each proxy admits in the whole month. */
+  /** The requests for /k/1 at `hosts.limits` that each proxy admits in the whole month. */
   readonly allowance: number;
 }
 
@@ -31,15 +31,11 @@ export const hosts = {
   login: 'shop.test',
   api: 'api.gateway.test',
   workflow: 'workflow.test',
+  limits: 'limits.test',
   quota: 'quota.test',
 };
 export const authority = testAuthority('month');
 export const secrets = ['certificate', 'credentials'];
-/**
- * These paths of the site have limits. A host with only the clients that exceed limits would fire two alerts:
- * EasegressBadChange when a limit runs out just after an edit, and EasegressRouteSlow for its share of streams.
- */
-export const limitedPaths = { monthly: '/k/0/monthly', fleet: '/k/0/fleet', concurrent: '/events/concurrent' };
 export const maxConcurrent = 4;
 export const fleetLimit = 4;
 
@@ -93,10 +89,11 @@ export const editedRoutes: readonly EditedRoute[] = [
   { name: 'gateway', url: `http://${hosts.api}/k/0`, status: 200, objects: gatewayFilter },
   { name: 'login', url: `http://${hosts.login}/k/0`, status: 302, objects: loginSite },
   { name: 'workflow', url: `http://${hosts.workflow}/orders/0`, status: 200, objects: workflow },
+  { name: 'limits', url: `http://${hosts.limits}/k/0`, status: 200, objects: limits },
   { name: 'quota', url: `http://${hosts.quota}/k/0`, status: 401, objects: quota },
 ];
 
-function site(revision: number, shop: Shop): Mapping[] {
+function site(revision: number): Mapping[] {
   const paths = Object.entries({
     '/': backend('web'),
     '/ws': backend('chat'),
@@ -106,7 +103,7 @@ function site(revision: number, shop: Shop): Mapping[] {
   const policy = { circuitBreaker: {}, outlierDetection: {}, maxConcurrentRequests: 5000 + revision };
   return [
     object('BackendPolicy', 'web', { targetRefs: [{ kind: 'Service', name: 'web' }], ...policy }),
-    ...filteredIngress('site', revision, limiters(shop), { host: hosts.site, http: { paths } }),
+    ...filteredIngress('site', revision, [], { host: hosts.site, http: { paths } }),
   ];
 }
 
@@ -174,13 +171,12 @@ function workflow(revision: number, { login }: Shop): Mapping[] {
   return [pipeline('workflow', filters, { flow })];
 }
 
-function limiters({ allowance }: Shop): Mapping[] {
-  const { monthly, fleet, concurrent } = limitedPaths;
-  return [
-    limiter('monthly', monthly, { limitForPeriod: allowance }),
-    limiter('fleet', fleet, { limitForPeriod: fleetLimit, scope: 'fleet', limitBy: { header: 'X-Client' } }),
-    limiter('concurrent', concurrent, { limitForPeriod: 1_000_000, maxConcurrent }),
-  ];
+function limits(revision: number, { allowance }: Shop): Mapping[] {
+  return filteredIngress('limits', revision, [
+    limiter('monthly', '/k/1', { limitForPeriod: allowance }),
+    limiter('fleet', '/k/2', { limitForPeriod: fleetLimit, scope: 'fleet', limitBy: { header: 'X-Client' } }),
+    limiter('concurrent', '/events', { limitForPeriod: 1_000_000, maxConcurrent }),
+  ]);
 }
 
 function quota(revision: number): Mapping[] {
