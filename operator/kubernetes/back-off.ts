@@ -12,7 +12,7 @@ const maxRetryAfterMs = 60_000;
 /** Retries after an outage are spread over this interval. */
 const spreadMs = 500;
 
-/** `failures` from 1; `random` in [0, 1). */
+/** `failures` counts from 1, and `random` returns a number in [0, 1). */
 export function backOffMs(failures: number, random: () => number, maxMs = maxBackOffMs): number {
   const full = backOff(firstMs, maxMs, failures - 1);
   return Math.round(jittered(full, random));

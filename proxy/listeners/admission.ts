@@ -194,7 +194,7 @@ export class Admission implements AddressLimiterOwner {
 
   onRelayed(pending: PendingConnection, relayed: ProxyHeaderAddresses | null, rest: Buffer): void {
     if (relayed !== null) setClientAddress(pending.socket, relayed);
-    // Health checks of a load balancer do not count as a client.
+    // The health checks of a relay do not count as a client. An optional relay that names no client counts as one.
     if (relayed === null && this.relays.has(addressOf(pending.socket))) this.begin(pending, rest);
     else this.addresses.enter(pending, rest);
   }

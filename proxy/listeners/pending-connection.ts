@@ -10,7 +10,7 @@ import type { ProtocolName } from './protocols.ts';
 import { readProxyHeader, startsLikeProxyHeader, type ProxyHeaderAddresses } from './proxy-header.ts';
 
 export interface PendingConnectionOwner {
-  /** The PROXY header was read, or was optional. `rest` is the other data. The client is null if the peer itself is the client. */
+  /** The PROXY header was read or omitted. `relayed` is null if the peer is the client. `rest` is the other data. */
   onRelayed(pending: PendingConnection, relayed: ProxyHeaderAddresses | null, rest: Buffer): void;
   /** The PROXY header is missing or invalid; the connection is closed. */
   onUnrelayed(): void;

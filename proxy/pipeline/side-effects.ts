@@ -79,6 +79,7 @@ export class SideEffects implements SideEffectRecords {
     if (response !== null && body !== null) response.body = body.copy();
   }
 
+  /** Call this when an edit has changed the servers of `upstream`. Requests to it are then sent again, not replayed. */
   forgetCallsTo(upstream: string): void {
     for (const effect of this.records.values()) {
       if (effect.call?.response?.upstream?.name !== upstream) continue;

@@ -30,6 +30,7 @@ export interface CompiledPath<T = unknown> {
   readonly regexpLiteral: string;
   /** The length at which `regexp` ranks under longest-match routing. */
   readonly regexpLength: number;
+  /** If set, orders paths of the same rank in place of their conditions (match-index.ts). */
   readonly matchOrder: readonly number[] | null;
   /** Null = any caller. */
   readonly callers: ReadonlySet<string> | null;

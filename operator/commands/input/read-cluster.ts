@@ -45,7 +45,7 @@ interface ReadScope {
   readonly applied: readonly RawObject[];
   /** The operator watches all namespaces, and so also sees their labels. */
   readonly isClusterWide: boolean;
-  /** A missing CRD gets no note. */
+  /** The gateway need not be installed yet, so a missing CRD gets no note. */
   readonly isBeforeInstall: boolean;
 }
 

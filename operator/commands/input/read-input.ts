@@ -153,7 +153,7 @@ export function placeFindings(store: Store): PlacedFinding[] {
   return [...store.placeDiagnostics().values()].flat().map(placed);
 }
 
-/** Moves the location, which starts the message for the operator's log, into a field, as objects have it. */
+/** For the operator's log, a file's finding starts with its location. Commands need the location as a field. */
 function placed(finding: Diagnostic): PlacedFinding {
   return { ...finding, location: '', ...finding.facts?.inFile };
 }

@@ -56,6 +56,7 @@ export class WeakValueMap<V extends object> {
     return value;
   }
 
+  /** The values that have not been garbage-collected. */
   alive(): V[] {
     return [...this.values.values()].flatMap((reference) => reference.deref() ?? []);
   }

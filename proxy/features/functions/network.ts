@@ -34,7 +34,7 @@ export function ownService(name: string, namespace: string): string | null {
 
 /** The details of a network error that a worker receives. */
 export function describeFailure(error: unknown): { readonly message: string; readonly code: string } {
-  // With several addresses, Node reports one error for each.
+  // With several addresses, Node wraps one error for each in an AggregateError without a message.
   const first: unknown = error instanceof AggregateError && error.message === '' ? error.errors[0] : error;
   const { message, code = '' } = first as NodeJS.ErrnoException;
   return { message, code };

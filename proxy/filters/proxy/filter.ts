@@ -101,7 +101,7 @@ class ProxyFilter implements FilterInstance<PoolResult> {
   }
 }
 
-/** `NAME.NAMESPACE.svc` for a pool with a Service, whose endpoints are `endpoints/NAMESPACE/NAME/PORT`; otherwise ``. */
+/** `NAME.NAMESPACE.svc` for a pool with a Service; otherwise ``. */
 function serviceHostOf({ endpointsUnit }: ProxyPool['upstream']): string {
   const { namespace, name, isPlain } = parseEndpoints(endpointsUnit ?? '');
   return isPlain ? `${name}.${namespace}.svc` : '';

@@ -14,6 +14,7 @@ const counter = {
 export class InFlight {
   private readonly max: number;
   private readonly clients: ClientTable;
+  /** The shared counter of all clients for which the table has no room. */
   private readonly crowd: Int32Array;
   private readonly clock: Clock;
   private readonly held = new Set<Slot>();
@@ -41,7 +42,7 @@ export class InFlight {
     return () => this.leave(slot);
   }
 
-  /** A request may end after its filter, whose counter for the clients without a slot is then freed. */
+  /** Stops counting the requests in `crowd`. That counter is freed with the filter, and requests may end later. */
   dispose(): void {
     for (const slot of this.held) if (slot.state === this.crowd) this.leave(slot);
   }

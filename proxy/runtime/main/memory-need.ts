@@ -28,7 +28,7 @@ export class MemoryNeed {
   private readonly log: Log;
   private warnedAtBytes = 0;
 
-  /** `limit` is in bytes; Infinity = none. */
+  /** `readMemory` returns the container's current limit in bytes; Infinity = none. */
   constructor(threads: number, readMemory: () => { readonly limit: number }, log: Log) {
     this.threads = threads;
     this.readMemory = readMemory;

@@ -32,7 +32,7 @@ export class SharedMemory {
   readonly budgets = new Map(
     (['tokens', 'usage'] as const).map((topic) => [topic, new BudgetTable(topic, this.main.counters, processNow)]),
   );
-  /** A refresh of a session may end after its filter. */
+  /** Also without a lease, because the refresh of a login session may end after its filter was disposed. */
   readonly refreshes = new RefreshTable(this.main.counters(refreshTableKey, refreshTableWords));
   /** Connections of each client. */
   readonly addresses: SharedArrayBuffer;

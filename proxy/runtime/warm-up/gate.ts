@@ -13,7 +13,7 @@ import type { WarmUpRequest, WarmUpResult } from './warm-up.ts';
 
 /** Readiness never waits longer, even for a thread that does not answer. */
 const maxWaitMs = 1250;
-/** Leaves the threads time to close their sockets and to collect their garbage. */
+/** `maxMs` is below `maxWaitMs`, which leaves the threads time to close their sockets and to collect their garbage. */
 const limits = { maxMs: 900, maxRequests: 5000 };
 /** V8's compilers may work through their queue for some seconds after the warm-up. */
 const compilersDoneMs = 8000;

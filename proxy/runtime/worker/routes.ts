@@ -27,6 +27,7 @@ export class Routes {
   private readonly holders = new ManyMap();
   /** By name of the listener unit. A table lives for as long as a port or `ownerCounts` refers to it. */
   private readonly tables = new WeakValueMap<Hosts>();
+  /** The number of owners in each table. Its keys keep the tables alive whose listener has not arrived yet. */
   private readonly ownerCounts = new Map<Hosts, number>();
   private readonly stagedRules = new Map<string, Rule>();
   private readonly stagedOwners = new Map<string, Router>();

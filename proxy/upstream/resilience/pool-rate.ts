@@ -38,6 +38,7 @@ export class PoolRate {
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, next: Forwarding, waited = 0): UpstreamCall {
     const now = this.deps.now();
+    // After dispose() the counters are freed, so a request that still uses this version of the pool is not limited.
     const wait = this.lease.hasEnded ? 0 : this.limit.take('', now);
     if (wait === 0) return next.forward(request, callbacks, waited);
     if (wait !== refused) {

@@ -29,6 +29,7 @@ export class TokenSignIn implements SignIn, Disposable {
   private readonly client: ApiClient;
   private readonly proxyNamespace: string;
   private readonly kinds: Kinds;
+  /** The cache's `ttl` frees memory. `until` also ends an entry if the machine has slept. */
   private readonly viewers = new LRUCache<string, { caller: Caller; until: Expiry }>({
     max: maxViewers,
     ttl: rememberMs,

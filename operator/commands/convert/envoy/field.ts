@@ -93,6 +93,7 @@ export class Field {
     for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state: 'skipped', reason });
   }
 
+  /** Marks the field as `harmless`. */
   ignore(): void {
     for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state: 'harmless', reason: '' });
   }

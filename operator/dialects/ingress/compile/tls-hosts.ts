@@ -31,6 +31,7 @@ export function certifiedHosts(spec: IngressSpec): ReadonlyMap<string, readonly 
   return read(spec).bySecret;
 }
 
+/** By name of the Secret: the hosts of its TLS entries for which a later entry takes precedence. */
 export function overriddenHosts(spec: IngressSpec): ReadonlyMap<string, readonly string[]> {
   return read(spec).overridden;
 }
