@@ -123,7 +123,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
       // The policy for clients has changed, so no connection may continue under the old policy.
       this.policy = policy;
       this.context.closing = true;
-      this.closeIdle();
+      this.closeGracefully();
       for (const connection of this.open) if (connection instanceof StreamConnection) connection.leaveTunnel('route');
       this.context = this.contextFor(content);
       this.acceptor?.dispose();
@@ -183,7 +183,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
   async retire(graceMs: number): Promise<void> {
     this.context.handler = answerNotFound;
     this.context.closing = true;
-    this.closeIdle();
+    this.closeGracefully();
     await sleep(graceMs);
     this.stopAccepting();
   }
@@ -198,7 +198,7 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     // Runs right after the loop has polled, so that connections already in the kernel's queue are accepted and not reset.
     await new Promise((resolve) => setImmediate(resolve));
     this.stopAccepting();
-    this.closeIdle();
+    this.closeGracefully();
     await this.empty();
     clearTimeout(disconnect);
     clearTimeout(deadline);
@@ -346,7 +346,8 @@ class OpenListener implements Listener, Swept, AdmissionOwner, DispatcherOwner, 
     this.acceptor?.dispose();
   }
 
-  private closeIdle(): void {
+  /** Asks every connection to close after its current requests. */
+  private closeGracefully(): void {
     for (const connection of this.open) connection.close();
   }
 

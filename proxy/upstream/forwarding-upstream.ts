@@ -4,6 +4,7 @@
 
 import { isIP } from 'node:net';
 import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
+import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
 import { serverOf } from '#proxy/common/primitives/net/address.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -87,11 +88,7 @@ export class ForwardingUpstream implements Forwarder {
     const looking = lookupAddresses(host, this.names.get(host)?.addresses)
       .then((addresses) => {
         this.names.set(host, { addresses, until: this.deps.now() + freshMs });
-        if (this.names.size > maxServers)
-          for (const oldest of this.names.keys()) {
-            this.names.delete(oldest);
-            break;
-          }
+        evictOldest(this.names, maxServers);
         return addresses;
       })
       .finally(() => this.lookups.delete(host));

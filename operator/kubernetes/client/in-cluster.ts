@@ -4,13 +4,12 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import type { Environment } from '#proxy/common/primitives/net/proxy-variables.ts';
 import { type Expiry, expiryIn, hasExpired } from '#proxy/common/process/expiry.ts';
 import { ClusterError, type Access, type Cluster } from './cluster.ts';
 
 const folder = '/var/run/secrets/kubernetes.io/serviceaccount';
 const keptMs = 60_000;
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 export async function inCluster(env: Environment, now: () => number, mounted: string = folder): Promise<Cluster> {
   const host = env['KUBERNETES_SERVICE_HOST'];

@@ -8,8 +8,7 @@
 //                                                                              │  in that namespace (write-pauses.ts)
 //                                                                              └─ no connection: all of them do
 
-import { backOffMs } from '#operator/kubernetes/back-off.ts';
-import { askedDelayMs } from '../back-off.ts';
+import { askedDelayMs, backOffMs } from '../back-off.ts';
 import { ApiError, SilentError } from '../client/client.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import { contain } from '#proxy/common/process/contain.ts';

@@ -40,7 +40,6 @@ import { LiveStates } from './fleet/live-states.ts';
 import { NamesInUse } from './names.ts';
 import { planChange, type PlanDeps } from './plan.ts';
 import { PoolMonitor } from './pool-monitor.ts';
-import { SharedArena } from '#proxy/runtime/threads/shared-arena.ts';
 import { SharedMemory } from '#proxy/runtime/threads/shared-memory.ts';
 import type { PrepareStep } from '#proxy/runtime/threads/thread-messages.ts';
 import type { ThreadGroup } from '#proxy/runtime/threads/threads.ts';
@@ -189,8 +188,7 @@ class MainRuntime implements Runtime {
         connectPolicy: deps.connectPolicy,
         mesh: deps.mesh,
       },
-      // A full arena is reported by the data threads.
-      arena: new SharedArena(this.memory.arena, () => {}),
+      arena: this.memory.main,
       unit: (name) => this.units.accepted.get(name),
       resolved: () => this.resolver.current(),
       post: (news) => this.threads.post({ type: 'servers', news }),

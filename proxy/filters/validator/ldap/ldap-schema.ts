@@ -73,26 +73,6 @@ export const ldapSchema = z.strictObject({
 
 export type LdapSpec = z.infer<typeof ldapSchema>;
 
-/** PEM; `` = not set. */
-interface LdapCertificates {
-  readonly certBase64: string;
-  readonly keyBase64: string;
-  readonly rootCertBase64: string;
-}
-
-/** Why the configured certificates cannot be used. Null if they can. */
-function certificateFault({
-  certBase64,
-  keyBase64,
-  rootCertBase64,
-}: LdapCertificates): readonly [field: keyof LdapCertificates, message: string] | null {
-  if ((certBase64 === '') !== (keyBase64 === '')) {
-    return ['certBase64', 'only one of `certBase64` and `keyBase64` is set; set both'];
-  }
-  const read = readClientMaterial(rootCertBase64, certBase64, keyBase64);
-  return 'fault' in read ? [read.field, `\`${read.field}\` ${read.fault}`] : null;
-}
-
 /** Skips values from other sources, which the proxy reads. */
 export function checkLdap(spec: LdapSpec, path: string): [string, string][] {
   if (spec.useSSL && spec.skipTLS) {
@@ -103,12 +83,13 @@ export function checkLdap(spec: LdapSpec, path: string): [string, string][] {
   }
   const { certBase64 = '', keyBase64 = '', rootCertBase64 = '' } = spec;
   const isInline = typeof certBase64 === 'string' && typeof keyBase64 === 'string';
-  const fault = certificateFault({
-    certBase64: isInline ? decoded(certBase64) : '',
-    keyBase64: isInline ? decoded(keyBase64) : '',
-    rootCertBase64: typeof rootCertBase64 === 'string' ? decoded(rootCertBase64) : '',
-  });
-  return fault === null ? [] : [[`${path}.${fault[0]}`, fault[1]]];
+  const certificate = isInline ? decoded(certBase64) : '';
+  const key = isInline ? decoded(keyBase64) : '';
+  if ((certificate === '') !== (key === '')) {
+    return [[`${path}.certBase64`, 'only one of `certBase64` and `keyBase64` is set; set both']];
+  }
+  const read = readClientMaterial(typeof rootCertBase64 === 'string' ? decoded(rootCertBase64) : '', certificate, key);
+  return 'fault' in read ? [[`${path}.${read.field}`, `\`${read.field}\` ${read.fault}`]] : [];
 }
 
 function decoded(base64: string): string {
