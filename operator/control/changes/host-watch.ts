@@ -172,6 +172,8 @@ export class HostWatch {
   private judgeRise(timeline: Timeline, after: Counts, isProtective: boolean): void {
     const { before } = this;
     const [cause] = this.causes;
+    // A limit or quota that the change has left alone runs out by itself, also just after an edit.
+    if (!isProtective && cause !== undefined && this.causes.every(isLimitReached)) return;
     const isOwnRefusal = isProtective && Boolean(cause?.filter) && this.effect.editedBy.has(cause?.pipeline ?? '');
     const { onset, lasted } = courseOf(timeline, shareOf(before));
     const isLate = onset + thresholds.applySeconds > thresholds.onsetSeconds;
@@ -204,4 +206,8 @@ export class HostWatch {
     }
     return false;
   }
+}
+
+function isLimitReached({ status, filter }: ErrorCause): boolean {
+  return status === 429 && filter !== '';
 }

@@ -1,0 +1,28 @@
+// A limit or quota may run out at any moment, also just after an edit.
+
+import { expect, it } from 'vitest';
+import { hostRule, ingress } from '#test/support/fixtures/ingress-manifests.ts';
+import { judgedGateway as gateway } from '#test/support/harness/judged-gateway.ts';
+
+const site = (paths: Record<string, string> = { '/': 'app' }) =>
+  ingress('web', { rules: [hostRule('shop.example', paths)] });
+const swapped = site({ '/': 'next' });
+
+it.each([
+  ['after a harmless edit blames nothing', swapped, 0, 'unknown'],
+  ['does not hide other errors', swapped, 5, 'bad'],
+  ['after an edit of a protection is blamed', site({ '/': 'next', '/more': 'app' }), 0, 'bad'],
+])('a limit that runs out %s', async (_, first, failures, verdict) => {
+  const { apply, run, each, send, request, latest } = gateway(first);
+  const traces = [
+    { pipeline: 'limits', unit: 'pipeline/limits', steps: [{ node: 'daily', result: 'rateLimited', durationMs: 0 }] },
+  ];
+  await run(120, undefined, 20);
+  // The removal of a route counts as a protection.
+  apply(site());
+  await each(61, () => [
+    send(request('/', { status: 429, traces, upstreams: [] }), 15),
+    send(request('/', { status: 503 }), failures),
+  ]);
+  expect(latest().verdict).toBe(verdict);
+});
