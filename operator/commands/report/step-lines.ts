@@ -58,7 +58,12 @@ export function stepLines(notice: StepNotice, hide: (text: string) => string): s
     ...(error === '' ? [] : [`  ! ${error}`]),
   ];
   const spellings = [...credentials]
-    .flatMap((value) => [value, encodeURIComponent(value.toWellFormed()), escapeComponent(value), JSON.stringify(value).slice(1, -1)])
+    .flatMap((value) => [
+      value,
+      encodeURIComponent(value.toWellFormed()),
+      escapeComponent(value),
+      JSON.stringify(value).slice(1, -1),
+    ])
     .toSorted((a, b) => b.length - a.length);
   return lines.map((line) => {
     const shown = spellings.reduce((rest, value) => rest.replaceAll(value, mask), line).replace(webToken, mask);

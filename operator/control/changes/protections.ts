@@ -5,6 +5,7 @@
 import { peerSettings } from '#operator/resources/http-server/peers.ts';
 import type { AccessFields, AccessGroup } from '#proxy/common/contract/access.ts';
 import { allNodes } from '#proxy/common/contract/units/flow.ts';
+import { kindOfUnit } from '#proxy/common/contract/units/names.ts';
 import { type AnyUnit, type PipelineContent, upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { sameValue } from '#proxy/common/primitives/same-value.ts';
 import { filterSchemas, upstreamAccess } from '#proxy/filters/schemas.ts';
@@ -29,7 +30,8 @@ export function isProtective(
 ): boolean {
   const [old, now] = [Map.groupBy(before, matchOf), Map.groupBy(after, matchOf)];
   if ([...old.keys()].some((match) => !now.has(match))) return true;
-  const isKey = (name: string): boolean => /^(?:certificate|consumers)\//.test(name) && units.changed.has(name);
+  const isKey = (name: string): boolean =>
+    ['certificate', 'consumers'].includes(kindOfUnit(name)) && units.changed.has(name);
   return [...now].some(([match, routes]) =>
     routes.some((route, index) => {
       // A traffic split has several routes with the same match, so they are paired by position.

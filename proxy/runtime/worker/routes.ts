@@ -5,6 +5,7 @@
 // Prepared rules and owners are kept by name until the commit, which decides whether an owner gets the new rule, the
 // previous one or a closed one.
 
+import { namespaceOfObjectUnit } from '#proxy/common/contract/units/names.ts';
 import type { WireUnit } from '#proxy/common/contract/messages.ts';
 import { hostMatch, type OwnerContent, type RuleContent, type Unit } from '#proxy/common/contract/units/units.ts';
 import { ManyMap, WeakValueMap } from '#proxy/common/primitives/collections.ts';
@@ -184,8 +185,8 @@ function readableHosts(content: unknown): RuleContent['hosts'] {
 export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | null {
   const owner = table.chooseCertifier(host);
   if (owner === null) return null;
-  // `rule/KIND/NAMESPACE/…`. If several Ingresses share a host, it belongs to the first.
-  const [, , namespace = ''] = owner.ruleNames[0]?.split('/') ?? [];
+  // If several Ingresses share a host, it belongs to the first.
+  const namespace = namespaceOfObjectUnit(owner.ruleNames[0] ?? '');
   const { serverNames, stream, certificateNamespaces: configured } = owner.content;
   const found = {
     name: owner.name,
@@ -194,9 +195,8 @@ export function hostOwnerOf<T>(table: HostTable<T>, host: string): HostOwner | n
   };
   const namespaces = table.certificateNamespaces(host) ?? (configured === undefined ? null : new Set(configured));
   if (namespaces === null) return found;
-  // Owners are named `owner/KIND/NAMESPACE/…`. A Gateway's listener for exactly this host is trusted, because its
-  // namespace holds the host or was granted it.
+  // A Gateway's listener for exactly this host is trusted, because its namespace holds the host or was granted it.
   const accepts = (gateway: string): boolean =>
-    namespaces.has(gateway.split('/')[2] ?? '') || (gateway === owner.name && serverNames?.includes(host) === true);
+    namespaces.has(namespaceOfObjectUnit(gateway)) || (gateway === owner.name && serverNames?.includes(host) === true);
   return { ...found, accepts };
 }

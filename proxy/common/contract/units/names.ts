@@ -37,6 +37,10 @@ export function objectUnit(
   return [kind, object.kind, object.namespace, object.name, ...parts].join('/');
 }
 
+export function namespaceOfObjectUnit(unit: string): string {
+  return unit.split('/')[2] ?? '';
+}
+
 export function kindOfUnit(unit: string): string {
   return unit.slice(0, Math.max(0, unit.indexOf('/')));
 }
