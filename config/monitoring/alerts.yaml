@@ -19,12 +19,12 @@ groups:
           description: "Errors rose after {{ $labels.kind }} {{ $labels.object_namespace }}/{{ $labels.name }} was changed. `easegress changes` shows the host, the fields and who wrote them."
           runbook_url: docs/operations/troubleshooting.md#the-quick-way-back
       - alert: EasegressRouteSlow
-        expr: 1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m])) / (sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="+Inf"}[5m])) > 1) > 0.1
+        expr: 1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m]) or rate(easegress_route_long_streams_total[5m])) / (sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="+Inf"}[5m])) > 1) > 0.1
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "More than 10 % of the requests of a busy route take over 2.5 seconds."
-          description: "Route {{ $labels.route }} is slow for {{ $value | humanizePercentage }} of its requests. Compare it with the duration of its upstream. Silence this alert for routes with streams or downloads."
+          description: "Route {{ $labels.route }} is slow for {{ $value | humanizePercentage }} of its requests. Compare it with the duration of its upstream. WebSockets and event streams never count as slow. Silence this alert for routes with gRPC streams or large transfers."
           runbook_url: docs/operations/troubleshooting.md#responses-are-slow
       - alert: EasegressUpstreamFailing
         expr: sum by (namespace, job, upstream) (rate(easegress_upstream_failures_total[5m])) / (sum by (namespace, job, upstream) (rate(easegress_upstream_requests_total[5m])) > 0.1) > 0.05

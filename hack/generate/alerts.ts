@@ -60,13 +60,14 @@ const alerts: readonly Alert[] = [
   {
     alert: 'EasegressRouteSlow',
     expr:
-      '1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m])) / ' +
+      '1 - sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="2.5"}[5m]) or ' +
+      'rate(easegress_route_long_streams_total{}[5m])) / ' +
       '(sum by (namespace, job, route) (rate(easegress_route_request_duration_seconds_bucket{le="+Inf"}[5m])) > 1) > 0.1',
     for: '15m',
     severity: 'warning',
     summary: 'More than 10 % of the requests of a busy route take over 2.5 seconds.',
     description:
-      'Route {{ $labels.route }} is slow for {{ $value | humanizePercentage }} of its requests. Compare it with the duration of its upstream. Silence this alert for routes with streams or downloads.',
+      'Route {{ $labels.route }} is slow for {{ $value | humanizePercentage }} of its requests. Compare it with the duration of its upstream. WebSockets and event streams never count as slow. Silence this alert for routes with gRPC streams or large transfers.',
   },
   {
     alert: 'EasegressUpstreamFailing',

@@ -80,6 +80,19 @@ describe('the observer of requests', () => {
     expect(failures.reduce((sum, value) => sum + value, 0)).toBe(1);
   });
 
+  it.each([
+    ['a WebSocket', 'text/plain', { status: 101, durationMs: 2501 }, 1],
+    ['an event stream', 'text/event-stream; charset=utf-8', { status: 200, durationMs: 2501 }, 1],
+    ['an event stream that the histogram counts as fast', 'text/event-stream', { status: 200, durationMs: 2500 }, 0],
+    ['a slow page', 'text/html', { status: 200, durationMs: 9000 }, 0],
+  ])('counts the long streams of a route: %s', (_, type, facts, streams) => {
+    const series = createSeries();
+    const responseHeaders = HeaderList.of(['Content-Type', type]);
+    createObserver(series, null).done({ ...record, ...facts, responseHeaders });
+    const { cells, base } = series.handle('rule/a/0');
+    expect(cells[base + cell.failure]).toBe(streams);
+  });
+
   it('has a cell for every error and every reason', () => {
     expect(errorCodes.length).toBeLessThanOrEqual(cell.perSlot);
     expect(upstreamReasons.length).toBeLessThanOrEqual(cell.perSlot - cell.failure);

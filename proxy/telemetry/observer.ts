@@ -1,11 +1,15 @@
 // Records a finished request: counts it for its listener, owner, route, pipeline, upstreams and error, and writes its
 // access log line. The request path calls it once per request. It costs a few lookups and additions.
 
-import { count, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import { addToCell, cell, count, type SeriesPages } from '#proxy/common/process/metrics/series.ts';
+import { isEventStream } from '#proxy/protocols/exchange/event-stream.ts';
 import type { AccessLog } from '#proxy/telemetry/access-log/access-log.ts';
 import { keepExemplars } from '#proxy/telemetry/metrics/exemplars.ts';
 import { countError, countFailure } from '#proxy/telemetry/metrics/failures.ts';
 import { answeringCall, type RequestObserver, type RequestRecord } from '#proxy/telemetry/metrics/record.ts';
+
+/** The alert EasegressRouteSlow counts longer requests as slow, unless they are streams. */
+const slowMs = 2500;
 
 export function createObserver(
   series: SeriesPages,
@@ -29,6 +33,7 @@ function countAll(record: RequestRecord, series: SeriesPages): void {
   count(series.handle(record.listener), record);
   if (record.owner !== '') count(series.handle(record.owner), record);
   if (record.rule !== '') count(series.handle(record.rule), record);
+  if (record.durationMs > slowMs) countLongStream(record, series);
   if (record.pipeline !== '') count(series.handle(record.pipeline), record);
   if (record.isSampled) keepExemplars(record, series);
   if (record.error !== null) countError(series.errors, record.error);
@@ -44,4 +49,10 @@ function countAll(record: RequestRecord, series: SeriesPages): void {
       bytesOut: hasAnswered ? record.bytesOut : 0,
     });
   }
+}
+
+function countLongStream({ rule, status, responseHeaders }: RequestRecord, series: SeriesPages): void {
+  const isStream = status === 101 || (responseHeaders !== null && isEventStream(responseHeaders));
+  // Routes count no failures, so their first counter has that cell.
+  if (isStream && rule !== '') addToCell(series.handle(rule), cell.failure);
 }

@@ -7,7 +7,16 @@ import { upstreamReasons } from './failures.ts';
 const families = {
   listener: { prefix: 'easegress_http', label: 'listener', what: 'received by the listener', bytes: true },
   owner: { prefix: 'easegress_owner', label: 'owner', what: 'for hosts of the owner', bytes: true, compact: 'omitted' },
-  rule: { prefix: 'easegress_route', label: 'route', what: 'matched by the route', bytes: true, compact: 'brief' },
+  rule: {
+    prefix: 'easegress_route',
+    label: 'route',
+    what: 'matched by the route',
+    bytes: true,
+    compact: 'brief',
+    counters: [
+      { name: 'easegress_route_long_streams_total', help: 'WebSockets and event streams that lasted over 2.5 s.' },
+    ],
+  },
   pipeline: {
     prefix: 'easegress_pipeline',
     label: 'pipeline',

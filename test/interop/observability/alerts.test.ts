@@ -27,7 +27,8 @@ const cases: Readonly<Record<string, Readonly<Record<string, Values>>>> = {
   },
   EasegressRouteSlow: {
     'easegress_route_request_duration_seconds_bucket{route="a",le="+Inf"}': '0+100',
-    'easegress_route_request_duration_seconds_bucket{route="a",le="2.5"}': ['0+89', '0+91'],
+    'easegress_route_request_duration_seconds_bucket{route="a",le="2.5"}': '0+50',
+    'easegress_route_long_streams_total{route="a"}': ['0+39', '0+41'],
   },
   EasegressUpstreamFailing: {
     'easegress_upstream_requests_total{upstream="a",code_class="2xx"}': '0+100',
