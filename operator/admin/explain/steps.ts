@@ -148,7 +148,7 @@ export function shareText(share: number): string {
   return share === 1 ? 'gets this request' : `gets ${Number((share * 100).toPrecision(3))} % of such requests`;
 }
 
-/** The protocol of a connection whose requests the gateway cannot see. No route is considered for it. Otherwise null. */
+/** Returns the protocol if the gateway only relays the connection, as in TLS passthrough. Returns null for HTTP routing. */
 function relayedProtocol({ owner, routes, url }: ListenerAnswer, units: Units): string | null {
   const unit = units.get(owner ?? '')?.unit;
   if (unit?.kind !== 'owner' || routes.length > 0 || url.startsWith('http:')) return null;

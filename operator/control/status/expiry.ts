@@ -17,7 +17,7 @@ import { parseCertificate } from '#proxy/common/contract/units/names.ts';
 
 type Notice = Pick<Diagnostic, 'code' | 'path' | 'message'>;
 
-/** What the compiled facts of an object may say about expiry. */
+/** The certificates, CAs and revocation lists that an object uses, as the compiler has recorded them. */
 interface ExpiryFacts {
   readonly expiring?: readonly Expiring[];
   /** The certificate units that the object uses without being their origin, as an Ingress does. */

@@ -4,7 +4,7 @@
 import type { FilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import type { FilterInstance, PipelineRequest } from '../filter.ts';
 
-/** A node whose filter may read responses, or pass one on while its body arrives. */
+/** A node of a pipeline's flow. The node's filter may read a whole response body, or stream the body onward. */
 export interface Reader {
   readonly filter: FilterInstance | null;
   readonly namespace: string;

@@ -21,7 +21,7 @@ import { SchemaReferences } from './schema-references.ts';
 
 export interface SchemaOptions {
   readonly skipUnsupportedPatterns?: boolean | undefined;
-  /** How messages name `skipUnsupportedPatterns`, if the user sets it with a flag. */
+  /** The command-line flag that error messages recommend instead of the field `skipUnsupportedPatterns`. */
   readonly skipPatternsName?: string;
   readonly skipFormats?: boolean | readonly string[] | undefined;
 }

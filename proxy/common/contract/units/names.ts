@@ -180,7 +180,7 @@ export function addressOfDestination(unit: string): string {
 /** Users cannot give a Pipeline a name that begins like this. */
 export const generatedPrefix = 'GENERATED-';
 
-/** The name of the pipeline for a `backendPool` of an HTTPServer. `place` is `RULE INDEX-PATH INDEX`. */
+/** Names the pipeline of an HTTPServer's `backendPool`. `place` holds the indexes of the rule and the path, as in `0-2`. */
 export function poolPipelineName(server: string, place: string): string {
   return `${generatedPrefix}${server}-${place}`;
 }

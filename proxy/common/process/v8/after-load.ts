@@ -43,7 +43,7 @@ export function trimAfterStart(): void {
   setTimeout(trimStart, 1000).unref();
 }
 
-/** For a data thread that has applied its first units. Its warm-up has not begun, so there is no compiled code to lose. */
+/** Trims a data thread's heap after a large first configuration. The warm-up follows, so its compiled code is kept. */
 export function trimFirstUnits(): void {
   if (getHeapStatistics().used_heap_size >= smallHeapBytes) trimUnlessServing();
 }

@@ -6,7 +6,10 @@ import { residentBytes } from '../container-memory.ts';
 import { collectYoung, lastingBytes, trimHeap } from './collect.ts';
 
 const restMs = 10_000;
-/** Streams and MQTT keep a thread busy for this share of several seconds in a row, which its own statistics do not. */
+/**
+ * A thread does not rest while it is busy for more than `share` of the time, for `seconds` in a row. This detects TCP
+ * streams and MQTT, which have no requests. Periodic jobs, such as updating statistics, are too short to count.
+ */
 const steadyWork = { share: 0.02, seconds: 3 };
 const worthwhileBytes = 8 * 1024 * 1024;
 /** Only thousands of routes make a data thread's heap this large. Below this size, compiled code is worth more. */

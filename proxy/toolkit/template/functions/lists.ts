@@ -86,7 +86,7 @@ function includes(list: readonly unknown[], wanted: unknown): boolean {
   return list.some((item) => isDeepEqual(wanted, item));
 }
 
-/** Like reflect.DeepEqual, except that numbers of all types are compared by value, so 1 equals 1.0. */
+/** Like Go's reflect.DeepEqual, except that numbers of all types are compared by value, so 1 equals 1.0. */
 function isDeepEqual(a: unknown, b: unknown): boolean {
   spend(1);
   if (a === b) return true;
