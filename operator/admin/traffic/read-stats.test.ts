@@ -54,6 +54,7 @@ function fleetOf(proxies = 1, budgetBytes = 64 * 1024 * 1024) {
     threadsOf,
     read,
     sweep: () => tables[0]?.sweep(),
+    deleteRoute: (name: string) => tables[0]?.noteDeleted(requestTo(name).rule),
     send(record: RequestRecord, times = 1, thread = 0): void {
       for (let n = 0; n < times; n++) counters[thread % counters.length]?.done(record);
     },
@@ -287,6 +288,24 @@ describe('limits', () => {
     await fleet.sweep();
     expect(fleet.usage.bytes).toBe(0);
     expect(await fleet.read({})).toMatchObject({ rows: [], isPartial: false });
+  });
+
+  it('forget a deleted route after a minute, unless the route has failed or is served again', async () => {
+    const fleet = fleetOf();
+    const routesAfter = async (ms: number) => {
+      fleet.clock.advance(ms);
+      await fleet.sweep();
+      const { rows, isPartial } = await fleet.read({ kinds: ['route'] });
+      expect(isPartial).toBe(false);
+      return rows.map(({ id }) => id).toSorted();
+    };
+    const names = ['back', 'failed', 'gone', 'quiet'];
+    for (const name of names) fleet.send(requestTo(name, { status: name === 'failed' ? 503 : 429 }));
+    for (const name of ['back', 'failed', 'gone']) fleet.deleteRoute(name);
+    expect(await routesAfter(60_000)).toEqual(names.map(routeOf));
+    fleet.send(requestTo('back'));
+    expect(await routesAfter(15_000)).toEqual(['back', 'failed', 'quiet'].map(routeOf));
+    expect(await routesAfter(800_000)).toEqual(['back', 'failed', 'quiet'].map(routeOf));
   });
 
   it('count codes beyond the limit together', async () => {

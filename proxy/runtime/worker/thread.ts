@@ -147,7 +147,7 @@ function assemblePlane(
   const plane = createDataPlane({
     log,
     series,
-    features,
+    features: [...features, () => ({ remove: figures.noteDeleted })],
     stateDir: start.stateDir,
     group: { id: start.groupId ?? '', count: start.count ?? 1 },
     upstream: {

@@ -1,8 +1,9 @@
 // The meters of one data thread. A meter exists from its first request until 15 minutes after its last, so idle routes
-// cost nothing and removed routes need no explicit cleanup. Near the memory budget, the quietest meters are dropped.
+// cost nothing. The meters of deleted units end sooner, so that short-lived routes leave the room to the lasting ones.
+// Near the memory budget, the quietest meters are dropped.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { column, historySteps, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
+import { column, historySteps, rateWindows, stepSeconds } from '#proxy/common/contract/reports/traffic.ts';
 import { TrafficMeter, type MeterName } from './meter.ts';
 
 export interface MeterTableDeps {
@@ -18,8 +19,12 @@ interface Entry {
   own: TrafficMeter | null;
   /** Most units have a single part, which is stored without a map to save memory. */
   parts: TrafficMeter | Map<string, TrafficMeter> | null;
+  /** The step in which the unit was last deleted, or -1. */
+  deletedAt: number;
 }
 
+/** The meters of a deleted unit stay while their requests count in the rates of the last minute. */
+const stepsAfterDeletion = rateWindows.m1 / stepSeconds;
 /** The assumed size of a meter until the next sweep measures it. */
 const newMeterBytes = 900;
 /** A slice of this many meters delays requests by about a millisecond. */
@@ -84,6 +89,11 @@ export class MeterTable {
       if (before.sibling === meter) before.sibling = meter.sibling;
   }
 
+  noteDeleted(unit: string): void {
+    const entry = this.entries.get(unit);
+    if (entry !== undefined) entry.deletedAt = Math.floor(this.now());
+  }
+
   /** Visits all meters, and lets the thread serve requests in between. */
   async visit(visitor: (meter: TrafficMeter, now: number) => void): Promise<void> {
     let now = this.now();
@@ -107,7 +117,7 @@ export class MeterTable {
     const before = this.bytes;
     let bytes = 0;
     await this.visit((meter, now) => {
-      if (Math.floor(now) - meter.step > historySteps) return this.remove(meter);
+      if (this.hasEnded(meter, now)) return this.remove(meter);
       meter.expire(now);
       bytes += meter.bytes;
     });
@@ -116,6 +126,16 @@ export class MeterTable {
     if (this.bytes > this.deps.budgetBytes * 0.95) await this.dropQuietest();
     this.deps.counted(this.bytes, this.dropped);
     this.dropped = 0;
+  }
+
+  /** Failures keep a meter for the full time, because they may be the reason why its unit was deleted. */
+  private hasEnded(meter: TrafficMeter, now: number): boolean {
+    const step = Math.floor(now);
+    if (step - meter.step > historySteps) return true;
+    const deletedAt = this.entries.get(meter.name.unit)?.deletedAt ?? -1;
+    // A request after the deletion shows that the unit may exist again.
+    const isDeleted = meter.step <= deletedAt && step - deletedAt > stepsAfterDeletion;
+    return isDeleted && meter.rate(now, 'm15', column.failures) === 0;
   }
 
   /** Frees extra room, so that a route that becomes busy can get a meter. */
@@ -156,7 +176,7 @@ export class MeterTable {
   }
 
   private setFirst({ unit, part }: MeterName, meter: TrafficMeter | null): void {
-    const entry = this.entries.get(unit) ?? { own: null, parts: null };
+    const entry = this.entries.get(unit) ?? { own: null, parts: null, deletedAt: -1 };
     if (part === '') entry.own = meter;
     else entry.parts = withPart(entry.parts, part, meter);
     if (entry.own === null && entry.parts === null) this.entries.delete(unit);

@@ -13,6 +13,7 @@ export interface ThreadStats {
   readonly counter: RequestObserver;
   readonly answer: (query: FullQuery) => Promise<TrafficAnswer>;
   readonly hostTraffic: (query: HostTrafficQuery) => HostTraffic[];
+  readonly noteDeleted: (unit: string) => void;
 }
 
 export interface StatsDeps extends Pick<MeterTableDeps, 'now' | 'timer'> {
@@ -49,5 +50,6 @@ export function openStats({ series, memoryBudget = Number.POSITIVE_INFINITY, now
     counter: new TrafficCounter(table, hosts),
     answer: (query) => answerTraffic({ table, series }, query),
     hostTraffic: (query) => hosts.answer(query),
+    noteDeleted: (unit) => table.noteDeleted(unit),
   };
 }

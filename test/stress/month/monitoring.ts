@@ -76,6 +76,7 @@ export async function alertFigures(
       await value('min(easegress_clock_jumps_total)'),
       Math.ceil(minutes / 2),
     ),
+    exactly('statistics dropped for lack of room', await value('sum(easegress_figures_dropped_total)'), 0),
     atLeast('refreshed sessions', await value('sum(easegress_filter_events_total{event="refreshed"})'), minutes * 3),
   ];
 }
