@@ -46,7 +46,7 @@ export const envoyEdgeSchema = defineFilterSchema({
     keepPeerHeaders: weakerIfSet,
     overridable: weakerIfSet,
   },
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   since: '0.6.0',
 });

@@ -61,7 +61,7 @@ export const stepSchema = defineFilterSchema({
   spec: z.object(stepFields),
   results: stepResults,
   role: 'forwarder',
-  status: 'beta',
+  status: 'stable',
   untrusted: 'yes',
   since: '0.6.0',
   checkValue: (_spec, _field, base64) => checkOneLine(base64),
