@@ -2,6 +2,7 @@ import { GCProfiler } from 'node:v8';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { trimAfter, trimUnlessServing } from './after-load.ts';
 import { lastRequest } from './at-rest.ts';
+import { trimHeap } from './collect.ts';
 
 let busy = 0;
 const usage = process.cpuUsage.bind(process);
@@ -45,6 +46,20 @@ test('does not pause to trim after a small change', () => {
   trimAfter(999, () => false, trim);
   vi.advanceTimersByTime(120_000);
   expect(trim).not.toHaveBeenCalled();
+});
+
+test('collects garbage after many small changes', async () => {
+  vi.useRealTimers();
+  const kept = [{}];
+  let isCollected = false;
+  const registry = new FinalizationRegistry(() => (isCollected = true));
+  registry.register(kept[0] ?? {}, null, kept);
+  // After this collection, V8 has no reason of its own to begin another.
+  trimHeap();
+  kept.pop();
+  for (let change = 0; change < 100; change++) trimAfter(10);
+  await expect.poll(() => isCollected, { timeout: 4000 }).toBe(true);
+  registry.unregister(kept);
 });
 
 test.each([

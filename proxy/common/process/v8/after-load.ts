@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import { releaseFreedMemory } from '../system-calls.ts';
 import { hadRecentRequest } from './at-rest.ts';
-import { collectIncrementally, compactIncrementally, trimHeap } from './collect.ts';
+import { collectIncrementally, compactIncrementally, lastingBytes, trimHeap } from './collect.ts';
 
 /** Only thousands of units make a heap larger than this. */
 const smallHeapBytes = 64 * 1024 * 1024;
@@ -66,7 +66,7 @@ export function trimIfLarge(size: number): void {
  * `expectsWork` says that the process is only waiting for more.
  */
 export function trimAfter(size: number, expectsWork = () => false, trim = trimUnlessServing): void {
-  if (size < largeChange) return releaseAfterMany(size);
+  if (size < largeChange) return freeAfterMany(size);
   clearInterval(calmWatch);
   let before = process.cpuUsage();
   let checks = 0;
@@ -80,12 +80,13 @@ export function trimAfter(size: number, expectsWork = () => false, trim = trimUn
 }
 
 /**
- * Many small changes leave as much freed memory behind as one large change. That memory is returned to the system at
- * once, because doing so needs no garbage collection.
+ * Many small changes leave as much garbage and freed memory behind as one large change. While changes keep coming, the
+ * process is never calm, so a small heap is collected incrementally. For a large heap, that would cost too much CPU.
  */
-function releaseAfterMany(size: number): void {
+function freeAfterMany(size: number): void {
   smallChangesSize += size;
   if (smallChangesSize < largeChange) return;
   smallChangesSize = 0;
   releaseFreedMemory();
+  if (lastingBytes() < smallHeapBytes) collectIncrementally();
 }
