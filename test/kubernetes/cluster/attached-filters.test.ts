@@ -68,7 +68,7 @@ it('protects one Ingress with an annotation, and covers all with a GlobalFilter'
   await kubectl('wait', 'globalfilter/baseline', '--for=jsonpath={.status.ancestors[0].conditions[0].reason}=Accepted');
 
   const [columns = ''] =
-    /custom-columns=[^']*FILTERS[^']*/.exec(readFileSync('docs/operations/upgrade.md', 'utf8')) ?? [];
+    /custom-columns=[^']*FILTERS[^']*/.exec(readFileSync('docs/operations/older-versions.md', 'utf8')) ?? [];
   expect(await kubectl('get', 'ingresses,globalfilters', '-A', '-o', columns)).toMatch(
     /shop +Pipeline\/login.*baseline .*IngressClass/s,
   );
