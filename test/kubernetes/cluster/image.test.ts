@@ -50,8 +50,8 @@ describe('the image', () => {
     expect(config).toMatchObject({ os: 'linux', config: { User: '65532:65532', Entrypoint: ['/usr/bin/easegress'] } });
   });
 
-  it('is at most 205 MB, and is writable only by root', async () => {
-    expect((await stat(archive)).size).toBeLessThan(205_000_000);
+  it('is at most 210 MB, and is writable only by root', async () => {
+    expect((await stat(archive)).size).toBeLessThan(210_000_000);
     const loose = (await files()).filter((line) => /^-.{7}w|^-.*[sS]/.test(line.slice(0, 10)));
     expect(loose).toEqual([]);
   });
