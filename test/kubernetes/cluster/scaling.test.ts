@@ -100,6 +100,8 @@ describe('the gateway', () => {
   });
 
   it('loses no request during the grace period when the only proxy of a drained node terminates', async () => {
+    // Helm deletes the autoscaler after it has scaled the Deployment, so the autoscaler could restore its minimum.
+    await kubectl('delete', 'horizontalpodautoscaler/easegress-proxy', '--ignore-not-found');
     const values = ['autoscaling.enabled=false', 'replicaCount=1', 'graceSeconds=40'];
     await upgrade(...values.map((value) => `proxy.${value}`), 'proxy.service.externalTrafficPolicy=Local');
     const node = (await command('kubectl', ['get', 'nodes', '-o', 'name'])).trim();
