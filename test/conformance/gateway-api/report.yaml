@@ -1,5 +1,5 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: '2026-12-31T09:21:33Z'
+date: '2027-01-01T04:08:32Z'
 gatewayAPIChannel: experimental
 gatewayAPIVersion: v1.7.1
 implementation:
@@ -8,7 +8,7 @@ implementation:
   organization: megaease
   project: easegress
   url: https://github.com/easegress-io/easegress
-  version: 0.6.0
+  version: 0.7.0
 kind: ConformanceReport
 mode: default
 profiles:
