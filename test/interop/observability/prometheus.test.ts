@@ -198,11 +198,12 @@ function filled(query: string): string {
 /** These queries only return values above zero, which would take an overload. Their series must still exist. */
 const onlyUnderOverload = new Set(['connection: {{reason}}', 'shed: {{what}}', 'overload: {{resource}}']);
 
-/** These metrics only have series under a memory limit, while an object cannot be read, or with an AI budget. */
+/** These metrics only have series under a memory limit, with an unread object, with an AI budget, or after a long stream. */
 const absentAtRest = new Set([
   'easegress_proxy_memory_limit_bytes',
   'easegress_operator_unread_inputs',
   'easegress_ai_budget_stale',
+  'easegress_route_long_streams_total',
 ]);
 
 describe.each(readdirSync(monitoringFolder).filter((name) => name.endsWith('.json')))('dashboard %s', (name) => {
