@@ -17,4 +17,6 @@ buildah commit -q "$base" base >/dev/null
 
 buildah build -q --isolation chroot --network host --pull-never --build-arg NODE=localhost/base --target gateway \
   --ignorefile hack/image/Dockerfile.dockerignore -f hack/image/Dockerfile -t easegress . >&2
+# buildah refuses to replace an archive.
+rm -f "$archive"
 buildah push -q easegress "docker-archive:$archive:easegress:built"

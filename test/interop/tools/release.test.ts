@@ -63,5 +63,7 @@ it('builds the same image from the Dockerfile and with image.sh', { timeout: 900
   const [built, plain] = [await contents('built.tar'), await contents('plain.tar')];
   expect(built.files).toEqual(plain.files);
   expect(built.config).toEqual(plain.config);
-  expect(await run('chroot', ['--userspec=65532', built.into, '/usr/bin/easegress', 'version'])).toContain(build);
+  // The image lacks the file that the tests' NODE_OPTIONS preload.
+  const inImage = ['--userspec=65532', built.into, '/usr/bin/easegress', 'version'];
+  expect(await run('chroot', inImage, { NODE_OPTIONS: '' })).toContain(build);
 });
