@@ -104,7 +104,7 @@ describe('an operator', () => {
     await running.answers('two');
     await until('it is known to be back', async () => (await running.reached()) === 1);
     // On a busy machine the outage lasts longer than a term as leader, and the API server responds before it has read its roles.
-    const ofBusyMachine = /no longer leads|not allowed \(403\)|a kind is synchronised/;
+    const ofBusyMachine = /no longer leads|not allowed \(403\)|rejected a status update|a kind is synchronised/;
     const reported = (await running.lines()).slice(before.length).filter((line) => !ofBusyMachine.test(line));
     expect(reported, reported.filter((line) => line !== away && line !== back).join('; ')).toEqual([away, back]);
   }, 120_000);

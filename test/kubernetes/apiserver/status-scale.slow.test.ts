@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { Gateway } from '#test/support/kubernetes/cluster-gateway.ts';
 import { debugPage, type Member } from '#test/support/gateway/fleet.ts';
 import { applyEndpoints, applyIngress, applyService } from '#test/support/fixtures/shop.ts';
-import { operatorWrites, queueOf, type AuditLine } from '#test/support/kubernetes/written-status.ts';
+import { eventsIn, operatorWrites, queueOf, type AuditLine } from '#test/support/kubernetes/written-status.ts';
 import type { TestNamespace } from '#test/support/kubernetes/test-namespace.ts';
 import { until } from '#test/support/until.ts';
 
@@ -52,7 +52,9 @@ describe('a thousand objects', { timeout: 300_000 }, () => {
     await gateway.fleet.stop(first);
     await settled(await gateway.fleet.startOperator());
     expect(await written()).toBe(count);
-    expect((await operatorWrites(namespace)).every(({ responseStatus }) => responseStatus.code === 200)).toBe(true);
+    expect((await eventsIn(namespace)).map(({ note }) => note).join('; ')).toBe('');
+    const statuses = new Set((await operatorWrites(namespace)).map(({ responseStatus }) => responseStatus.code));
+    expect([...statuses]).toEqual([200]);
   });
 
   it('programmed objects of our kinds get no write and no transition after the operator was killed', async () => {
