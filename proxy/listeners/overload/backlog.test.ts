@@ -8,7 +8,7 @@ import { WriteBatch } from '#proxy/protocols/http/write-batch.ts';
 import { memoryBudget } from '#proxy/protocols/exchange/memory-budget.ts';
 import { fc } from '#test/support/property.ts';
 import { Backlog } from './backlog.ts';
-import { unroutedHost } from './host-queue.ts';
+import { sliceMs, unroutedHost } from './host-queue.ts';
 import type { Work } from './wait-queue.ts';
 
 interface Source {
@@ -216,6 +216,21 @@ describe('a thread whose clients give up', () => {
       .run(5000, ...sources);
     expect([...thread.refused.keys()]).toEqual(['shop']);
     expect(Math.max(thread.longestWait('quiet'), thread.longestWait(unroutedHost))).toBeLessThan(200);
+  });
+
+  it('shortens its turns under a small quota, so that the five turns of a new connection take under half a second', () => {
+    const thread = Object.assign(new Thread(), { quotaMs: 3 }).run(6000, rush);
+    const began = thread.now;
+    for (let turn = 0; turn < 5; turn++) thread.run(0.001, rush);
+    expect(thread.now - began).toBeLessThan(500);
+  });
+
+  it.each([
+    { quotaMs: 3, source: shop(3) },
+    { quotaMs: 100, source: rush },
+  ])('keeps the share of a host whose clients wait, or whose turns are short: %o', ({ quotaMs, source }) => {
+    const thread = Object.assign(new Thread(), { quotaMs }).run(4000, source);
+    expect(thread.backlog.queueOf('shop').maxShareMs).toBe(sliceMs / 2);
   });
 
   it('does not refuse the patient clients of another busy host', () => {

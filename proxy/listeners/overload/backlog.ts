@@ -122,7 +122,7 @@ export class Backlog {
     chargeTo(null);
     flushInThisTurn();
     if (busiest.length === 0) return;
-    this.behindAt = now;
+    this.behindAt = this.turnBeganAt = now;
     this.admittedMs = sliceMs;
     this.schedule();
     if (this.mayRefuse) this.refuseOverdue(busiest, now);
@@ -135,7 +135,8 @@ export class Backlog {
     let leftMs = sliceMs;
     for (const [index, queue] of active.entries()) {
       const hosts = active.length - index;
-      const equalMs = Math.min(leftMs / hosts, sliceMs / 2);
+      queue.fitShare(now - this.turnBeganAt, now);
+      const equalMs = Math.min(leftMs / hosts, queue.maxShareMs);
       // Running work, such as a long download, cannot wait. If it makes turns long, the other hosts get more of each turn.
       const shareMs = Math.max(equalMs, (usedMs - queue.usedInTurnMs) / 2 / hosts);
       queue.usedInTurnMs = 0;

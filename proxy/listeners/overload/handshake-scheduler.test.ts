@@ -38,11 +38,11 @@ describe('waiting handshakes', () => {
   it("all begin, and those of a quiet host pass another host's", () => {
     const { add, begun, refused, endTurns } = busyScheduler();
     add('shop', 500);
-    add('quiet', 1);
+    add('quiet', 20);
     endTurns(11);
-    expect([begun.length, begun.includes('quiet 0')]).toEqual([40, true]);
+    expect([begun.length, begun.includes('quiet 19')]).toEqual([40, true]);
     endTurns(500);
-    expect([begun.length, refused]).toEqual([501, []]);
+    expect([begun.length, refused]).toEqual([520, []]);
   });
 
   it.each([
@@ -57,6 +57,28 @@ describe('waiting handshakes', () => {
     for (const socket of sockets.slice(0, lost)) socket.emit('close');
     endTurns(1);
     expect(begun).toEqual(next.map((index) => `shop ${index}`));
+  });
+
+  it('begin with the newest of all in a storm for very many hosts', () => {
+    vi.spyOn(performance, 'now').mockReturnValue(1000);
+    const { add, begun, endTurns } = busyScheduler();
+    const sockets = Array.from({ length: 100 }, (_, index) => add(`shop-${index}`, 1)).flat();
+    endTurns(1);
+    for (const socket of sockets.slice(0, 50)) socket.emit('close');
+    endTurns(2);
+    expect(begun).toEqual(['shop-99 0', 'shop-98 0']);
+  });
+
+  it('count as an overload only while they wait for longer than a CPU quota explains', () => {
+    const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+    const { handshakes, add, endTurns } = busyScheduler();
+    add('shop', 8);
+    const states = [150, 250, 300].map((ms) => {
+      now.mockReturnValue(ms);
+      endTurns(1);
+      return handshakes.isOverloaded;
+    });
+    expect(states).toEqual([false, true, false]);
   });
 
   it.each([true, false])('are refused after five seconds, if early refusal is on (%s)', (mayRefuse) => {

@@ -1,11 +1,12 @@
 // Limits the TLS handshakes that a data thread begins in one turn of its event loop, so that a wave of new connections
-// does not stall the requests of the open ones. The first few waiting handshakes of each host have a queue of their own,
-// and so pass the wave of another host. A refused handshake is a broken connection whose client returns at once, so a
-// handshake is only refused after the longest wait.
+// does not stall the requests of the open ones. The hosts begin their waiting handshakes in rotation, so a quiet host passes
+// the wave of another host. A refused handshake is a broken connection whose client returns at once, so a handshake is
+// only refused after the longest wait.
 
 import type { Socket } from 'node:net';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Backlog } from './backlog.ts';
-import { maxWaitMs, WaitQueue, type Work } from './wait-queue.ts';
+import { maxWaitMs, shortWaitMs, WaitQueue, type Work } from './wait-queue.ts';
 
 export interface HandshakeSteps {
   /** Reads the ClientHello, and calls `then` with the host pattern that its server name matches. */
@@ -16,17 +17,16 @@ export interface HandshakeSteps {
 
 /** So many handshakes take about 10 ms. */
 const handshakesPerTurn = 4;
+const manyHosts = 16;
 
 export class HandshakeScheduler {
   private readonly mayRefuse: boolean;
   private readonly requests: Pick<Backlog, 'isBehind'>;
   private readonly later: (turn: () => void) => void;
-  private readonly firstOfHosts = new WaitQueue('connection');
-  private readonly further = new WaitQueue('connection');
-  /** In the order in which they begin their next handshakes. */
-  private readonly queues = [this.firstOfHosts, this.further];
-  /** The number of waiting handshakes by host pattern. A host without waiting handshakes has no entry. */
-  private readonly counts = new Map<string, number>();
+  /** One queue counts the clients of all hosts that leave, because a storm may be spread over very many hosts. */
+  private readonly queue = new WaitQueue('connection');
+  /** The same handshakes by host pattern, oldest first. The first host is next, and no list is empty. */
+  private readonly rotation = new Map<string, Work[]>();
   private isScheduled = false;
   private begunInTurn = 0;
   private report = { waitMs: 0, refused: 0 };
@@ -44,7 +44,7 @@ export class HandshakeScheduler {
 
   /** Calls `begin`, now or when the thread has time for it, or else `refuse`. Calls neither if the socket closes first. */
   add(socket: Socket, steps: HandshakeSteps): void {
-    if (this.counts.size === 0 && this.begunInTurn < handshakesPerTurn && !this.losesClients) {
+    if (this.queue.length === 0 && this.begunInTurn < handshakesPerTurn && !this.losesClients) {
       this.schedule();
       this.begunInTurn++;
       steps.begin();
@@ -59,36 +59,51 @@ export class HandshakeScheduler {
     return report;
   }
 
+  /** Handshakes wait for longer than a CPU quota explains. */
+  get isOverloaded(): boolean {
+    return this.queue.longestWaitMs(performance.now()) > shortWaitMs;
+  }
+
   private get losesClients(): boolean {
-    const now = performance.now();
-    return this.queues.some((queue) => queue.prefersNewest(now));
+    return this.queue.prefersNewest(performance.now());
   }
 
   private enqueue(host: string, socket: Socket, { begin, refuse }: HandshakeSteps): void {
-    const queue = this.count(host, 1) <= handshakesPerTurn ? this.firstOfHosts : this.further;
+    const { queue } = this;
+    const waiting = getOrInsert(this.rotation, host, (): Work[] => []);
+    const leaveRotation = (): void => {
+      waiting.splice(waiting.indexOf(work), 1);
+      if (waiting.length === 0) this.rotation.delete(host);
+    };
     const endWait = (step: () => void) => (): void => {
       socket.off('close', onClose);
-      this.count(host, -1);
+      leaveRotation();
       if (socket.destroyed) queue.departures++;
       else step();
     };
     const onClose = (): void => {
       queue.remove(work);
       queue.departures++;
-      this.count(host, -1);
+      leaveRotation();
     };
     const steps = { begin: endWait(begin), refuse: endWait(refuse), abort: () => void socket.destroy() };
     const work: Work = { since: performance.now(), older: null, newer: null, ...steps };
     socket.pause().once('close', onClose);
     queue.push(work);
+    waiting.push(work);
     this.schedule();
   }
 
-  private count(host: string, change: number): number {
-    const count = (this.counts.get(host) ?? 0) + change;
-    if (count > 0) this.counts.set(host, count);
-    else this.counts.delete(host);
-    return count;
+  private beginNext(now: number): void {
+    // In a storm for very many hosts, clients would leave before the rotation comes back to their host.
+    if (this.losesClients && this.rotation.size > manyHosts) return this.queue.beginNext(now);
+    const [next] = this.rotation;
+    if (next === undefined) return;
+    const [host, waiting] = next;
+    this.rotation.delete(host);
+    this.rotation.set(host, waiting);
+    const work = waiting.at(this.losesClients ? -1 : 0);
+    if (work !== undefined) this.queue.begin(work);
   }
 
   private schedule(): void {
@@ -97,22 +112,17 @@ export class HandshakeScheduler {
   }
 
   private readonly endTurn = (): void => {
-    const { queues, report } = this;
+    const { queue, report } = this;
     const now = performance.now();
-    for (const queue of queues) queue.review(now);
+    queue.review(now);
     // A listening socket accepts one connection per turn. While clients give up, turns must be so short that the thread
     // accepts faster than clients connect, or it only gets those that have left. Waiting requests make turns long anyway.
     const most = this.losesClients && !this.requests.isBehind ? 1 : handshakesPerTurn;
-    for (let begun = this.begunInTurn; begun < most; begun++) {
-      queues.reverse();
-      queues.find(({ length }) => length > 0)?.beginNext(now);
-    }
-    for (const queue of queues) {
-      report.waitMs = Math.max(report.waitMs, queue.longestWaitMs(now));
-      for (; this.mayRefuse && queue.longestWaitMs(now) > maxWaitMs; report.refused++) queue.refuseOldest();
-    }
+    for (let begun = this.begunInTurn; begun < most; begun++) this.beginNext(now);
+    report.waitMs = Math.max(report.waitMs, queue.longestWaitMs(now));
+    for (; this.mayRefuse && queue.longestWaitMs(now) > maxWaitMs; report.refused++) queue.refuseOldest();
     this.begunInTurn = 0;
     this.isScheduled = false;
-    if (this.counts.size > 0) this.schedule();
+    if (queue.length > 0) this.schedule();
   };
 }

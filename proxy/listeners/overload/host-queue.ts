@@ -1,6 +1,6 @@
 // The requests of one host that wait in a data thread's backlog (backlog.ts), and what that host's requests cost.
 
-import { maxWaitMs, WaitQueue } from './wait-queue.ts';
+import { fewDepartures, maxWaitMs, WaitQueue } from './wait-queue.ts';
 
 /** The `host` of requests for hosts that have no route. */
 export const unroutedHost = '';
@@ -8,11 +8,16 @@ export const unroutedHost = '';
 export const sliceMs = 16;
 /** The CPU time of a plain request. No request counts as cheaper. */
 export const requestMs = 0.08;
+/** A turn that lasts longer shrinks the share of a host in a rush. It is below the 100 ms of a CPU quota's period. */
+const longTurnMs = 80;
+const leastShareMs = 1;
 
 export class HostQueue extends WaitQueue {
   readonly host: string;
   /** The average CPU time of its recent requests, from their beginning to their end. */
   costMs = requestMs;
+  /** The most that the host gets of one turn's slice. */
+  maxShareMs = sliceMs / 2;
   /** The CPU time that the host may still use in this turn. Negative if its last request cost more than was left. */
   creditMs = 0;
   /** The CPU time of its running requests since the last turn. */
@@ -28,6 +33,17 @@ export class HostQueue extends WaitQueue {
 
   isUnused(now: number): boolean {
     return this.length === 0 && this.usedMs === 0 && now - this.reviewedAt > maxWaitMs;
+  }
+
+  /**
+   * A request on a new TLS connection needs five turns, and under a small CPU quota a turn with a full share can last
+   * 300 ms. A host whose clients leave therefore gets less after each long turn, so that other hosts keep their clients.
+   */
+  fitShare(turnMs: number, now: number): void {
+    const isInRush = this.departures >= fewDepartures || this.prefersNewest(now);
+    const factor = turnMs > longTurnMs ? (0.8 * longTurnMs) / turnMs : 1.15;
+    const fittedMs = isInRush ? Math.max(leastShareMs, this.maxShareMs * factor) : sliceMs;
+    this.maxShareMs = Math.min(fittedMs, sliceMs / 2);
   }
 
   /** `ms` is the CPU time of a finished request. Its bound keeps one long download from delaying the host's pages. */

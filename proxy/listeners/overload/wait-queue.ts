@@ -90,6 +90,11 @@ export class WaitQueue {
     this.run(this.prefersNewest(now) ? this.newest : this.oldest, 'begin');
   }
 
+  /** Begins `work` ahead of its turn. It must be in the queue. */
+  begin(work: Work): void {
+    this.run(work, 'begin');
+  }
+
   refuseOldest(): void {
     this.run(this.oldest, 'refuse');
   }

@@ -104,7 +104,7 @@ export class PressureWatch implements Swept, Disposable {
   }
 
   private pauseOptimizerInRush(now: number): void {
-    const { isOverloaded } = this.deps.backlog;
+    const isOverloaded = this.deps.backlog.isOverloaded || this.deps.handshakes?.isOverloaded === true;
     if (!isOverloaded) this.calmAt = now;
     const isPaused = isOverloaded && now - this.calmAt < maxOptimizerPauseMs;
     // The pause is renewed in each sweep, because all threads share the flag and another thread may have cleared it.
