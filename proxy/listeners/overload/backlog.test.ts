@@ -219,7 +219,7 @@ describe('a thread whose clients give up', () => {
   });
 
   it('shortens its turns under a small quota, so that the five turns of a new connection take under half a second', () => {
-    const thread = Object.assign(new Thread(), { quotaMs: 3 }).run(6000, rush);
+    const thread = Object.assign(new Thread(), { quotaMs: 3 }).run(30_000, rush);
     const began = thread.now;
     for (let turn = 0; turn < 5; turn++) thread.run(0.001, rush);
     expect(thread.now - began).toBeLessThan(500);
@@ -229,7 +229,7 @@ describe('a thread whose clients give up', () => {
     { quotaMs: 3, source: shop(3) },
     { quotaMs: 100, source: rush },
   ])('keeps the share of a host whose clients wait, or whose turns are short: %o', ({ quotaMs, source }) => {
-    const thread = Object.assign(new Thread(), { quotaMs }).run(4000, source);
+    const thread = Object.assign(new Thread(), { quotaMs }).run(30_000, source);
     expect(thread.backlog.queueOf('shop').maxShareMs).toBe(sliceMs / 2);
   });
 
