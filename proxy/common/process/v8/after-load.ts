@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import { releaseFreedMemory } from '../system-calls.ts';
-import { hadRecentRequest } from './at-rest.ts';
+import { hadRecentRequest, onNextRest } from './at-rest.ts';
 import { collectIncrementally, compactIncrementally, lastingBytes, trimHeap } from './collect.ts';
 
 /** Only thousands of units make a heap larger than this. */
@@ -33,6 +33,12 @@ export function trimUnlessServing(): void {
   else trimHeap();
 }
 
+/** For a sidecar, whose memory is worth more than its compiled code. An early request only postpones the full trim. */
+export function trimNowOrAtRest(): void {
+  if (hadRecentRequest()) onNextRest(trimHeap);
+  trimUnlessServing();
+}
+
 /** Collects the garbage of the start, unless that has been done or a large load is under way. */
 export function trimStart(): void {
   if (!isStartTrimmed && getHeapStatistics().used_heap_size < smallHeapBytes) trimUnlessServing();
@@ -48,10 +54,18 @@ export function trimFirstUnits(): void {
   if (getHeapStatistics().used_heap_size >= smallHeapBytes) trimUnlessServing();
 }
 
-/** Frees about 6 MB in a data thread, and keeps the compiled code. Readiness should wait, so that no client meets the pause. */
+/**
+ * Frees about 6 MB in a data thread, and keeps the compiled code. No client may meet the pause, so readiness should wait,
+ * and a thread that already has clients is only compacted when it rests.
+ */
 export async function compactAfterWarmUp(hasClients: () => boolean): Promise<void> {
   await sleep(socketsClosedMs);
-  if (hasClients() || getHeapStatistics().used_heap_size > maxCompactedBytes) return;
+  if (hasClients()) onNextRest(() => void compactSmallHeap().then(releaseFreedMemory));
+  else await compactSmallHeap();
+}
+
+async function compactSmallHeap(): Promise<void> {
+  if (getHeapStatistics().used_heap_size > maxCompactedBytes) return;
   compactIncrementally();
   await sleep(compactionMs);
 }

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { lastRequest, shrinkProcessAtRest } from './at-rest.ts';
+import { lastRequest, onNextRest, shrinkProcessAtRest } from './at-rest.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -24,4 +24,18 @@ it.each([
     vi.advanceTimersByTime(1000);
   }
   expect(trim).toHaveBeenCalledTimes(trims);
+});
+
+it('runs a postponed collection once, when requests have paused for ten seconds', () => {
+  vi.useFakeTimers();
+  vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ utilization: 0, idle: 0, active: 0 });
+  const shrink = vi.fn();
+  onNextRest(shrink);
+  for (let request = 0; request < 3; request++) {
+    lastRequest.at = performance.now();
+    vi.advanceTimersByTime(9000);
+  }
+  expect(shrink).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(60_000);
+  expect(shrink).toHaveBeenCalledOnce();
 });

@@ -39,6 +39,14 @@ export function shrinkProcessAtRest(trim = trimHeap): Disposable {
   return onEachRest(trimmerOf(residentBytes, trim));
 }
 
+/** Calls `shrink` once, after the next ten seconds without a request or steady work. */
+export function onNextRest(shrink: () => void): void {
+  const timer = onEachRest(() => {
+    clearInterval(timer);
+    shrink();
+  });
+}
+
 /** Returns a function that calls `trim` if the size has grown enough since it was smallest. */
 function trimmerOf(size: () => number, trim: () => void): () => void {
   let smallest = size();
@@ -51,7 +59,7 @@ function trimmerOf(size: () => number, trim: () => void): () => void {
 }
 
 /** Calls `shrink` after every ten seconds without a request or steady work. */
-function onEachRest(shrink: () => void): Disposable {
+function onEachRest(shrink: () => void): NodeJS.Timeout {
   let workedAt = performance.now();
   let busySeconds = 0;
   return sampleUtilization((busy) => {
@@ -64,7 +72,7 @@ function onEachRest(shrink: () => void): Disposable {
 }
 
 /** Calls `onSample` once a second, with the share of that second in which the thread was working. */
-export function sampleUtilization(onSample: (busy: number) => void): Disposable {
+export function sampleUtilization(onSample: (busy: number) => void): NodeJS.Timeout {
   let before = performance.eventLoopUtilization();
   return repeatContained(1000, () => {
     const { utilization } = performance.eventLoopUtilization(before);

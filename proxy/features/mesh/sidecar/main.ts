@@ -19,7 +19,7 @@ import { logWarningsAndCrashes } from '#proxy/common/process/warnings-and-crashe
 import type { Log } from '#proxy/common/process/log.ts';
 import { createLogger } from '#proxy/common/process/logger.ts';
 import { onReopen, onShutdown } from '#proxy/common/process/shutdown.ts';
-import { trimAfterStart, trimUnlessServing } from '#proxy/common/process/v8/after-load.ts';
+import { trimAfterStart, trimNowOrAtRest } from '#proxy/common/process/v8/after-load.ts';
 import { shrinkProcessAtRest } from '#proxy/common/process/v8/at-rest.ts';
 import type { MainPart, MainContext } from '#proxy/runtime/feature.ts';
 import type { Runtime } from '#proxy/runtime/main/runtime.ts';
@@ -174,7 +174,7 @@ export async function runSidecar(settings: SidecarSettings): Promise<void> {
   trimAfterStart();
   using _reopen = onReopen(() => sidecar.runtime.threads.post({ type: 'reopenLog' }));
   // The first view and the key leave garbage, which an idle process would keep.
-  void sidecar.identity.certified.then(() => setTimeout(trimUnlessServing, trimAfterMs).unref());
+  void sidecar.identity.certified.then(() => setTimeout(trimNowOrAtRest, trimAfterMs).unref());
   using _trimming = shrinkProcessAtRest();
   compileWhenBusy(() => sidecar.calls());
   if (!shutdown.signal.aborted) await once(shutdown.signal, 'abort');
