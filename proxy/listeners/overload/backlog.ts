@@ -21,6 +21,12 @@ export interface BacklogReport {
   readonly hosts: readonly Pick<HostQueue, 'host' | 'refused' | 'usedMs'>[];
 }
 
+/**
+ * A thread whose requests wait no longer than this still keeps up. Queueing and measuring all requests would add about a
+ * third to the CPU time of the cheapest ones, such as the calls of a few hundred gRPC streams.
+ */
+const briefWaitMs = 2 * sliceMs;
+
 export class Backlog {
   private readonly mayRefuse: boolean;
   private readonly now: () => number;
@@ -32,7 +38,7 @@ export class Backlog {
   private isScheduled = false;
   private turnBeganAt = 0;
   private admittedMs = 0;
-  /** When a turn last left requests waiting. */
+  /** When a turn last left requests waiting for longer than `briefWaitMs`. */
   private behindAt = Number.NEGATIVE_INFINITY;
   private overloadedAt = Number.NEGATIVE_INFINITY;
   private longestWaitMs = 0;
@@ -46,12 +52,7 @@ export class Backlog {
 
   /** Whether a request that arrives `now` may begin at once. Otherwise the caller must add() it. */
   admits(now: number): boolean {
-    if (!this.isScheduled) {
-      this.schedule();
-      this.turnBeganAt = lastRequest.at = now;
-      // A thread that was behind a moment ago queues all requests, so that no host escapes the measurement of its cost.
-      this.admittedMs = this.isRehearsing || now - this.behindAt < recentMs ? sliceMs : 0;
-    }
+    if (!this.isScheduled) this.beginTurn(now);
     this.admittedMs += requestMs;
     return this.admittedMs <= sliceMs && now - this.turnBeganAt <= sliceMs;
   }
@@ -63,6 +64,10 @@ export class Backlog {
   /** The thread refuses requests, or has begun to lose waiting clients. */
   get isOverloaded(): boolean {
     return this.now() - this.overloadedAt < givingUpMs;
+  }
+
+  isInRush(host: string): boolean {
+    return this.isBehind && this.queues.get(host)?.isInRush(this.now()) === true;
   }
 
   /** `host` and `key` must come from the configuration, so that clients cannot create queues. */
@@ -109,9 +114,12 @@ export class Backlog {
     return { waitMs, hosts };
   }
 
-  private schedule(): void {
+  private beginTurn(now: number): void {
     if (!this.isScheduled) this.later(this.endTurn);
     this.isScheduled = true;
+    this.turnBeganAt = lastRequest.at = now;
+    // A thread that was behind a moment ago queues all requests, so that no host escapes the measurement of its cost.
+    this.admittedMs = this.isRehearsing || now - this.behindAt < recentMs ? sliceMs : 0;
   }
 
   private readonly endTurn = (): void => {
@@ -122,9 +130,8 @@ export class Backlog {
     chargeTo(null);
     flushInThisTurn();
     if (busiest.length === 0) return;
-    this.behindAt = this.turnBeganAt = now;
-    this.admittedMs = sliceMs;
-    this.schedule();
+    if (busiest.some((queue) => queue.longestWaitMs(now) > briefWaitMs)) this.behindAt = now;
+    this.beginTurn(now);
     if (this.mayRefuse) this.refuseOverdue(busiest, now);
   };
 

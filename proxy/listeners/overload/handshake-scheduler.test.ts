@@ -12,9 +12,13 @@ const certificates = { 'c/a': [testAuthority('servers').server('a.test'), 'a.tes
 afterEach(() => void vi.restoreAllMocks());
 
 /** A scheduler whose current turn is full. Its turns only end when the test says so. */
-function busyScheduler({ mayRefuse = true, isBehind = false } = {}) {
+function busyScheduler({ mayRefuse = true, isBehind = false, rushed = '' } = {}) {
   const turns: (() => void)[] = [];
-  const handshakes = new HandshakeScheduler(mayRefuse, { isBehind }, (turn) => void turns.push(turn));
+  const handshakes = new HandshakeScheduler(
+    mayRefuse,
+    { isBehind, isInRush: (host) => host === rushed },
+    (turn) => void turns.push(turn),
+  );
   const [begun, refused]: [string[], string[]] = [[], []];
   const add = (host: string, count: number): Socket[] =>
     Array.from({ length: count }, (_, index) => {
@@ -36,6 +40,7 @@ function busyScheduler({ mayRefuse = true, isBehind = false } = {}) {
 
 describe('waiting handshakes', () => {
   it("all begin, and those of a quiet host pass another host's", () => {
+    vi.spyOn(performance, 'now').mockReturnValue(0);
     const { add, begun, refused, endTurns } = busyScheduler();
     add('shop', 500);
     add('quiet', 20);
@@ -59,6 +64,24 @@ describe('waiting handshakes', () => {
     expect(begun).toEqual(next.map((index) => `shop ${index}`));
   });
 
+  it.each([
+    ['a wave yields on a slow thread', { turnMs: 200, waiting: 100, rushed: '' }, 2],
+    ['a host in a rush yields however long it has waited', { turnMs: 3000, waiting: 100, rushed: 'shop' }, 2],
+    ['a wave does not yield after the pause of a CPU quota', { turnMs: 100, waiting: 100, rushed: 'shop' }, 38],
+    ['a wave does not yield after half of its time', { turnMs: 3000, waiting: 100, rushed: 'other' }, 38],
+    ['a few handshakes never yield', { turnMs: 200, waiting: 4, rushed: 'other' }, 4],
+  ])('leave short turns to a quiet host: %s', (_, { turnMs, waiting, rushed }, begunOfShop) => {
+    const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+    const { add, begun, endTurns } = busyScheduler({ rushed });
+    add('shop', waiting);
+    add('quiet', 2);
+    now.mockReturnValue(turnMs);
+    endTurns(2);
+    expect(begun).toContain('quiet 1');
+    endTurns(9);
+    expect(begun.filter((name) => name.startsWith('shop'))).toHaveLength(begunOfShop);
+  });
+
   it('begin with the newest of all in a storm for very many hosts', () => {
     vi.spyOn(performance, 'now').mockReturnValue(1000);
     const { add, begun, endTurns } = busyScheduler();
@@ -73,12 +96,13 @@ describe('waiting handshakes', () => {
     const now = vi.spyOn(performance, 'now').mockReturnValue(0);
     const { handshakes, add, endTurns } = busyScheduler();
     add('shop', 8);
-    const states = [150, 250, 300].map((ms) => {
+    const states = [150, 250].map((ms) => {
       now.mockReturnValue(ms);
       endTurns(1);
       return handshakes.isOverloaded;
     });
-    expect(states).toEqual([false, true, false]);
+    endTurns(20);
+    expect([...states, handshakes.isOverloaded]).toEqual([false, true, false]);
   });
 
   it.each([true, false])('are refused after five seconds, if early refusal is on (%s)', (mayRefuse) => {

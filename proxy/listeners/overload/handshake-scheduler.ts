@@ -6,6 +6,7 @@
 import type { Socket } from 'node:net';
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Backlog } from './backlog.ts';
+import { longTurnMs } from './host-queue.ts';
 import { maxWaitMs, shortWaitMs, WaitQueue, type Work } from './wait-queue.ts';
 
 export interface HandshakeSteps {
@@ -17,24 +18,33 @@ export interface HandshakeSteps {
 
 /** So many handshakes take about 10 ms. */
 const handshakesPerTurn = 4;
+/** A rotation through more hosts than this takes too long for clients that give up. */
 const manyHosts = 16;
+/**
+ * On a slow thread, a wave begins one handshake in this many turns. The turns in between are short, and take the new
+ * connections of other hosts through all their steps.
+ */
+const turnsPerWaveHandshake = 5;
 
 export class HandshakeScheduler {
   private readonly mayRefuse: boolean;
-  private readonly requests: Pick<Backlog, 'isBehind'>;
+  private readonly requests: Pick<Backlog, 'isBehind' | 'isInRush'>;
   private readonly later: (turn: () => void) => void;
-  /** One queue counts the clients of all hosts that leave, because a storm may be spread over very many hosts. */
+  /** All waiting handshakes. Departures are counted for all hosts together, because a storm may be spread over many hosts. */
   private readonly queue = new WaitQueue('connection');
-  /** The same handshakes by host pattern, oldest first. The first host is next, and no list is empty. */
+  /** The waiting handshakes of each host pattern, oldest first. The first host of the map is next, and no list is empty. */
   private readonly rotation = new Map<string, Work[]>();
   private isScheduled = false;
   private begunInTurn = 0;
+  private turnBeganAt = 0;
+  private longTurnAt = Number.NEGATIVE_INFINITY;
+  private turnsUntilWave = 0;
   private report = { waitMs: 0, refused: 0 };
 
   /** `later` runs its argument at the end of the current turn of the event loop. */
   constructor(
     mayRefuse: boolean,
-    requests: Pick<Backlog, 'isBehind'>,
+    requests: Pick<Backlog, 'isBehind' | 'isInRush'>,
     later: (turn: () => void) => void = setImmediate,
   ) {
     this.mayRefuse = mayRefuse;
@@ -59,7 +69,7 @@ export class HandshakeScheduler {
     return report;
   }
 
-  /** Handshakes wait for longer than a CPU quota explains. */
+  /** The oldest handshake has waited for longer than a CPU quota can stop the thread. */
   get isOverloaded(): boolean {
     return this.queue.longestWaitMs(performance.now()) > shortWaitMs;
   }
@@ -97,17 +107,30 @@ export class HandshakeScheduler {
   private beginNext(now: number): void {
     // In a storm for very many hosts, clients would leave before the rotation comes back to their host.
     if (this.losesClients && this.rotation.size > manyHosts) return this.queue.beginNext(now);
-    const [next] = this.rotation;
-    if (next === undefined) return;
-    const [host, waiting] = next;
-    this.rotation.delete(host);
-    this.rotation.set(host, waiting);
-    const work = waiting.at(this.losesClients ? -1 : 0);
-    if (work !== undefined) this.queue.begin(work);
+    const isSlow = now - this.longTurnAt < maxWaitMs / 2 && this.rotation.size <= manyHosts;
+    for (const [host, waiting] of this.rotation) {
+      if (isSlow && this.canYield(host, waiting, now)) {
+        if (this.turnsUntilWave > 0) continue;
+        this.turnsUntilWave = turnsPerWaveHandshake;
+      }
+      this.rotation.delete(host);
+      this.rotation.set(host, waiting);
+      const work = waiting.at(this.losesClients ? -1 : 0);
+      if (work !== undefined) return this.queue.begin(work);
+    }
   }
 
-  private schedule(): void {
-    if (!this.isScheduled) this.later(this.endTurn);
+  /** Whether a host's handshakes are a wave that can wait for the handshakes of other hosts. */
+  private canYield(host: string, waiting: readonly Work[], now: number): boolean {
+    // More connections do not help a host in a rush, because the thread cannot even serve the host's open connections.
+    if (this.requests.isInRush(host)) return true;
+    return waiting.length > handshakesPerTurn && now - (waiting[0]?.since ?? now) < maxWaitMs / 2;
+  }
+
+  private schedule(now = performance.now()): void {
+    if (this.isScheduled) return;
+    this.later(this.endTurn);
+    this.turnBeganAt = now;
     this.isScheduled = true;
   }
 
@@ -115,6 +138,8 @@ export class HandshakeScheduler {
     const { queue, report } = this;
     const now = performance.now();
     queue.review(now);
+    if (now - this.turnBeganAt > longTurnMs) this.longTurnAt = now;
+    if (this.turnsUntilWave > 0) this.turnsUntilWave--;
     // A listening socket accepts one connection per turn. While clients give up, turns must be so short that the thread
     // accepts faster than clients connect, or it only gets those that have left. Waiting requests make turns long anyway.
     const most = this.losesClients && !this.requests.isBehind ? 1 : handshakesPerTurn;
@@ -123,6 +148,6 @@ export class HandshakeScheduler {
     for (; this.mayRefuse && queue.longestWaitMs(now) > maxWaitMs; report.refused++) queue.refuseOldest();
     this.begunInTurn = 0;
     this.isScheduled = false;
-    if (queue.length > 0) this.schedule();
+    if (queue.length > 0) this.schedule(now);
   };
 }

@@ -8,15 +8,19 @@ export const unroutedHost = '';
 export const sliceMs = 16;
 /** The CPU time of a plain request. No request counts as cheaper. */
 export const requestMs = 0.08;
-/** A turn that lasts longer shrinks the share of a host in a rush. It is below the 100 ms of a CPU quota's period. */
-const longTurnMs = 80;
+/**
+ * A turn of the event loop that lasts longer than this shrinks the share of a host in a rush. Even a turn with little work
+ * can last for one period of a CPU quota, which is 100 ms.
+ */
+export const longTurnMs = 120;
+/** A host in a rush is still served when other work makes every turn long. */
 const leastShareMs = 1;
 
 export class HostQueue extends WaitQueue {
   readonly host: string;
   /** The average CPU time of its recent requests, from their beginning to their end. */
   costMs = requestMs;
-  /** The most that the host gets of one turn's slice. */
+  /** The most CPU time that the host's waiting requests get in one turn of the event loop. */
   maxShareMs = sliceMs / 2;
   /** The CPU time that the host may still use in this turn. Negative if its last request cost more than was left. */
   creditMs = 0;
@@ -35,14 +39,18 @@ export class HostQueue extends WaitQueue {
     return this.length === 0 && this.usedMs === 0 && now - this.reviewedAt > maxWaitMs;
   }
 
+  /** The host needs more than its share, and its clients have begun to leave. */
+  isInRush(now: number): boolean {
+    return this.departures >= fewDepartures || this.prefersNewest(now);
+  }
+
   /**
    * A request on a new TLS connection needs five turns, and under a small CPU quota a turn with a full share can last
    * 300 ms. A host whose clients leave therefore gets less after each long turn, so that other hosts keep their clients.
    */
   fitShare(turnMs: number, now: number): void {
-    const isInRush = this.departures >= fewDepartures || this.prefersNewest(now);
     const factor = turnMs > longTurnMs ? (0.8 * longTurnMs) / turnMs : 1.15;
-    const fittedMs = isInRush ? Math.max(leastShareMs, this.maxShareMs * factor) : sliceMs;
+    const fittedMs = this.isInRush(now) ? Math.max(leastShareMs, this.maxShareMs * factor) : sliceMs;
     this.maxShareMs = Math.min(fittedMs, sliceMs / 2);
   }
 

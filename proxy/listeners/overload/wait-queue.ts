@@ -90,7 +90,7 @@ export class WaitQueue {
     this.run(this.prefersNewest(now) ? this.newest : this.oldest, 'begin');
   }
 
-  /** Begins `work` ahead of its turn. It must be in the queue. */
+  /** Begins `work` regardless of its place in the queue. `work` must be in the queue. */
   begin(work: Work): void {
     this.run(work, 'begin');
   }
