@@ -20,9 +20,8 @@ function failOnErrors(): void {
   const errors = takeUnexpectedErrors();
   if (errors.length === 0) return;
   const lines = errors.slice(0, 5).map((line) => line.slice(0, 2000));
-  throw new Error(
-    `the gateway logged an error; if the test means to cause it, call allowLoggedError:\n${lines.join('\n')}`,
-  );
+  // The logged error comes first, because the report of a second try only has the first line.
+  throw new Error(`the gateway logged: ${lines.join('\n')}\nIf the test means to cause that, call allowLoggedError.`);
 }
 
 /** Reads along with the standard error of every `easegress` process that a test starts, however the test starts it. */

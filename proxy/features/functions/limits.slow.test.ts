@@ -1,3 +1,5 @@
+// Isolated: the runner's memory bound and these tests measure the whole process.
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestRunner, usualScale, type TestRunner } from '#test/support/gateway/runner.ts';
 import { allowLoggedError } from '#test/support/logged-errors.ts';
