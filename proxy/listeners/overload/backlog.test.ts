@@ -192,6 +192,14 @@ describe('a thread with patient clients', () => {
     expect(thread.longestWait('shop')).toBeLessThan(2000);
   });
 
+  it('serves a burst that begins in the turn in which all earlier clients leave', () => {
+    const [thread, earlier] = [new Thread(), { host: 'shop', load: 0, timeoutMs: Infinity }];
+    for (let client = 0; client < 2000; client++) thread.arrive(earlier);
+    thread.run(400);
+    earlier.timeoutMs = 0;
+    expect(thread.run(1000, shop(4)).run(5000).refused.size).toBe(0);
+  });
+
   it('stops refusing them soon after impatient clients have gone', () => {
     const thread = new Thread().run(3000, rush).loop(2000, shop(0)).run(4000).forget();
     expect(thread.run(10_000).refused.size).toBe(0);
@@ -238,6 +246,14 @@ describe('a thread whose clients give up', () => {
   ])('keeps the share of a host whose clients wait, or whose turns are short: %o', ({ quotaMs, source }) => {
     const thread = Object.assign(new Thread(), { quotaMs }).run(30_000, source);
     expect(thread.backlog.queueOf('shop').maxShareMs).toBe(sliceMs / 2);
+  });
+
+  it('does not take a queue that its refusals have emptied for one that has caught up', () => {
+    const thread = new Thread().run(2500, rush);
+    const queue = thread.backlog.queueOf('shop');
+    thread.now += 400;
+    expect(thread.run(0.001).backlog.queueOf('shop').length).toBe(0);
+    expect(queue.prefersNewest(thread.run(100, rush).now)).toBe(true);
   });
 
   it('does not refuse the patient clients of another busy host', () => {

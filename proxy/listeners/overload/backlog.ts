@@ -157,6 +157,9 @@ export class Backlog {
   private beginShare(queue: HostQueue, shareMs: number, now: number): number {
     this.longestWaitMs = Math.max(this.longestWaitMs, queue.longestWaitMs(now));
     queue.review(now);
+    // If all clients of earlier turns have left, as at the end of a load test, the host has caught up too.
+    if (queue.longestWaitMs(now) < now - this.turnBeganAt && !queue.wasEmptiedByRefusals) queue.forgetDepartures();
+    queue.wasEmptiedByRefusals = false;
     queue.creditMs = this.isRehearsing ? requestMs : queue.creditMs + shareMs;
     // The measured time also ends the share, because the average cost lags behind a host that becomes expensive.
     while (queue.length > 0 && queue.creditMs > 0 && queue.usedInTurnMs < shareMs) {
@@ -166,9 +169,7 @@ export class Backlog {
     const unusedMs = Math.max(0, queue.creditMs);
     queue.creditMs -= unusedMs;
     if (queue.length > 0) return shareMs;
-    // The host has caught up, so its next clients must not be refused because of earlier ones.
-    queue.departures = 0;
-    queue.gaveUpAt = Number.NEGATIVE_INFINITY;
+    queue.forgetDepartures();
     return shareMs - unusedMs;
   }
 
@@ -188,6 +189,7 @@ export class Backlog {
         queue.refused++;
         queue.refuseOldest();
       }
+      queue.wasEmptiedByRefusals = queue.length === 0;
     }
   }
 }

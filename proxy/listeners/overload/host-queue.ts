@@ -24,6 +24,8 @@ export class HostQueue extends WaitQueue {
   maxShareMs = sliceMs / 2;
   /** The CPU time that the host may still use in this turn. Negative if its last request cost more than was left. */
   creditMs = 0;
+  /** The last turn refused all waiting requests, so a queue without older requests does not mean that the rush is over. */
+  wasEmptiedByRefusals = false;
   /** The CPU time of its running requests since the last turn. */
   usedInTurnMs = 0;
   /** These two count until the next report. */
@@ -37,6 +39,12 @@ export class HostQueue extends WaitQueue {
 
   isUnused(now: number): boolean {
     return this.length === 0 && this.usedMs === 0 && now - this.reviewedAt > maxWaitMs;
+  }
+
+  /** Call when the host has caught up, so that its next clients are not refused because of earlier ones. */
+  forgetDepartures(): void {
+    this.departures = 0;
+    this.gaveUpAt = Number.NEGATIVE_INFINITY;
   }
 
   /** The host needs more than its share, and its clients have begun to leave. */
