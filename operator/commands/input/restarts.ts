@@ -9,16 +9,19 @@ import { readOperatorFlags } from './operator-flags.ts';
 import { openClient } from './read-cluster.ts';
 
 const state = z.object({
+  running: z.object({ startedAt: z.string().nullish() }).optional(),
   terminated: z
     .object({ exitCode: z.number(), reason: z.string().default(''), finishedAt: z.string().nullish() })
     .optional(),
 });
+const containerStatus = z.object({ name: z.string(), restartCount: z.number().default(0), state, lastState: state });
+const podMetadata = z.object({ name: z.string(), deletionTimestamp: z.string().optional() });
 const podList = z.object({
   items: z.array(
     z.object({
-      metadata: z.object({ name: z.string(), deletionTimestamp: z.string().optional() }),
+      metadata: podMetadata,
       status: z.object({
-        containerStatuses: z.array(z.object({ name: z.string(), state, lastState: state })).default([]),
+        containerStatuses: z.array(containerStatus).default([]),
       }),
     }),
   ),
@@ -39,16 +42,31 @@ async function restartsIn(cluster: NonNullable<TroubleSources['cluster']>, termi
   const { items } = podList.parse(await listGatewayPods(client, deployment));
   const ends = items.flatMap(({ metadata, status }) => {
     const container = status.containerStatuses.find(({ name }) => name === 'operator' || name === 'proxy');
-    // The container of a deleted Pod is meant to end.
-    const current = metadata.deletionTimestamp === undefined ? container?.state.terminated : undefined;
-    const end = current ?? container?.lastState.terminated;
-    const at = Date.parse(end?.finishedAt ?? '');
-    if (container === undefined || end === undefined || !(client.serverClock.now() - at < keptMs)) return [];
-    const what =
-      end.reason === 'OOMKilled'
-        ? 'because it ran out of memory; raise its memory limit'
-        : `with exit code ${end.exitCode}; see \`kubectl -n ${deployment.namespace} logs --previous ${metadata.name}\``;
-    return { at, text: `${container.name} ${metadata.name} ended at ${end.finishedAt} ${what}` };
+    if (container === undefined) return [];
+    const { time, text } = lastEnd(container, metadata, deployment.namespace);
+    const at = Date.parse(time);
+    return client.serverClock.now() - at < keptMs ? { at, text: `${container.name} ${metadata.name} ${text}` } : [];
   });
   return ends.toSorted((a, b) => b.at - a.at).map(({ text }) => text);
+}
+
+/** Says when and why a container last ended. `time` is empty if the container has never ended. */
+function lastEnd(
+  container: z.infer<typeof containerStatus>,
+  pod: z.infer<typeof podMetadata>,
+  namespace: string,
+): { time: string; text: string } {
+  // The container of a deleted Pod is meant to end.
+  const current = pod.deletionTimestamp === undefined ? container.state.terminated : undefined;
+  const end = current ?? container.lastState.terminated;
+  if (typeof end?.finishedAt !== 'string') {
+    // When the kubelet has removed the previous container, only the count shows the restart.
+    const time = container.restartCount > 0 ? (container.state.running?.startedAt ?? '') : '';
+    return { time, text: `started again at ${time}; Kubernetes has not kept the reason` };
+  }
+  const why =
+    end.reason === 'OOMKilled'
+      ? 'because it ran out of memory; raise its memory limit'
+      : `with exit code ${end.exitCode}; see \`kubectl -n ${namespace} logs --previous ${pod.name}\``;
+  return { time: end.finishedAt, text: `ended at ${end.finishedAt} ${why}` };
 }

@@ -218,6 +218,18 @@ it('status names a container that was killed a moment ago, and still exits with 
   expect((await statusAfter('Error', 16)).out).not.toContain('RESTARTED');
 });
 
+it('status names a restart whose reason Kubernetes has not kept, but not a first start', async () => {
+  const path = `${await labelOperatorPod()}/status`;
+  const statusAfter = async (restartCount: number) => {
+    const state = { running: { startedAt: new Date().toISOString() } };
+    const containerStatuses = [{ name: 'operator', restartCount, state, lastState: {} }];
+    await fleet.namespace.client.request({ ...mergePatch, path, body: { status: { containerStatuses } } });
+    return (await status()).out;
+  };
+  expect(await statusAfter(1)).toMatch(/^RESTARTED: operator \S+-operator-1 started again at 2/);
+  expect(await statusAfter(0)).not.toContain('RESTARTED');
+});
+
 it('status names a ServiceAccount that was created again, and says since when no operator has led', async () => {
   const { namespace, tokens } = fleet;
   const [base, account] = [`/api/v1/namespaces/${namespace.name}`, `${release}-operator`];
