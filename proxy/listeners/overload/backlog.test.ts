@@ -256,6 +256,11 @@ describe('a thread whose clients give up', () => {
     expect(queue.prefersNewest(thread.run(100, rush).now)).toBe(true);
   });
 
+  it('remembers a rush over a short gap, but not for long', () => {
+    const thread = new Thread().run(2500, rush);
+    expect([1000, 2500].map((ms) => thread.run(ms).backlog.isInRush('shop'))).toEqual([true, false]);
+  });
+
   it('does not refuse the patient clients of another busy host', () => {
     const thread = new Thread().loop(2000, { host: 'batch', load: 0 }).run(8000, rush);
     expect([...thread.refused.keys()]).toEqual(['shop']);

@@ -67,7 +67,7 @@ export class Backlog {
   }
 
   isInRush(host: string): boolean {
-    return this.isBehind && this.queues.get(host)?.isInRush(this.now()) === true;
+    return this.queues.get(host)?.isInRush(this.now()) === true;
   }
 
   /** `host` and `key` must come from the configuration, so that clients cannot create queues. */

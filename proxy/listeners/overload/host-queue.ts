@@ -1,6 +1,6 @@
 // The requests of one host that wait in a data thread's backlog (backlog.ts), and what that host's requests cost.
 
-import { fewDepartures, maxWaitMs, WaitQueue } from './wait-queue.ts';
+import { fewDepartures, givingUpMs, maxWaitMs, WaitQueue } from './wait-queue.ts';
 
 /** The `host` of requests for hosts that have no route. */
 export const unroutedHost = '';
@@ -31,6 +31,7 @@ export class HostQueue extends WaitQueue {
   /** These two count until the next report. */
   usedMs = 0;
   refused = 0;
+  private lostClientsAt = Number.NEGATIVE_INFINITY;
 
   constructor(host: string) {
     super('request');
@@ -47,9 +48,12 @@ export class HostQueue extends WaitQueue {
     this.gaveUpAt = Number.NEGATIVE_INFINITY;
   }
 
-  /** The host needs more than its share, and its clients have begun to leave. */
+  /**
+   * Clients have recently left the host's queue. That outlasts forgetDepartures(), because the queue of a rush is often
+   * empty for a moment while its clients wait for their handshakes.
+   */
   isInRush(now: number): boolean {
-    return this.departures >= fewDepartures || this.prefersNewest(now);
+    return now - this.lostClientsAt < givingUpMs;
   }
 
   /**
@@ -57,6 +61,7 @@ export class HostQueue extends WaitQueue {
    * 300 ms. A host whose clients leave therefore gets less after each long turn, so that other hosts keep their clients.
    */
   fitShare(turnMs: number, now: number): void {
+    if (this.departures >= fewDepartures || this.prefersNewest(now)) this.lostClientsAt = now;
     const factor = turnMs > longTurnMs ? (0.8 * longTurnMs) / turnMs : 1.15;
     const fittedMs = this.isInRush(now) ? Math.max(leastShareMs, this.maxShareMs * factor) : sliceMs;
     this.maxShareMs = Math.min(fittedMs, sliceMs / 2);
