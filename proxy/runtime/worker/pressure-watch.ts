@@ -1,9 +1,10 @@
 // Measures what a data thread is short of: the container's memory, file descriptors, and its budget for clients. The
 // result goes into `pressure`, on which listeners and pools act. Once a second, the main thread is told what was refused.
-// The watch also limits garbage while memory is short, and pauses V8's top-tier compiler while CPU is short.
+// The watch also limits garbage while memory is short, and spares compiling and collecting while CPU is short.
 
 import { type MemoryUsage, openContainerMemory } from '#proxy/common/process/container-memory.ts';
 import { pauseOptimizer } from '#proxy/common/process/v8/compiler-flags.ts';
+import { GarbageAllowance } from '#proxy/common/process/v8/garbage-allowance.ts';
 import { GarbageLimit, type Heap } from '#proxy/common/process/v8/garbage-limit.ts';
 import { memoryFor } from '#proxy/common/process/memory-room.ts';
 import type { Backlog, BacklogReport } from '#proxy/listeners/overload/backlog.ts';
@@ -67,6 +68,7 @@ export class PressureWatch implements Swept, Disposable {
   private readonly readMemory: () => MemoryUsage;
   private readonly pauseOptimizer: (isPaused: boolean) => void;
   private readonly garbage: GarbageLimit;
+  private readonly allowance = new GarbageAllowance();
   private reportedAt = 0;
   /** When the thread was last not overloaded. */
   private calmAt = 0;
@@ -87,13 +89,16 @@ export class PressureWatch implements Swept, Disposable {
     const maxClients = clients.max || Number.POSITIVE_INFINITY;
     const sockets = clients.open + loads.originSockets;
     pressure.excessDescriptors = Math.max(excessOf(clients.open, maxClients), excessOf(sockets, descriptors));
-    this.measureMemory(now);
+    const memory = this.readMemory();
+    this.judgeMemory(now, memory);
     pressure.other =
       shortageOf('descriptors', clients.open, maxClients, threads) ??
       shortageOf('descriptors', sockets, descriptors, threads) ??
       budgetShortage();
     idle.closeOldest(pressure.memory === null ? excessOf(sockets, descriptors) / threads : idle.total);
-    this.pauseOptimizerInRush(now);
+    const isOverloaded = this.deps.backlog.isOverloaded || this.deps.handshakes?.isOverloaded === true;
+    this.pauseOptimizerInRush(now, isOverloaded);
+    this.allowance.review(now, isOverloaded, memory);
     if (now - this.reportedAt >= recentMs) this.report(now);
   }
 
@@ -103,8 +108,7 @@ export class PressureWatch implements Swept, Disposable {
     Object.assign(pressure, { memory: null, other: null, excessDescriptors: 0 });
   }
 
-  private pauseOptimizerInRush(now: number): void {
-    const isOverloaded = this.deps.backlog.isOverloaded || this.deps.handshakes?.isOverloaded === true;
+  private pauseOptimizerInRush(now: number, isOverloaded: boolean): void {
     if (!isOverloaded) this.calmAt = now;
     const isPaused = isOverloaded && now - this.calmAt < maxOptimizerPauseMs;
     // The pause is renewed in each sweep, because all threads share the flag and another thread may have cleared it.
@@ -112,9 +116,8 @@ export class PressureWatch implements Swept, Disposable {
     this.mayHavePaused = isPaused;
   }
 
-  private measureMemory(now: number): void {
+  private judgeMemory(now: number, { used, limit }: MemoryUsage): void {
     const { threads, budgetFollowsLimit } = this.deps;
-    const { used, limit } = this.readMemory();
     if (budgetFollowsLimit === true) resizeBudget(memoryFor(0, limit, threads));
     pressure.memory = null;
     if (used <= limit * shortMemoryShare) return;

@@ -1,4 +1,4 @@
-// Steers how V8's heaps grow and shrink. The flags belong to the process, so only the main thread may set them.
+// Steers how V8's heaps grow and shrink. The flags belong to the process, so the main thread sets them for all threads.
 // docs/internals/decisions/0016-speed.md lists every flag with its reason.
 
 import { setFlagsFromString } from 'node:v8';
@@ -50,11 +50,16 @@ function heldFlag(held: string, usual: string): () => DisposableStack {
  * one-second connections to ten thousand upstreams left 70 MB of garbage next to 80 MB in use. Collections stay rare,
  * since request objects die young.
  */
-const growthPercent = 40;
+export const growthPercent = 40;
+
+/** Applies to each thread from the end of its next full collection. Any thread may call this, because the flag is a number. */
+export function setHeapGrowth(percent: number): void {
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
+}
 
 export function keepHeapsSmall(): void {
   scavengeAlone();
-  setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
+  setHeapGrowth(growthPercent);
   collectWhenCalm();
 }
 
@@ -71,14 +76,14 @@ function scavengeAlone(): void {
 export function limitOperatorHeap(): () => void {
   scavengeAlone();
   keepRequestsYoung();
-  setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
+  setHeapGrowth(growthPercent);
   const young = holdYoungGeneration();
   return () => young[Symbol.dispose]();
 }
 
 /** For the threads of functions. The size of a heap only reflects a function's usage if little of the heap is garbage. */
 export function keepHeapsMeasurable(): void {
-  setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
+  setHeapGrowth(growthPercent);
   setFlagsFromString('--initial-old-space-size=16');
 }
 
