@@ -32,6 +32,8 @@ export interface HostEffect {
   readonly endpoints: readonly string[];
   /** The edited routes, which are judged apart from the host. Empty if routes were only removed, or are too many. */
   readonly routes: readonly EditedRoute[];
+  /** Whether the edits touch a protection of this host, or remove one of its routes. */
+  readonly isProtective: boolean;
 }
 
 export interface Effect {
@@ -106,6 +108,7 @@ export function effectsOf({ edited, delta, compiler }: Compiled, index: Affected
         name: host.name,
         target: targetOf(host, routes),
         routedBy,
+        isProtective: protects,
         routes: editedOnes.length > maxRoutesPerHost ? [] : editedOnes,
         editedBy: new Map(own.map(([unit, { kind, namespace, name }]) => [unit, { kind, namespace, name }])),
         endpoints: [...new Set(host.after.flatMap((route) => route.units))].filter(

@@ -112,7 +112,7 @@ export class HostWatch {
   restart(effect: HostEffect, now: number): void {
     // The new entries appear twice, so that they both come first and overwrite the old values.
     const editedBy = new Map([...effect.editedBy, ...this.effect.editedBy, ...effect.editedBy]);
-    this.effect = { ...effect, editedBy };
+    this.effect = { ...effect, editedBy, isProtective: effect.isProtective || this.effect.isProtective };
     this.firstSecond = Math.round((now - this.startedAt) / 1000) + thresholds.applySeconds;
     this.after = noCounts();
     this.causes = [];
@@ -126,7 +126,7 @@ export class HostWatch {
 
   /**
    * Adds the traffic that the proxies reported when asked at `askedAt`. `isProtective` says whether the change touches
-   * a protection.
+   * a protection of any host.
    */
   take(traffic: HostTraffic, askedAt: number, isProtective: boolean): void {
     this.askedAt = Math.max(this.askedAt, askedAt);
@@ -173,7 +173,7 @@ export class HostWatch {
     const { before } = this;
     const [cause] = this.causes;
     // A limit or quota that the change has left alone runs out by itself, also just after an edit.
-    if (!isProtective && cause !== undefined && this.causes.every(isLimitReached)) return;
+    if (!this.effect.isProtective && cause !== undefined && this.causes.every(isLimitReached)) return;
     const isOwnRefusal = isProtective && Boolean(cause?.filter) && this.effect.editedBy.has(cause?.pipeline ?? '');
     const { onset, lasted } = courseOf(timeline, shareOf(before));
     const isLate = onset + thresholds.applySeconds > thresholds.onsetSeconds;

@@ -7,6 +7,9 @@ import { judgedGateway as gateway } from '#test/support/harness/judged-gateway.t
 const site = (paths: Record<string, string> = { '/': 'app' }) =>
   ingress('web', { rules: [hostRule('shop.example', paths)] });
 const swapped = site({ '/': 'next' });
+const traces = [
+  { pipeline: 'limits', unit: 'pipeline/limits', steps: [{ node: 'daily', result: 'rateLimited', durationMs: 0 }] },
+];
 
 it.each([
   ['after a harmless edit blames nothing', swapped, 0, 'unknown'],
@@ -14,9 +17,6 @@ it.each([
   ['after an edit of a protection is blamed', site({ '/': 'next', '/more': 'app' }), 0, 'bad'],
 ])('a limit that runs out %s', async (_, first, failures, verdict) => {
   const { apply, run, each, send, request, latest } = gateway(first);
-  const traces = [
-    { pipeline: 'limits', unit: 'pipeline/limits', steps: [{ node: 'daily', result: 'rateLimited', durationMs: 0 }] },
-  ];
   await run(120, undefined, 20);
   // The removal of a route counts as a protection.
   apply(site());
@@ -25,4 +25,13 @@ it.each([
     send(request('/', { status: 503 }), failures),
   ]);
   expect(latest().verdict).toBe(verdict);
+});
+
+it("a limit that runs out is not blamed on a change that only touches another host's protection", async () => {
+  const other = (paths: Record<string, string>) => ingress('other', { rules: [hostRule('other.example', paths)] });
+  const { apply, run, each, send, request, latest } = gateway(swapped, other({ '/': 'app', '/more': 'app' }));
+  await run(120, undefined, 20);
+  apply(site(), other({ '/': 'app' }));
+  await each(61, () => send(request('/', { status: 429, traces, upstreams: [] }), 15));
+  expect(latest().verdict).toBe('unknown');
 });
