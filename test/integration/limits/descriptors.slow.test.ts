@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { cli } from '#test/support/command.ts';
 import { get } from '#test/support/clients/answers.ts';
 import { get as request, Http2Peer } from '#test/support/clients/http2-peer.ts';
@@ -17,7 +17,6 @@ import { until } from '#test/support/until.ts';
 // clients can still reach their origins. If descriptors run out anyway, open connections keep working. A shortage is
 // logged once.
 
-const rest = new AsyncDisposableStack();
 const limit = 128;
 /** Half of the descriptors that the process does not need for itself. */
 const maxClients = 24;
@@ -25,11 +24,11 @@ const reported = 'out of file descriptors';
 const over = 'file descriptors are available again';
 const authority = [':authority', 'a.test'] as const;
 
-afterEach(() => rest.disposeAsync());
-
 describe('a proxy with few file descriptors', () => {
   it('serves as many clients as it can, still serves its own pages, and logs a shortage once', async () => {
     allowLoggedError(reported);
+    const rest = new AsyncDisposableStack();
+    onTestFinished(() => rest.disposeAsync());
     const origin = rest.use(
       await startRawOrigin((connection) => connection.onRequest(() => connection.send(answer('ok')))),
     );
@@ -101,7 +100,8 @@ describe('a proxy with few file descriptors', () => {
     );
     const page = await metrics(admin);
     expect(page).toContain(`process_max_fds ${limit}\n`);
-    expect(page).toMatch(/errors_total\{code="PoolExhausted"[^}]*\} [1-9]/);
+    // A slow proxy may notice the shortage, and refuse calls, before the kernel has refused a descriptor.
+    expect(page).toMatch(/errors_total\{code="(PoolExhausted|Overloaded)"[^}]*\} [1-9]/);
   });
 });
 
