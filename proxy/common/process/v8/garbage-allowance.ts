@@ -27,7 +27,7 @@ export class GarbageAllowance {
     this.heap = heap;
   }
 
-  /** Call several times a second. Each call renews the allowance, because another thread may have reset the shared flag. */
+  /** Call several times a second. Each call sets V8's heap growth again, because another thread may have reset that flag. */
   review(now: number, isOverloaded: boolean, { used, limit }: MemoryUsage): void {
     if (isOverloaded) this.overloadedAt = now;
     if (now - this.overloadedAt > holdMs || used > limit * maxMemoryShare) return this.withdraw();

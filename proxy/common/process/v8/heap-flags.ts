@@ -52,7 +52,10 @@ function heldFlag(held: string, usual: string): () => DisposableStack {
  */
 export const growthPercent = 40;
 
-/** Applies to each thread from the end of its next full collection. Any thread may call this, because the flag is a number. */
+/**
+ * Sets how much each thread's old generation may grow after its next full collection. Any thread may call this function,
+ * because threads can safely set a numeric flag of V8 at the same time.
+ */
 export function setHeapGrowth(percent: number): void {
   setFlagsFromString(`--heap-growing-percent=${percent}`);
 }
