@@ -32,6 +32,7 @@ import {
 import { compactAfterWarmUp, trimFirstUnits } from '#proxy/common/process/v8/after-load.ts';
 import { shrinkThreadAtRest } from '#proxy/common/process/v8/at-rest.ts';
 import { collectAfterBursts } from '#proxy/common/process/v8/burst-watch.ts';
+import { SmallChanges } from '#proxy/common/process/v8/small-changes.ts';
 import { trimHeap } from '#proxy/common/process/v8/collect.ts';
 import { logBugsTo, contain, containRejections } from '#proxy/common/process/contain.ts';
 import { BackendCounter } from '#proxy/telemetry/metrics/backend-counts.ts';
@@ -308,7 +309,7 @@ export function runThread(features: readonly ThreadFeature[]): void {
   containRejections();
   const start = workerData as ThreadStart;
   const clients = new ClientSlots(start.maxClients, start.clients);
-  const plane = afterFirstLoad(startPlane(start, answer, features), () => {
+  const plane = withHeapUpkeep(startPlane(start, answer, features), () => {
     trimFirstUnits();
     shrinkThreadAtRest();
     collectAfterBursts(() => clients.open / (start.count ?? 1) + originSockets());
@@ -318,19 +319,23 @@ export function runThread(features: readonly ThreadFeature[]): void {
   answer({ type: 'ready' });
 }
 
-/** Calls `onLoaded` once, when the thread has applied its first units. */
-function afterFirstLoad(plane: DataPlane, onLoaded: () => void): DataPlane {
+/** Calls `onLoaded` once, when the thread has applied its first units, and frees the memory that later changes leave. */
+function withHeapUpkeep(plane: DataPlane, onLoaded: () => void): DataPlane {
+  const smallChanges = new SmallChanges();
   let version = '';
+  let changedUnits = 0;
   let isLoaded = false;
   return {
     ...plane,
     prepare(step) {
       ({ version } = step.change);
+      // The units of a large change arrive as an iterator. They are built together, so they leave no sparse pages.
+      changedUnits = Array.isArray(step.change.upserts) ? step.change.upserts.length : 0;
       return plane.prepare(step);
     },
     commit(rejected) {
       plane.commit(rejected);
-      if (isLoaded) return;
+      if (isLoaded) return smallChanges.add(changedUnits);
       isLoaded = version !== '';
       if (isLoaded) setImmediate(onLoaded);
     },

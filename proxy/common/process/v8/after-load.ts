@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import { releaseFreedMemory } from '../system-calls.ts';
 import { hadRecentRequest, onNextRest } from './at-rest.ts';
-import { collectIncrementally, compactIncrementally, lastingBytes, trimHeap } from './collect.ts';
+import { collectIncrementally, compactIncrementally, trimHeap } from './collect.ts';
+import { SmallChanges } from './small-changes.ts';
 
 /** Only thousands of units make a heap larger than this. */
 const smallHeapBytes = 64 * 1024 * 1024;
@@ -22,8 +23,8 @@ const maxCompactedBytes = 32 * 1024 * 1024;
 const socketsClosedMs = 50;
 const compactionMs = 150;
 
+const smallChanges = new SmallChanges();
 let isStartTrimmed = false;
-let smallChangesSize = 0;
 let calmWatch: NodeJS.Timeout | undefined;
 
 /** Never blocks a thread that serves requests, as even the main thread does in a sidecar and with `--threads 0`. */
@@ -80,7 +81,7 @@ export function trimIfLarge(size: number): void {
  * `expectsWork` says that the process is only waiting for more.
  */
 export function trimAfter(size: number, expectsWork = () => false, trim = trimUnlessServing): void {
-  if (size < largeChange) return freeAfterMany(size);
+  if (size < largeChange) return smallChanges.add(size);
   clearInterval(calmWatch);
   let before = process.cpuUsage();
   let checks = 0;
@@ -91,16 +92,4 @@ export function trimAfter(size: number, expectsWork = () => false, trim = trimUn
     clearInterval(calmWatch);
     trim();
   }, checkMs).unref();
-}
-
-/**
- * Many small changes leave as much garbage and freed memory behind as one large change. While changes keep coming, the
- * process is never calm, so a small heap is collected incrementally. For a large heap, that would cost too much CPU.
- */
-function freeAfterMany(size: number): void {
-  smallChangesSize += size;
-  if (smallChangesSize < largeChange) return;
-  smallChangesSize = 0;
-  releaseFreedMemory();
-  if (lastingBytes() < smallHeapBytes) collectIncrementally();
 }

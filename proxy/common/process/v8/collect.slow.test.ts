@@ -35,6 +35,29 @@ it('frees the old generation of an idle thread, but not within the call', async 
   expect(shareAfterCall).toBeGreaterThan(0.9);
 });
 
+it.each([
+  ['frees sparse pages when it shrinks the heap', 'shrinkIncrementally', true],
+  ['leaves sparse pages in an ordinary collection', 'collectIncrementally', false],
+])('%s', (_, collection, shrinks) => {
+  const script = `
+    const collect = require('./collect.ts');
+    const oldSpace = () => v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space').space_size;
+    globalThis.units = Array.from({ length: 900_000 }, (_, index) => ({ index, name: '', hash: '' }));
+    collect.trimHeap();
+    // A third of each page becomes free, which is too little for V8's own compaction.
+    for (let index = 0; index < units.length; index += 3) units[index] = null;
+    gc();
+    gc();
+    const before = oldSpace();
+    collect.${collection}();
+    // This call finishes a collection that is under way.
+    gc();
+    process.stdout.write(String(before - oldSpace()));`;
+  const options = { encoding: 'utf8', cwd: import.meta.dirname, timeout: 30_000 } as const;
+  const freedBytes = Number(execFileSync(process.execPath, ['--expose-gc', '-e', script], options));
+  expect(freedBytes > 2 * 1024 * 1024, `${freedBytes} bytes were freed`).toBe(shrinks);
+});
+
 it('keeps code whose classes have no object over many collections', () => {
   const script = `
     const { collectIncrementally } = require('./collect.ts');

@@ -43,6 +43,16 @@ export function compactIncrementally(): void {
   setFlagsFromString('--no-compact-on-every-full-gc');
 }
 
+/**
+ * Like compactIncrementally(), but with a shorter final pause: only pages that are at least a fifth free are emptied, up
+ * to 12 MB. The young generation shrinks too. Code that was compiled for classes without a live object is discarded.
+ */
+export function shrinkIncrementally(): void {
+  setFlagsFromString('--memory-saver-mode');
+  collectIncrementally();
+  setFlagsFromString('--no-memory-saver-mode');
+}
+
 /** The thread's old generation and buffers, including garbage. */
 export function lastingBytes(): number {
   const old = getHeapSpaceStatistics().filter(({ space_name: name }) => /^(old|large_object)_space$/.test(name));
