@@ -8,8 +8,8 @@ import { lastingBytes, shrinkIncrementally } from './collect.ts';
 
 /** The number of changed units that makes shrinking the heap worthwhile. */
 const worthwhileUnits = 1000;
-/** A larger heap would take too much CPU. */
-const maxHeapBytes = 64 * 1024 * 1024;
+/** A larger heap would take too much CPU. The size includes garbage, with which even a small operator exceeds 64 MiB. */
+const maxHeapBytes = 96 * 1024 * 1024;
 /** Some code must be compiled again afterwards, so a thread that works for more than this share of its time waits. */
 const maxBusyShare = 0.5;
 /** Bounds the CPU that a flood of changes can spend on shrinking and compiling. */
