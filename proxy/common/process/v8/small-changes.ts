@@ -8,9 +8,9 @@ import { lastingBytes, shrinkIncrementally } from './collect.ts';
 
 /** The number of changed units that makes shrinking the heap worthwhile. */
 const worthwhileUnits = 1000;
-/** A larger heap would take too much CPU. The size includes garbage, with which even a small operator exceeds 64 MiB. */
+/** Shrinking a larger heap would take too much CPU. This bound leaves room for garbage, which counts in the size. */
 const maxHeapBytes = 96 * 1024 * 1024;
-/** Some code must be compiled again afterwards, so a thread that works for more than this share of its time waits. */
+/** Shrinking the heap discards compiled code, so a thread postpones shrinking while it is busier than this share. */
 const maxBusyShare = 0.5;
 /** Bounds the CPU that a flood of changes can spend on shrinking and compiling. */
 const minIntervalMs = 30_000;
