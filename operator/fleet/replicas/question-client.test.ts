@@ -202,7 +202,7 @@ describe('askFleet', () => {
     const { clock, state, ask, replica } = await world(run);
     addProxy(await replica('127.0.0.1'), 'b', () => 1);
     state.live = new Error('forbidden');
-    expect(reasons(await ask('q', null))).toEqual(['the other operator replicas: cannot list them: forbidden']);
+    expect(reasons(await ask('q', null))).toEqual(['the rest of the fleet: cannot list the operators: forbidden']);
     for (const live of [['127.0.0.1'], new Error('down')]) {
       state.live = live;
       clock.advance(5_000);

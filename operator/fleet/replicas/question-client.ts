@@ -49,7 +49,8 @@ export class QuestionClient implements Disposable {
 
   readonly ask: AskFleet = async (question, input) => {
     await this.refreshReplicas();
-    if (this.replicas === null) return unanswered('the other operator replicas', `cannot list them: ${this.listError}`);
+    if (this.replicas === null)
+      return unanswered('the rest of the fleet', `cannot list the operators: ${this.listError}`);
     return joinAnswers(await Promise.all(this.replicas.map((address) => this.askReplica(address, question, input))));
   };
 
