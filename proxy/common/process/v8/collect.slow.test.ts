@@ -12,10 +12,10 @@ it('trims the heaps of several threads at the same time', async () => {
   expect(exits.flat()).toEqual([0, 0, 0, 0]);
 });
 
-it('frees the old generation of an idle thread, but not within the call', async () => {
+it('frees the old generation of an idle thread, but not within the call', () => {
   const code = `
-    const { parentPort, workerData } = require('node:worker_threads');
-    const { collectIncrementally, trimHeap } = require(workerData);
+    const { parentPort } = require('node:worker_threads');
+    const { collectIncrementally, trimHeap } = require('./collect.ts');
     const used = () => require('node:v8').getHeapStatistics().used_heap_size;
     globalThis.burst = Array.from({ length: 1_000_000 }, (_, index) => ({ index }));
     // With few live objects, the first small step would finish the collection.
@@ -30,8 +30,13 @@ it('frees the old generation of an idle thread, but not within the call', async 
       const shareAfterCall = used() / before;
       setInterval(() => used() < before * 0.8 && parentPort.postMessage(shareAfterCall), 20);
     });`;
-  await using worker = new Worker(code, { eval: true, workerData: `${import.meta.dirname}/collect.ts` });
-  const [shareAfterCall] = await once(worker, 'message');
+  const script = `
+    const worker = new worker_threads.Worker(process.argv[1], { eval: true, execArgv: [] });
+    worker.once('message', (share) => process.stdout.write(String(share), () => worker.terminate()));`;
+  // On a busy machine, V8's helper threads could otherwise mark the whole heap between the two calls.
+  const args = ['--no-concurrent-marking', '-e', script, code];
+  const options = { encoding: 'utf8', cwd: import.meta.dirname, timeout: 30_000 } as const;
+  const shareAfterCall = Number(execFileSync(process.execPath, args, options));
   expect(shareAfterCall).toBeGreaterThan(0.9);
 });
 
