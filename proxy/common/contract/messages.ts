@@ -26,7 +26,7 @@ import { asOf } from './as-of.ts';
  * docs/internals/push-protocol.md lists what each version added. A version that is on main is never extended, because proxies
  * that use it may be running.
  */
-export const protocolVersion = { major: 1, minor: 24 } as const;
+export const protocolVersion = { major: 1, minor: 25 } as const;
 /** The first minor version that supports `tickets`. */
 export const ticketsSince = 1;
 /** The same for units over `maxUnitBytes`. */
