@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import path from 'node:path';
 import { generate } from 'mqtt-packet';
 import { install, temporaryFolder } from '#test/conformance/tool.ts';
+import { cli } from '#test/support/command.ts';
 import { Fleet } from '#test/support/gateway/fleet.ts';
 import { manifest, object } from '#test/support/fixtures/manifests.ts';
 import { startMosquitto } from '#test/support/servers/mosquitto.ts';
@@ -14,21 +15,24 @@ import { reservePort } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import { Clients } from './mqtt-load.ts';
 import { accepts, cpuNanos } from './processes.ts';
-import { median, report, shown } from './figures.ts';
+import { released, releasedCli } from './peers/easegress.ts';
+import { median, releaseCheck, report, shown } from './figures.ts';
 
 interface Load {
   readonly publishers: number;
   readonly window: number;
   readonly messages: number;
-  /** Whether the rate has a guard. A lone message waits for the disk, which mosquitto does not. */
-  readonly isJudged: boolean;
+}
+
+interface Broker {
+  readonly pid: number;
+  readonly port: number;
 }
 
 const [rounds, subscribers] = [5, 10];
-const leastRatio = 0.3;
 const rows: Readonly<Record<string, Load>> = {
-  '200 publishers, 1 in flight each': { publishers: 200, window: 1, messages: 40_000, isJudged: true },
-  '1 publisher, 1 in flight': { publishers: 1, window: 1, messages: 2000, isJudged: false },
+  '200 publishers, 1 in flight each': { publishers: 200, window: 1, messages: 40_000 },
+  '1 publisher, 1 in flight': { publishers: 1, window: 1, messages: 2000 },
 };
 
 /** The returned function sends the messages, and resolves when all are acknowledged and delivered. */
@@ -69,14 +73,15 @@ async function prepare(clients: Clients, prefix: string, { publishers, window, m
 
 async function compare(title: string, prefix: string, load: Load): Promise<void> {
   using stack = new DisposableStack();
-  const warm = async ({ pid, port }: typeof ours) => {
+  const warm = async ({ pid, port }: Broker) => {
     const send = await prepare(stack.use(new Clients(port, true)), prefix, load);
     await send();
     return { pid, send, micros: [] as number[], rates: [] as number[] };
   };
   const both = [await warm(ours), await warm(mosquitto)] as const;
+  const former = await warm(release);
   for (let round = 0; round < rounds; round++) {
-    for (const { pid, send, micros, rates } of both) {
+    for (const { pid, send, micros, rates } of [...both, former]) {
       const [cpu, began] = [cpuNanos(pid), performance.now()];
       await send();
       micros.push((cpuNanos(pid) - cpu) / 1000 / load.messages);
@@ -87,22 +92,30 @@ async function compare(title: string, prefix: string, load: Load): Promise<void>
   report({
     what: `${title}: messages a second ÷ mosquitto`,
     value: shown(ratio),
-    ...(load.isJudged && { target: `≥ ${leastRatio}`, isGuard: true, passed: ratio >= leastRatio }),
     detail: both
       .map(({ rates, micros }) => `${shown(median(rates))} at ${shown(median(micros), ' µs')} of CPU`)
       .join(' ÷ '),
   });
+  report(releaseCheck(`${title}: CPU ÷ ${released.name}`, both[0].micros, former.micros));
+}
+
+async function startBroker(name: string, command: string): Promise<Broker> {
+  const fleet = fleets.use(
+    new Fleet({ dir: path.join(folder.path, name), command, threads: 1, core: 1, debug: false }),
+  );
+  const port = await reservePort();
+  const spec = { address: '127.0.0.1', port, anonymous: true, brokerMode: true, store: { sqlite: {} } };
+  writeFileSync(path.join(fleet.manifests, 'mqtt.yaml'), manifest(object('MQTTProxy', 'bench', spec)));
+  await fleet.startOperator();
+  const { pid } = await fleet.startProxy(1);
+  await until('the proxy serves MQTT', () => accepts(port));
+  return { pid, port };
 }
 
 const [programs = ''] = await install('mosquitto');
 using folder = temporaryFolder();
-await using fleet = new Fleet({ dir: folder.path, threads: 1, core: 1, debug: false });
+await using fleets = new AsyncDisposableStack();
 await using mosquitto = await startMosquitto(programs, folder.path, '1', { persists: true });
 execFileSync('taskset', ['-a', '-c', '-p', '0', String(process.pid)]);
-const port = await reservePort();
-const spec = { address: '127.0.0.1', port, anonymous: true, brokerMode: true, store: { sqlite: {} } };
-writeFileSync(path.join(fleet.manifests, 'mqtt.yaml'), manifest(object('MQTTProxy', 'bench', spec)));
-await fleet.startOperator();
-const ours = { pid: (await fleet.startProxy(1)).pid, port };
-await until('the proxy serves MQTT', () => accepts(port));
+const [ours, release] = [await startBroker('current', cli), await startBroker('released', releasedCli)];
 for (const [index, [title, load]] of Object.entries(rows).entries()) await compare(title, `row${index}`, load);

@@ -9,7 +9,8 @@ import { cli } from '#test/support/command.ts';
 import { manifest, pipeline, route, server } from '#test/support/fixtures/manifests.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { parseH2load } from './compare/load.ts';
-import { type Figure, median, ratioOf, type Settings, shown } from './figures.ts';
+import { type Figure, median, ratioOf, releaseCheck, type Settings, shown } from './figures.ts';
+import { released, releasedCli } from './peers/easegress.ts';
 import { envoyBinary } from './peers/envoy.ts';
 import { cpuMicros, startPinned } from './processes.ts';
 
@@ -18,26 +19,25 @@ export async function measureProxyWasm({ dir, rounds, seconds }: Settings): Prom
   const code = path.join(dir, 'headers.wasm');
   copyFileSync(path.join(built.trim(), 'rust-headers.wasm'), code);
   const ports = async (): Promise<[number, number]> => [await reservePort(), await reservePort()];
-  const [ours, theirs] = [await ports(), await ports()];
+  const [ours, former, theirs] = [await ports(), await ports(), await ports()];
   const mock = { name: 'mock', kind: 'Mock', rules: [{ match: {}, code: 200 }] };
-  const objects = path.join(dir, 'proxy-wasm.yaml');
-  writeFileSync(
-    objects,
-    manifest(
-      server('plain', ours[0], [route('/', 'plain')]),
-      server('wasm', ours[1], [route('/', 'wasm')]),
-      pipeline('plain', [mock]),
-      pipeline('wasm', [{ name: 'wasm', kind: 'WasmHost', code: 'headers.wasm' }, mock]),
-    ),
-  );
+  const startGateway = (bundle: string, [plain, wasm]: [number, number]) => {
+    const objects = path.join(dir, `${wasm}.yaml`);
+    writeFileSync(
+      objects,
+      manifest(
+        server('plain', plain, [route('/', 'plain')]),
+        server('wasm', wasm, [route('/', 'wasm')]),
+        pipeline('plain', [mock]),
+        pipeline('wasm', [{ name: 'wasm', kind: 'WasmHost', code: 'headers.wasm' }, mock]),
+      ),
+    );
+    const flags = ['--threads=1', '--admin=127.0.0.1:0', '--debug-port=0', `--access-log=${dir}/${wasm}.log`];
+    return startPinned([process.execPath, bundle, 'run', '-f', objects, ...flags], '1', wasm, `${dir}/stderr`);
+  };
+  await using own = await startGateway(cli, ours);
+  await using release = await startGateway(releasedCli, former);
   const listeners = [listener(theirs[0], null), listener(theirs[1], code)];
-  const flags = ['--threads=1', '--admin=127.0.0.1:0', '--debug-port=0', `--access-log=${dir}/proxy-wasm.log`];
-  await using own = await startPinned(
-    [process.execPath, cli, 'run', '-f', objects, ...flags],
-    '1',
-    ours[1],
-    `${dir}/stderr`,
-  );
   const configuration = JSON.stringify({ static_resources: { listeners } });
   const command = [envoyBinary(), '--config-yaml', configuration, '--concurrency', '1', '--disable-hot-restart'];
   await using envoy = await startPinned(command, '1', theirs[1], `${dir}/stderr`);
@@ -70,8 +70,14 @@ export async function measureProxyWasm({ dir, rounds, seconds }: Settings): Prom
     }
   }
   const detail = `${shown(median(our), ' µs')} ÷ ${shown(median(their), ' µs')}`;
+  // Both versions get the load at once, so that noise affects them alike. The first two rounds warm up.
+  const paired: [now: number, before: number][] = [];
+  for (let round = 0; round < rounds + 4; round++)
+    paired.push(await Promise.all([cost(own.pid, ours[1]), cost(release.pid, former[1])]));
+  const [now, before] = [paired.slice(2).map((pair) => pair[0]), paired.slice(2).map((pair) => pair[1])];
   return [
-    { ...ratioOf('a module that reads a header and sets two: added CPU ÷ envoy', { guard: 5.3 }, our, their), detail },
+    { ...ratioOf('a module that reads a header and sets two: added CPU ÷ envoy', undefined, our, their), detail },
+    releaseCheck(`a request with that module: CPU ÷ ${released.name}`, now, before),
   ];
 }
 

@@ -6,19 +6,83 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { cli } from '#test/support/command.ts';
 import { Fleet } from '#test/support/gateway/fleet.ts';
 import { callPort } from '#test/support/gateway/mesh.ts';
 import { reservePort } from '#test/support/ports.ts';
 import { until } from '#test/support/until.ts';
 import { parseH2load, parseWrk, type LoadResult } from './compare/load.ts';
 import { startOrigin } from './compare/origin.ts';
+import { released, releasedCli } from './peers/easegress.ts';
 import { startNginxHops, type Hops } from './peers/nginx-hops.ts';
 import { cpuMicros, residentMb } from './processes.ts';
-import { atMost, type Figure, median, noted, ratioOf, type Settings, shown } from './figures.ts';
+import { atMost, type Figure, median, noted, ratioOf, releaseCheck, type Settings, shown } from './figures.ts';
 
 export async function measureSidecars({ dir, rounds, seconds }: Settings): Promise<Figure[]> {
   await using origin = await startOrigin(dir);
   await using fleet = new Fleet({ dir, threads: 0, core: 1, debug: false });
+  const ours = await startSidecars(fleet, origin.port);
+  await sleep(10_000);
+  const largestMb = (): number => Math.max(...ours.pids.map((pid) => residentMb(pid)));
+  const idleMb = largestMb();
+
+  await using nginx = await startNginxHops(dir, origin.port);
+  const cold = await measureCpu(ours, warmUpCalls);
+  await measureCpu(nginx, 1000);
+  const [our, their]: [Round[], Round[]] = [[], []];
+  for (let round = 0; round < rounds; round++) {
+    const direct = await wrk(origin.port, seconds);
+    their.push(await measureRound(nginx, direct, seconds));
+    our.push(await measureRound(ours, direct, seconds));
+  }
+  const loadedMb = largestMb();
+  await sleep(25_000);
+  const failed = [cold, ...our, ...their].reduce((sum, round) => sum + round.failed, 0);
+  if (failed > 0) throw new Error(`${failed} calls failed`);
+  const compared = (what: string, stat: 'micros' | 'addedMs', unit: string): Figure => {
+    const [own = [], other = []] = [our, their].map((all) => all.map((round) => round[stat]));
+    return {
+      ...ratioOf(what, undefined, own, other),
+      detail: `${shown(median(own), unit)} ÷ ${shown(median(other), unit)}`,
+    };
+  };
+  return [
+    compared('two sidecars with mutual TLS: CPU ÷ two nginx', 'micros', ' µs'),
+    compared('the same: added latency at p50', 'addedMs', ' ms'),
+    noted('idle sidecar: RSS', idleMb, ' MB'),
+    {
+      ...atMost('sidecar 25 s after load: RSS', { guard: 107 }, largestMb(), ' MB'),
+      detail: `under load ${shown(loadedMb, ' MB')}`,
+    },
+    await compareWithRelease(origin.port, { dir, rounds, seconds }),
+  ];
+}
+
+/** New sidecars of both versions get the load at once, so that noise and V8's warm-up affect them alike. */
+async function compareWithRelease(
+  originPort: number,
+  { dir, rounds, seconds }: Omit<Settings, 'short'>,
+): Promise<Figure> {
+  await using fleets = new AsyncDisposableStack();
+  const versions: Hops[] = [];
+  for (const [name, command] of Object.entries({ current: cli, released: releasedCli })) {
+    const fleet = new Fleet({ dir: path.join(dir, name), command, threads: 0, core: 1, debug: false });
+    versions.push(await startSidecars(fleets.use(fleet), originPort));
+  }
+  const measureBoth = (calls: number) => Promise.all(versions.map((hops) => measureCpu(hops, calls)));
+  await measureBoth(warmUpCalls);
+  const results: Omit<Round, 'addedMs'>[][] = [];
+  for (let round = 0; round < rounds + 4; round++) results.push(await measureBoth(seconds * callsPerRoundSecond));
+  if (results.flat().some(({ failed }) => failed > 0)) throw new Error('calls failed beside the last release');
+  const [now = [], before = []] = versions.map((_, index) =>
+    results.map((round) => round[index]?.micros ?? Number.NaN),
+  );
+  return releaseCheck(`two sidecars with mutual TLS: CPU ÷ ${released.name}`, now, before);
+}
+
+/** Starts the fleet's operator, and the sidecars of a caller and of the origin. */
+async function startSidecars(fleet: Fleet, originPort: number): Promise<Hops> {
+  const dir = path.dirname(fleet.manifests);
   writeMesh(fleet, [{ name: 'orders' }, { name: 'stock' }]);
   await fleet.startOperator();
   const outgoing = await reservePort();
@@ -35,44 +99,11 @@ export async function measureSidecars({ dir, rounds, seconds }: Settings): Promi
     ]);
   const sidecars = [
     await start('orders', [`--outgoing=127.0.0.1:${outgoing}`]),
-    await start('stock', ['--outgoing=127.0.0.1:0', `--port=${origin.port}`]),
+    await start('stock', ['--outgoing=127.0.0.1:0', `--port=${originPort}`]),
   ];
   const call = () => callPort(outgoing, '/', { headers: { host: 'stock' } }).catch(() => null);
   await until('orders reaches stock', async () => (await call())?.status === 200);
-  await sleep(10_000);
-  const largestMb = (): number => Math.max(...sidecars.map(({ pid }) => residentMb(pid)));
-  const idleMb = largestMb();
-
-  await using nginx = await startNginxHops(dir, origin.port);
-  const ours: Hops = { port: outgoing, pids: sidecars.map(({ pid }) => pid) };
-  const cold = await measureCpu(ours, warmUpCalls);
-  await measureCpu(nginx, 1000);
-  const [our, their]: [Round[], Round[]] = [[], []];
-  for (let round = 0; round < rounds; round++) {
-    const direct = await wrk(origin.port, seconds);
-    their.push(await measureRound(nginx, direct, seconds));
-    our.push(await measureRound(ours, direct, seconds));
-  }
-  const loadedMb = largestMb();
-  await sleep(25_000);
-  const failed = [cold, ...our, ...their].reduce((sum, round) => sum + round.failed, 0);
-  if (failed > 0) throw new Error(`${failed} calls failed`);
-  const compared = (what: string, guard: number, stat: 'micros' | 'addedMs', unit: string): Figure => {
-    const [own = [], other = []] = [our, their].map((all) => all.map((round) => round[stat]));
-    return {
-      ...ratioOf(what, { guard }, own, other),
-      detail: `${shown(median(own), unit)} ÷ ${shown(median(other), unit)}`,
-    };
-  };
-  return [
-    compared('two sidecars with mutual TLS: CPU ÷ two nginx', 2.7, 'micros', ' µs'),
-    compared('the same: added latency at p50', 3, 'addedMs', ' ms'),
-    noted('idle sidecar: RSS', idleMb, ' MB'),
-    {
-      ...atMost('sidecar 25 s after load: RSS', { guard: 107 }, largestMb(), ' MB'),
-      detail: `under load ${shown(loadedMb, ' MB')}`,
-    },
-  ];
+  return { port: outgoing, pids: sidecars.map(({ pid }) => pid) };
 }
 
 /** V8 optimises a function after a number of calls, so a slower machine needs a longer warm-up. */

@@ -16,7 +16,7 @@ const browser = { 'Accept-Language': 'en-US,en;q=0.5', 'Accept-Encoding': 'gzip,
 const cases = [
   [
     'GET',
-    { guard: 3.7 },
+    undefined,
     200,
     () =>
       inspected(`/search?q=${word()}&page=${serial}&sort=${word()}`, {

@@ -40,6 +40,7 @@ export interface Row {
   /** The CPU of `own` is divided by that of `peer`. */
   readonly own: Peer;
   readonly peer: Peer;
+  /** A ratio to another gateway depends on the machine, so it may have a goal but never a guard. */
   readonly target?: Limit;
   readonly p99Target?: number;
   /** Measured for comparison. */
@@ -84,14 +85,13 @@ export const baseRow: Row = {
   ...plain,
   name: 'base',
   title: 'a minimal request',
-  target: { guard: 1.8 },
   others: [haproxy, caddy, httpProxy, nodeFloor],
 };
 
 export const rows: readonly Row[] = [
   browserRow,
   steadyRow,
-  { ...multiplexed, name: 'http2', title: 'HTTP/2 over TLS', traffic: 'streams', tls: 'ecdsa', target: { guard: 1.6 } },
+  { ...multiplexed, name: 'http2', title: 'HTTP/2 over TLS', traffic: 'streams', tls: 'ecdsa' },
   {
     ...multiplexed,
     name: 'grpc',
@@ -117,7 +117,6 @@ export const rows: readonly Row[] = [
     title: 'a TLS handshake with P-256',
     traffic: 'handshakes',
     tls: 'ecdsa',
-    target: { guard: 2 },
   },
   {
     ...headline,
@@ -129,17 +128,16 @@ export const rows: readonly Row[] = [
     target: 2.3,
   },
   baseRow,
-  { ...plain, name: 'tls', title: 'HTTP/1.1 over TLS', tls: 'ecdsa', target: { guard: 2.9 } },
-  { ...plain, name: 'crowd', title: '1,000 connections', connections: 1000, target: { guard: 1.9 }, p99Target: 2 },
-  { ...plain, name: 'cache-1k', title: 'cache hit of 1 KiB', path: '/1k', cached: true, target: { guard: 2.2 } },
-  { ...plain, name: 'file', title: 'file of 10 KB', path: '/10k', target: { guard: 2.4 } },
+  { ...plain, name: 'tls', title: 'HTTP/1.1 over TLS', tls: 'ecdsa' },
+  { ...plain, name: 'crowd', title: '1,000 connections', connections: 1000, p99Target: 2 },
+  { ...plain, name: 'cache-1k', title: 'cache hit of 1 KiB', path: '/1k', cached: true },
+  { ...plain, name: 'file', title: 'file of 10 KB', path: '/10k' },
   { ...plain, name: 'gzip', title: 'gzip of 64 KiB at level 4', path: '/text', gzip: 4, target: 1.1 },
   {
     ...plain,
     name: 'annotations',
     title: 'Ingress with ten nginx annotations',
     path: annotatedPath,
-    target: { guard: 2 },
   },
   {
     ...plain,

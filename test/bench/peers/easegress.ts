@@ -21,8 +21,9 @@ import {
 export const easegress: Peer = gateway('easegress', cli);
 export const easegressOne: Peer = gateway('one', cli, 1);
 export const easegressTwo: Peer = gateway('two', cli, 2);
-/** The last release, which hack/install/bench-peers.sh builds. The comparison with it finds regressions. */
-export const released: Peer = gateway('0.6.0', installed('release-e1cb7906/easegress.js'));
+/** The bundle of the last release, which hack/install/bench-peers.sh builds. The comparison with it finds regressions. */
+export const releasedCli = installed('release-a0671e7c/easegress.js');
+export const released: Peer = gateway('0.7.0', releasedCli);
 
 function gateway(name: string, command: string, threads?: number): Peer {
   return {
