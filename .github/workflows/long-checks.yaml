@@ -1,5 +1,6 @@
-# The steps that only `.ci/run --all` runs, each as a job of its own. A step fails for wrong results; times, rates and sizes
-# that miss their targets are only listed, because a hosted runner is not a quiet machine.
+# The steps that only `.ci/run --all` runs, each as a job of its own. A step fails for wrong results, and for a
+# test that needs a second try. Times, rates and sizes that miss their targets are only listed, because a hosted runner
+# is not a quiet machine.
 name: Long checks
 on:
   schedule: [{ cron: '43 2 * * *' }]
@@ -56,4 +57,4 @@ jobs:
       # The checkout belongs to the runner's user, so git would refuse it.
       - run: chown -R root:root . && hack/install/setup.sh && npm ci
       # The other steps named here build the programs that tests would otherwise build within their timeouts.
-      - run: .ci/run --all kubernetes node servers "$STEP"
+      - run: .ci/run --all --strict kubernetes node servers "$STEP"
