@@ -28,6 +28,7 @@ import { freelyKept, maxIdleConnections } from '#proxy/upstream/connections/idle
 import { idleTimeoutMs } from '#proxy/upstream/connections/pool.ts';
 import { webhookBounds } from '#operator/control/admission/server.ts';
 import { defaultTimeout } from '#operator/dialects/ingress/compile/backends.ts';
+import { nginxMaxBody } from '#operator/dialects/ingress/nginx/annotations/groups/bodies.ts';
 import { overloadRows } from './limits/overload-limits.ts';
 import { maxMembers } from '#operator/dialects/ingress/compile/hosts.ts';
 import { purgeLimits } from '#operator/features/purge/messages.ts';
@@ -149,8 +150,8 @@ function requests(): Row[] {
     ['time to receive a request head', time(http.headerTimeout), '`limits.headerTimeout`', refused('RequestTimeout')],
     [
       'size of a request body',
-      `${size(defaultMaxBody)}; unlimited for gRPC and Ingresses`,
-      '`clientMaxBodySize` of the HTTPServer or a path',
+      `${size(defaultMaxBody)} on an HTTPServer; ${size(nginxMaxBody)} in the class \`nginx\`; unlimited for gRPC, other Ingresses and Gateway API routes`,
+      '`clientMaxBodySize` of the HTTPServer or a path; the annotation `proxy-body-size`',
       refused('PayloadTooLarge'),
     ],
     [

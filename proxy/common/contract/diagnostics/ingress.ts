@@ -51,7 +51,7 @@ export const ingressDiagnostics = {
     isTransient: false,
     title: 'Kind of backend is not supported',
     cause:
-      'The backend is a `resource` other than a Pipeline or FunctionSpec, or that of a canary or an ACME challenge.',
+      'The backend of a path is a `resource` whose kind is neither Pipeline nor FunctionSpec. Canaries and ACME challenges support no `resource` at all.',
     remedy: 'Use a Service. Until then the path answers 503.',
   },
   ExternalNameRefused: {

@@ -3,6 +3,9 @@
 
 import { type Feature, meaningless, works } from '../feature.ts';
 
+/** The default of `proxy-body-size` in the class `nginx`, in bytes. */
+export const nginxMaxBody = 1024 * 1024;
+
 const streamed = meaningless('response bodies are streamed, without buffers or temporary files');
 
 export const bodies: Feature = {
@@ -21,7 +24,7 @@ export const bodies: Feature = {
     'proxy-max-temp-file-size': streamed,
   },
   read(keys, route) {
-    route.maxBodySize = keys.size('proxy-body-size') ?? (keys.context.isNginxClass ? 1024 * 1024 : 0);
+    route.maxBodySize = keys.size('proxy-body-size') ?? (keys.context.isNginxClass ? nginxMaxBody : 0);
     const isGrpc = /^grpcs?$/i.test(keys.text('backend-protocol') ?? '');
     const buffers = keys.flag('proxy-request-buffering');
     if (buffers !== undefined || isGrpc) route.decided.push('bufferRequests');
