@@ -286,12 +286,13 @@ describe('the choice of a pool', () => {
     expect(await chosen({ policy: 'ipHash', permil: 591 })).toBe('candidate');
   });
 
-  it('follows a share of header values: u1 hashes to 223, no value to 261', async () => {
+  it('follows a share of header values: u1 hashes to 223, and no value only joins a complete share', async () => {
     const filter = { policy: 'headerHash', headerHashKey: 'X-User', permil: 224 };
     expect(await chosen(filter, withHeaders(['x-user', 'u1']))).toBe('candidate');
     expect(await chosen({ ...filter, permil: 223 }, withHeaders(['x-user', 'u1']))).toBe('main');
-    expect(await chosen({ ...filter, permil: 262 })).toBe('candidate');
-    expect(await chosen({ ...filter, permil: 261 })).toBe('main');
+    expect(await chosen({ ...filter, permil: 999 })).toBe('main');
+    expect(await chosen({ ...filter, permil: 999 }, withHeaders(['x-user', '']))).toBe('main');
+    expect(await chosen({ ...filter, permil: 1000 })).toBe('candidate');
   });
 
   it('can be random', async () => {

@@ -16,7 +16,11 @@ export function compileRequestMatcher(matcher: RequestMatcher, scope: Pick<Filte
       return (_request, ctx) => fnv1(ctx.realIp) % 1000 < permil;
     case 'headerHash': {
       const name = (matcher.headerHashKey ?? '').toLowerCase();
-      return (request) => fnv1(request.headers.get(name) ?? '') % 1000 < permil;
+      return (request) => {
+        const key = request.headers.get(name) ?? '';
+        // Requests without a key would all have one hash and move at once, so they only move when the share is complete.
+        return key === '' ? permil === 1000 : fnv1(key) % 1000 < permil;
+      };
     }
     case 'random':
       return () => scope.random() * 1000 < permil;

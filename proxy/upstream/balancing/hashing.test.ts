@@ -4,7 +4,7 @@ import { HeaderList } from '#proxy/protocols/exchange/headers.ts';
 import { fc } from '#test/support/property.ts';
 import { makeRequest } from '#test/support/harness/upstream-call.ts';
 import { createBalancer } from './balancer.ts';
-import { createConsistentHash, Rendezvous } from './hashing.ts';
+import { createConsistentHash, createModuloHash, Rendezvous } from './hashing.ts';
 import type { UpstreamRequest } from '../upstream.ts';
 
 const targetsOf = (weights: number[]) => weights.map((weight, index) => ({ id: `10.0.0.${index}:80`, weight }));
@@ -47,8 +47,11 @@ it.each<[KeyPart['source'], (key: string, noise: number) => Partial<UpstreamRequ
 ])('hashes only the %s, and spreads requests without it', (source, request) => {
   const targets = targetsOf([1, 1, 1]);
   const keyless = createBalancer('roundRobin', targets, { random: () => 0, position: 0 });
-  const balancer = createConsistentHash(targets, [{ source, name: 'k' }], keyless);
-  const reached = (key: (index: number) => string): number =>
-    new Set(Array.from({ length: 50 }, (_, index) => balancer.pick(makeRequest(request(key(index), index))))).size;
-  expect([reached(() => 'a'), reached(String), reached(() => '')]).toEqual([1, 3, 3]);
+  for (const createHash of [createConsistentHash, createModuloHash]) {
+    const balancer = createHash(targets, [{ source, name: 'k' }], keyless);
+    const reached = (key: (index: number) => string): number =>
+      new Set(Array.from({ length: 50 }, (_, index) => balancer.pick(makeRequest(request(key(index), index))))).size;
+    const servers = { oneKey: reached(() => 'a'), manyKeys: reached(String), noKey: reached(() => '') };
+    expect(servers).toEqual({ oneKey: 1, manyKeys: 3, noKey: 3 });
+  }
 });

@@ -65,17 +65,20 @@ export function createConsistentHash<T extends NamedTarget>(
   };
 }
 
-/** Selects the same server as Easegress does. */
+/** Selects the same server for a key as Easegress does. Requests without a key go to `keyless`. */
 export function createModuloHash<T extends BalancerTarget>(
   targets: readonly T[],
   parts: readonly KeyPart[],
+  keyless: Balancer<T>,
 ): Balancer<T> {
   return {
     position: 0,
     pick(request, choice) {
+      const key = keyOf(parts, request, choice);
+      if (key === '') return keyless.pick(request, choice);
       const passed = choice?.passed;
       const left = passed === undefined ? targets : targets.filter((target) => !passed.has(target));
-      return left[fnv1(keyOf(parts, request, choice)) % left.length] ?? null;
+      return left[fnv1(key) % left.length] ?? null;
     },
   };
 }

@@ -232,7 +232,7 @@ export class Selector implements Balancer<Target> {
     if (members.byClient) return createClientAffinity(usable);
     const options = { random: () => this.deps.random(), position, activeAt: (target: Target) => this.activeAt(target) };
     const { policy, key } = members.content.selection ?? { policy: members.content.balancer, key: [] };
-    if (policy === 'moduloHash') return createModuloHash(usable, key);
+    if (policy === 'moduloHash') return createModuloHash(usable, key, createBalancer('roundRobin', usable, options));
     if (policy !== 'consistentHash') return createBalancer(policy, usable, options);
     return createConsistentHash(usable, key, createBalancer('weightedRoundRobin', usable, options));
   }
