@@ -124,7 +124,7 @@ export interface Overview {
   readonly hasConsumers: boolean;
   readonly hasFirewall: boolean;
   readonly hasApis: boolean;
-  /** Certificates that have expired or expire within 21 days. */
+  /** Certificates that have expired, or whose renewal is overdue. */
   readonly expiringCertificates: number;
   /** Findings about files that could not be loaded as objects. */
   readonly fileFindings: readonly (Finding & { readonly file: string })[];
@@ -446,6 +446,8 @@ export interface CertificateRow {
   readonly notAfter: number | null;
   /** Negative once it has expired. */
   readonly daysLeft: number | null;
+  /** The certificate should have been renewed by now. A short-lived one is not overdue with a few days left. */
+  readonly isOverdue: boolean;
   /** For a certificate by ACME. `problem` has the last error and the next attempt. */
   readonly renewal?: { readonly host: string; readonly isLate: boolean; readonly problem: string };
   readonly objects: readonly ObjectRef[];

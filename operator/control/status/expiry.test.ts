@@ -71,6 +71,14 @@ describe('the expiry of a certificate', () => {
     ]);
   });
 
+  it.each([6, 45])('is only reported in the last quarter of a lifetime of %i days', (days) => {
+    const { clock, table } = startTable(end - (days / 4) * day, certificate('certBase64', end, end - days * day));
+    expect(found(table)).toEqual([]);
+    clock.now++;
+    table.update({ clock: true });
+    expect(found(table)).toEqual([soon]);
+  });
+
   it('is reported for each certificate at its field, and not after a renewal', () => {
     const { table } = startTable(end - day, certificate('certs/a b', end), certificate('certs/x/y', end + 365 * day));
     expect(found(table)).toEqual([soon.replace('spec.certBase64', 'spec.certs["a b"]')]);

@@ -3,8 +3,7 @@
 // clock tick. A finding gives the date rather than the days left, so its text stays stable.
 
 import { diagnostic, type Diagnostic } from '#proxy/common/contract/diagnostics.ts';
-import { expiresSoon, isRenewalOverdue } from '#proxy/common/contract/units/challenge-unit.ts';
-import { type Expiring, expiringIn, expiringUses } from '#proxy/common/contract/units/expiring.ts';
+import { type Expiring, expiringIn, expiringUses, isRenewalOverdue } from '#proxy/common/contract/units/expiring.ts';
 import type { AnyUnit, Origin, Unit } from '#proxy/common/contract/units/units.ts';
 import { ManyMap } from '#proxy/common/primitives/collections.ts';
 import type { Period } from '#proxy/common/primitives/crypto/validity.ts';
@@ -150,7 +149,6 @@ function soleSecretOf(unit: AnyUnit | null | undefined): Origin | undefined {
   return unit?.origins.length === 1 ? unit.origins.find(({ kind }) => kind === 'Secret') : undefined;
 }
 
-/** Revocation lists and cert-manager's certificates may last only days, so their warning waits until the renewal is overdue. */
 function noticesOf({ unit, expiring }: Watched, now: number): Notice[] {
   if (unit?.kind !== 'certificate') {
     const overdue = expiring.filter((each) => isRenewalOverdue(each, now));
@@ -161,8 +159,7 @@ function noticesOf({ unit, expiring }: Watched, now: number): Notice[] {
     const message = `${titleOf(unit)} is not valid before ${dateOf(content.notBefore)}`;
     return [{ code: 'CertificateExpired', path: pathOf(unit), message }];
   }
-  const isDue = soleSecretOf(unit) === undefined ? expiresSoon(unit, now) : isRenewalOverdue(content, now);
-  return isDue ? [endNotice(content, now, { title: titleOf(unit), path: pathOf(unit) })] : [];
+  return isRenewalOverdue(content, now) ? [endNotice(content, now, { title: titleOf(unit), path: pathOf(unit) })] : [];
 }
 
 function endNotice({ notAfter }: Period, now: number, { title, path }: { title: string; path: string }): Notice {

@@ -182,7 +182,8 @@ export const diagnosticCodes = {
   CertificateExpiring: {
     severity: 'warning',
     title: 'Certificate expires soon',
-    cause: 'A certificate, a revocation list or the last CA of a bundle is valid for less than 21 days.',
+    cause:
+      'A certificate, a revocation list or the last CA of a bundle has less than 21 days and less than a quarter of its lifetime left.',
     remedy: 'Renew it. Proxies use the new one without a restart.',
   },
   CertificateExpired: {

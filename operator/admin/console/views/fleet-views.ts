@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { z } from 'zod';
-import { expiresSoon } from '#proxy/common/contract/units/challenge-unit.ts';
+import { isRenewalOverdue } from '#proxy/common/contract/units/expiring.ts';
 import type { CertificateContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { compareText } from '#proxy/common/primitives/text/wording.ts';
 import { build } from '#proxy/common/process/build.ts';
@@ -35,7 +35,7 @@ export async function showOverview(context: ViewContext): Promise<Overview> {
   const objects = { ok: 0, pending: 0, warning: 0, error: 0 };
   for (const { health } of await objectRows(context)) objects[health]++;
   const certificates = certificatesOf(context);
-  const expiring = certificates.filter(({ unit }) => unit.content.certificate !== '' && expiresSoon(unit, now));
+  const expiring = certificates.filter(({ unit }) => isOverdue(unit, now));
   // In a cluster these findings belong to no object whose permissions could be checked.
   const places = mode === 'files' ? [...control.store.placeDiagnostics()] : [];
   const fileFindings = places.flatMap(([file, found]) => found.map((one) => ({ ...findingOf(one), file })));
@@ -123,7 +123,13 @@ export function listCertificates(context: ViewContext, query: z.infer<typeof lis
   return pageOf(found, query, ({ unit, objects }): CertificateRow => {
     const { name: id, content } = unit;
     const { names, notBefore, notAfter } = content;
-    const common = { id, names, objects: objects.slice(0, maxListed), ...renewalOf(context, unit) };
+    const common = {
+      id,
+      names,
+      objects: objects.slice(0, maxListed),
+      isOverdue: isOverdue(unit, now),
+      ...renewalOf(context, unit),
+    };
     if (content.certificate === '') return { ...common, issuer: '', notBefore: null, notAfter: null, daysLeft: null };
     return {
       ...common,
@@ -135,6 +141,10 @@ export function listCertificates(context: ViewContext, query: z.infer<typeof lis
   });
 }
 
+function isOverdue({ content }: Unit<'certificate'>, now: number): boolean {
+  return content.certificate !== '' && isRenewalOverdue(content, now);
+}
+
 function renewalOf({ control, now }: ViewContext, unit: Unit<'certificate'>): Pick<CertificateRow, 'renewal'> {
   if (!isAutoCert(unit.name)) return {};
   const host = lastPartOfUnit(unit.name);
@@ -143,7 +153,7 @@ function renewalOf({ control, now }: ViewContext, unit: Unit<'certificate'>): Pi
   return {
     renewal: {
       host,
-      isLate: unit.content.certificate !== '' && expiresSoon(unit, now()),
+      isLate: isOverdue(unit, now()),
       problem: failure?.message ?? '',
     },
   };

@@ -78,3 +78,13 @@ function expiringOfPem(use: Expiring['use'], text: unknown): Expiring[] {
 function memberAt(value: unknown, ...path: string[]): unknown {
   return path.reduce(memberOf, value);
 }
+
+const warningMs = 21 * 86_400_000;
+
+/**
+ * True once less than 21 days and less than a quarter of the lifetime are left. Certificates and revocation lists may
+ * last only days, and their issuers renew them when a third of the lifetime is left.
+ */
+export function isRenewalOverdue({ notBefore, notAfter }: Period, now: number): boolean {
+  return notAfter - now < Math.min(warningMs, (notAfter - notBefore) / 4);
+}

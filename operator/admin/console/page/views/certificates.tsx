@@ -67,10 +67,10 @@ export function CertificatesView() {
   );
 }
 
-function TimeLeft({ daysLeft, renewal }: CertificateRow) {
+function TimeLeft({ daysLeft, isOverdue, renewal }: CertificateRow) {
   if (daysLeft === null && renewal?.problem === '') return <Badge tone="pending">ordered</Badge>;
   if (daysLeft === null) return <Badge tone="error">unusable</Badge>;
   if (daysLeft < 0) return <Badge tone="error">expired</Badge>;
-  const tone = renewal?.isLate === false ? 'ok' : daysLeft <= 7 ? 'error' : daysLeft <= 21 ? 'warning' : 'ok';
+  const tone = !isOverdue ? 'ok' : daysLeft <= 7 ? 'error' : 'warning';
   return <Badge tone={tone}>{daysLeft < 1 ? 'less than a day' : plural(Math.floor(daysLeft), 'day')}</Badge>;
 }
