@@ -241,6 +241,9 @@ spec:
                   format: int32
                   minimum: 0
                   maximum: 16
+                trustForwardedProto:
+                  type: boolean
+                  description: 'With `realIpFrom` of the same port: those peers may also state the client''s protocol in `X-Forwarded-Proto`.'
                 limits:
                   type: object
                   properties:

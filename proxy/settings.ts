@@ -74,6 +74,9 @@ export const proxySettingsSchema = z.strictObject({
     .describe(
       "the client's position in X-Forwarded-For, from the right; 0: the nearest address outside --real-ip-from",
     ),
+  trustForwardedProto: switchField
+    .prefault('false')
+    .describe("also believe the client's protocol, in X-Forwarded-Proto, from the peers in --real-ip-from"),
   requestIds: switchField
     .prefault('true')
     .describe('set X-Request-Id on requests and log it; false: forward the header unchanged'),
@@ -177,6 +180,8 @@ export type ProxySettings = z.infer<typeof proxySettingsSchema> & {
   readonly otel?: Omit<OtelVariables, 'defaults'>;
   /** The default number of threads without the memory limit. Only present if that limit has lowered `threads`. */
   readonly threadsForCpus?: number;
+  /** The Pod's CPU request, rounded up. Only present if the node or a limit keeps the default of `threads` below it. */
+  readonly unusableCpuRequest?: number;
 };
 
 /** A busy data thread takes 70 MiB. The rest is for its routes, its connections and the main thread. */
@@ -196,11 +201,15 @@ export function readProxySettings(
   const configured = readSettings(proxySettingsSchema, argv, { ...usual, ...defaults, ...env });
   if (configured.trustedHops > 0 && configured.realIpFrom.length === 0)
     throw new SettingsError('--trusted-hops needs --real-ip-from; list your load balancers there');
+  if (configured.trustForwardedProto && configured.realIpFrom.length === 0)
+    throw new SettingsError('--trust-forwarded-proto needs --real-ip-from; list your load balancers there');
   // If people other than the process owner write pipelines, they must not be able to serve its tokens and keys.
   const isShared = configured.restrictUpstreams || env['KUBERNETES_SERVICE_HOST'] !== undefined;
   const fileRoots = configured.fileRoots ?? (isShared ? [] : null);
   const lowered = configured.threads === threads && threads < threadsForCpus ? { threadsForCpus } : {};
-  const settings = { ...configured, ...lowered, otel, isShared, fileRoots };
+  const request = Number(cpuStats.request);
+  const unusable = configured.threads === threads && threads < request ? { unusableCpuRequest: request } : {};
+  const settings = { ...configured, ...lowered, ...unusable, otel, isShared, fileRoots };
   // Kubernetes gives every Pod the API server's address here. No tenant may use it as an upstream.
   const apiServer = env['KUBERNETES_SERVICE_HOST'] ?? '';
   return isIP(apiServer) === 0 ? settings : { ...settings, refuseUpstreams: [...settings.refuseUpstreams, apiServer] };

@@ -463,8 +463,8 @@ proxy:
   # Ports that clients connect to, for Service, containers, NetworkPolicy and operator. Each port has a name, port,
   # bindPort (which the process listens on; default: port), https, nodePort, hostPort (default: port), appProtocol and
   # expose (false: not in the Service). These settings apply to all HTTPServers on the port: address, keepAlive,
-  # keepAliveTimeout, maxConnections, caCertBase64, tls, trustedPeers, realIpFrom, trustedHops, proxyProtocolFrom,
-  # optionalProxyProtocolFrom, limits.
+  # keepAliveTimeout, maxConnections, caCertBase64, tls, trustedPeers, realIpFrom, trustedHops, trustForwardedProto,
+  # proxyProtocolFrom, optionalProxyProtocolFrom, limits.
   ports:
     - { name: http, port: 80 }
     - { name: https, port: 443, https: true }
@@ -581,6 +581,8 @@ proxy:
   realIpFrom: []
   # The client's position in X-Forwarded-For, from the right. 0: the nearest address outside realIpFrom.
   trustedHops: 0
+  # Also believe X-Forwarded-Proto from realIpFrom, for a load balancer that terminates TLS.
+  trustForwardedProto: false
   # CIDRs of peers whose connections start with a PROXY header.
   proxyProtocolFrom: []
   # CIDRs of peers that may send a PROXY header or omit it. It does not apply to the ports of TCP routes.
@@ -657,8 +659,8 @@ proxy:
     minReplicas: 2
     # Maximum number of proxies.
     maxReplicas: 10
-    # Target CPU use in percent of resources.requests. 0: off.
-    targetCPUUtilizationPercentage: 70
+    # Target CPU use in percent of resources.requests. auto: 70, or less if the data threads cannot use that much. 0: off.
+    targetCPUUtilizationPercentage: auto
     # Target memory use in percent of resources.requests. 0: off.
     targetMemoryUtilizationPercentage: 0
     # Additional metrics, in the form of autoscaling/v2.

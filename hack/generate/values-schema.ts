@@ -212,7 +212,7 @@ const rules: Readonly<Record<string, Json>> = {
   'proxy.stateSizeLimit': text('^[0-9]+(Ki|Mi|Gi)?$'),
   'proxy.autoscaling.minReplicas': number(1, 1_000_000),
   'proxy.autoscaling.maxReplicas': number(1, 1_000_000),
-  'proxy.autoscaling.targetCPUUtilizationPercentage': number(0, 10_000),
+  'proxy.autoscaling.targetCPUUtilizationPercentage': { anyOf: [number(0, 10_000), oneOf('auto')] },
   'proxy.autoscaling.targetMemoryUtilizationPercentage': number(0, 10_000),
   'metrics.serviceMonitor.interval': text('^[0-9]+(ms|s|m|h)$'),
   'metrics.serviceMonitor.scrapeTimeout': text('^[0-9]+(ms|s|m|h)$'),

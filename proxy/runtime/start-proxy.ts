@@ -104,6 +104,12 @@ export async function startProxyWith(settings: ProxySettings, options: ProxyOpti
     const { threads, threadsForCpus } = settings;
     log.info({ threads, threadsForCpus }, 'the memory limit reduces the default number of data threads');
   }
+  if (settings.unusableCpuRequest !== undefined) {
+    const { threads, unusableCpuRequest: cpuRequest } = settings;
+    const remedy =
+      "with the chart's autoscaler, set proxy.threads to this number of threads, so that its CPU target fits";
+    log.info({ threads, cpuRequest, remedy }, 'the proxy has fewer data threads than its Pod requests CPUs');
+  }
   const metrics = createMetrics(log);
   run.use(watchClockJumps({ metrics, log }));
   let taken = (): string | null => 'loading units from the state folder';

@@ -72,6 +72,9 @@
 {{- if and .trustedHops (not (hasKey . "realIpFrom")) -}}
 {{- include "easegress.refuse" (printf "port %s has trustedHops, but no peer may state hops; set realIpFrom of that port to your load balancers" .name) -}}
 {{- end -}}
+{{- if and .trustForwardedProto (not (hasKey . "realIpFrom")) -}}
+{{- include "easegress.refuse" (printf "port %s has trustForwardedProto, but no peer may state the protocol; set realIpFrom of that port to your load balancers" .name) -}}
+{{- end -}}
 {{- $ofHttp := omit . "name" "port" "bindPort" "nodePort" "hostPort" "appProtocol" "expose" "mqttNamespace" -}}
 {{- if and .mqttNamespace $ofHttp -}}
 {{- include "easegress.refuse" (printf "port %s is for MQTT and takes its settings from the MQTTProxy; move %s there" .name (keys $ofHttp | sortAlpha | join ", ")) -}}

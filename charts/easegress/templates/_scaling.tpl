@@ -1,4 +1,4 @@
-{{- /* The number of proxies in their Deployment. */ -}}
+{{- /* The number of proxies in their Deployment, and the CPU target of their autoscaler. */ -}}
 
 {{- /* Not empty if the chart leaves the number to an autoscaler. */ -}}
 {{- define "easegress.autoscaled" -}}
@@ -38,5 +38,62 @@ side (the operation Update). Flux may do both: it upgrades with patches, and cor
 {{- end -}}
 {{- if eq (keys $ownsNumber | join ",") "Apply" }}{{ $wasStated = $ownsNumber.Apply }}{{ end -}}
 {{- if $wasStated }}{{ with dig "spec" "replicas" 0 $live }}{{ int . }}{{ end }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* Takes the values of `proxy`, and gives the number of threads that serve requests. The default follows usualThreads()
+in proxy/settings.ts, except that the chart knows neither the node's CPUs nor the limits that a LimitRange adds. */ -}}
+{{- define "easegress.proxyThreads" -}}
+{{- $resources := .resources | default dict -}}
+{{- $cpuLimit := include "easegress.quantity" ($resources.limits).cpu | float64 -}}
+{{- $memoryLimit := include "easegress.quantity" ($resources.limits).memory | float64 -}}
+{{- $threads := include "easegress.quantity" ($resources.requests).cpu | float64 | ceil | max 2 -}}
+{{- if $cpuLimit }}{{ $threads = sub (floor $cpuLimit) 1 }}{{ end -}}
+{{- if $memoryLimit }}{{ $threads = min $threads (div $memoryLimit 134217728) }}{{ end -}}
+{{- range .extraEnv }}{{ if and (eq (toString .name) "EASEGRESS_THREADS") .value }}{{ $threads = int .value }}{{ end }}{{ end -}}
+{{- if ge (int .threads) 0 }}{{ $threads = int .threads }}{{ end -}}
+{{- range regexFindAll "--threads[= ][0-9]+" (join " " (.extraArgs | default list)) -1 }}{{ $threads = regexFind "[0-9]+" . | int }}{{ end -}}
+{{- max 1 $threads -}}
+{{- end -}}
+
+{{- /* Takes the values of `proxy`, and gives the CPU that a saturated proxy uses at least. Like the autoscaler, it counts in
+percent of the requests of all containers that keep running in the Pod. */ -}}
+{{- define "easegress.saturatedCpuPercent" -}}
+{{- $resources := .resources | default dict -}}
+{{- $usable := include "easegress.proxyThreads" . | float64 -}}
+{{- with include "easegress.quantity" ($resources.limits).cpu | float64 }}{{ $usable = minf $usable . }}{{ end -}}
+{{- $containers := prepend (.extraContainers | default list) (dict "resources" $resources) -}}
+{{- range .initContainers }}{{ if eq (toString .restartPolicy) "Always" }}{{ $containers = append $containers . }}{{ end }}{{ end -}}
+{{- $requested := 0 -}}
+{{- range $containers -}}
+{{- $requested = addf $requested (include "easegress.quantity" (((.resources).requests).cpu | default ((.resources).limits).cpu)) -}}
+{{- end -}}
+{{- divf (mulf 100 $usable) (maxf $requested 0.001) -}}
+{{- end -}}
+
+{{- /* Takes the values of `proxy`, and gives the autoscaler's CPU target, or nothing if it has none. Kubernetes only acts a tenth
+above the target, so `auto` stays at four fifths of what a saturated proxy uses. */ -}}
+{{- define "easegress.cpuTarget" -}}
+{{- with .autoscaling.targetCPUUtilizationPercentage -}}
+{{- if eq (toString .) "auto" -}}
+{{- include "easegress.saturatedCpuPercent" $ | mulf 0.8 | floor | min 70 | max 1 -}}
+{{- else -}}
+{{- int . -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* Takes {proxy, path}: the values of a `proxy`, and how to name them. Gives a paragraph if their CPU target is too high. */ -}}
+{{- define "easegress.cpuTargetWarning" -}}
+{{- $scaling := .proxy.autoscaling -}}
+{{- if and $scaling.enabled (not $scaling.external) -}}
+{{- $target := include "easegress.cpuTarget" .proxy | int -}}
+{{- $saturated := include "easegress.saturatedCpuPercent" .proxy | float64 -}}
+{{- if ge (mulf $target 1.1) $saturated -}}
+WARNING: {{ .path }} is {{ $target }}, and the autoscaler only acts a tenth above that.
+A saturated proxy with {{ include "easegress.proxyThreads" .proxy }} data thread(s) uses about {{ int $saturated }}% of the CPU that its Pod requests, so proxies may refuse
+requests while none is added. Set that value to auto, or lower it.
+
+{{ end -}}
 {{- end -}}
 {{- end -}}

@@ -30,6 +30,7 @@ it.each([
   [{}, hops(1), 'realIpFrom lets more peers'],
   [hops(1), hops(2), 'trustedHops believes more'],
   [hops(1), hops(0), 'trustedHops believes more'],
+  [hops(1), { ...hops(1), trustForwardedProto: true }, 'trustForwardedProto lets peers'],
   [{}, { optionalProxyProtocolFrom: ['10.0.0.0/8'] }, 'optionalProxyProtocolFrom lets more peers'],
 ])('calls the change from %j to %j wider, but not the reverse', async (narrow, wide, text) => {
   expect((await diff(port(narrow), port(wide))).out).toContain(text);
@@ -43,6 +44,7 @@ it('reports the order of matches', async () => {
 it.each([
   ['expected `envoy-gateway` or `default`', ordered('envoy')],
   ['list your load balancers in `realIpFrom`', port({ trustedHops: 1 })],
+  ['no peer may state the protocol', port({ trustForwardedProto: true })],
 ])('refuses a setting with: %s', async (text, objects) => {
   const { code, out, err } = await runCommand(validate, ['-f', '-'], manifest(...objects));
   expect([code, out + err]).toEqual([1, expect.stringContaining(text)]);

@@ -43,6 +43,7 @@ export interface PortSettings {
   readonly optionalProxyProtocolFrom: string;
   readonly realIpFrom: string;
   readonly trustedHops: string;
+  readonly trustForwardedProto: string;
   readonly limits: string;
 }
 

@@ -51,6 +51,7 @@ export function peerSettingsOf(fields: Pick<PortFields, PeerSetting>): Pick<Port
     optionalProxyProtocolFrom: textOf(fields.optionalProxyProtocolFrom),
     realIpFrom: textOf(fields.realIpFrom),
     trustedHops: textOf(fields.trustedHops),
+    trustForwardedProto: textOf(fields.trustForwardedProto || undefined),
   };
 }
 
@@ -89,6 +90,7 @@ export function listenerContent(port: number, settings: PortSettings, certificat
   const { trustedHops, limits } = settings;
   for (const name of peerLists) if (settings[name] !== '') content[name] = JSON.parse(settings[name]) as string[];
   if (trustedHops !== '') content.trustedHops = Number(trustedHops);
+  if (settings.trustForwardedProto !== '') content.trustForwardedProto = true;
   if (limits !== '') content.limits = JSON.parse(limits) as PortLimits;
   return content;
 }

@@ -25,6 +25,7 @@ export const fleetPortSchema = httpServerSchema
     optionalProxyProtocolFrom: true,
     realIpFrom: true,
     trustedHops: true,
+    trustForwardedProto: true,
     limits: true,
   })
   .extend({

@@ -275,6 +275,9 @@ const fields = z.strictObject({
   )
     .optional()
     .meta({ restricts: true }),
+  trustForwardedProto: flag(
+    "With `realIpFrom` of the same port: those peers may also state the client's protocol in `X-Forwarded-Proto`.",
+  ).optional(),
   limits: portLimitsSchema.optional(),
   cacheSize: integer('Has no effect: routing needs no cache.', 0, 4_294_967_295).default(0),
   tracing: tracingSchema.optional(),

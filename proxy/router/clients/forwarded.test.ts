@@ -354,7 +354,11 @@ it('drops whatever a client has sent before the entries of believed hops', () =>
     const real = ['192.0.2.7', ...Array.from({ length: draw.below(4) }, (_, at) => `10.1.0.${at}`)];
     const sent = [...Array.from({ length: draw.below(80) }, () => draw.pick(invented)), ...real];
     const headers = HeaderList.of(['X-Forwarded-For', sent.join(',')]);
-    const realIp = statedAddress(headers, proxy.peer, { peers: trusted, hops: draw.pick([0, real.length]) });
+    const realIp = statedAddress(headers, proxy.peer, {
+      peers: trusted,
+      hops: draw.pick([0, real.length]),
+      believesProtocol: false,
+    });
     writeForwarded(headers, { ...proxy, realIp }, noTrust);
     expect(headers.joined('x-forwarded-for')).toBe([...real, proxy.peer].join(', '));
   }

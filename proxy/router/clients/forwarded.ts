@@ -21,6 +21,7 @@ export interface Hop {
   readonly peer: string;
   /** The client's address. It only differs from `peer` if the port believes that peer. */
   readonly realIp?: string;
+  /** The client's protocol. It only differs from that of the connection if the port believes the peer. */
   readonly scheme: Scheme;
   /** Authority as received, with its port; `` when there was none. */
   readonly host: string;

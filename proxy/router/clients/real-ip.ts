@@ -24,22 +24,27 @@ export function realIp(head: { readonly headers: HeaderList }, peer: string, tru
   return sent === '' ? peer : unmapped(sent);
 }
 
-/** Peers that may state the client's address in X-Forwarded-For, and nothing else. */
+/** Peers that may state the client's address in X-Forwarded-For, and at most the client's protocol besides. */
 export interface AddressTrust {
   readonly peers: CidrSet;
   /** The client's position in X-Forwarded-For, from the right. With 0, the client is the nearest address outside `peers`. */
   readonly hops: number;
+  /** The peers' X-Forwarded-Proto is believed too. */
+  readonly believesProtocol: boolean;
 }
 
 /** Returns null if no peer is listed. */
 export function addressTrustOf({
   realIpFrom = [],
   trustedHops = 0,
+  trustForwardedProto = false,
 }: {
   readonly realIpFrom?: readonly string[] | undefined;
   readonly trustedHops?: number | undefined;
+  readonly trustForwardedProto?: boolean | undefined;
 }): AddressTrust | null {
-  return realIpFrom.length === 0 ? null : { peers: new CidrSet(realIpFrom), hops: trustedHops };
+  if (realIpFrom.length === 0) return null;
+  return { peers: new CidrSet(realIpFrom), hops: trustedHops, believesProtocol: trustForwardedProto };
 }
 
 /** The client's address according to one of `peers`. As in Envoy, a request with too few hops gets the address of its peer. */

@@ -11,6 +11,10 @@ import { clientElement, readForwarded } from '#proxy/router/clients/forwarded-el
 import { writeForwarded } from '#proxy/router/clients/forwarded.ts';
 import { removeMeshCaller, writeMeshCaller } from '#proxy/router/clients/mesh-caller.ts';
 import type { RouteMatch } from '#proxy/router/route-match.ts';
+import type { PortState } from './listener-runtime.ts';
+
+/** Whom a port believes about its clients. */
+type PortTrust = Pick<PortState, 'trustedPeers' | 'addressTrust'>;
 
 /** Facts about the request that are not in its head. */
 export interface RequestIdentity {
@@ -26,11 +30,11 @@ export function prepareRequest<T>(
   exchange: Exchange,
   match: RouteMatch<T>,
   identity: RequestIdentity,
-  trusted: CidrSet,
+  port: PortTrust,
 ): PipelineRequest | null {
   // Forwarding headers come first, so that variables of the route see the corrected values and headers that the route sets
   // are not overwritten.
-  const request = forwardedRequest(exchange, identity, trusted);
+  const request = forwardedRequest(exchange, identity, port);
   return applyRoute(match, request, identity.realIp, exchange) ? request : null;
 }
 
@@ -38,11 +42,11 @@ export function prepareRequest<T>(
 export function forwardedRequest(
   exchange: Exchange,
   { realIp, requestId, rerouting, edge }: RequestIdentity,
-  trusted: CidrSet,
+  port: PortTrust,
 ): PipelineRequest {
   const { head, peer, tunnel } = exchange;
-  const { authority: host, headers, scheme: received } = head;
-  const scheme = schemeOf(exchange, trusted);
+  const { authority: host, headers } = head;
+  const scheme = schemeOf(exchange, port);
   const request: PipelineRequest = {
     method: head.method,
     target: head.target,
@@ -57,23 +61,26 @@ export function forwardedRequest(
   if (head.isForApplication === true) writeMeshCaller(headers, peer);
   // Intercepting sidecars add no forwarding headers: an application that counts its proxies does not expect them.
   if (head.destination === undefined)
-    writeForwarded(headers, { peer: peer.address, realIp, scheme: received, host, requestId }, trusted);
+    writeForwarded(headers, { peer: peer.address, realIp, scheme, host, requestId }, port.trustedPeers);
   else if (requestId !== '' && !headers.has('x-request-id')) headers.set('X-Request-Id', requestId);
   edge?.editHeaders?.(headers);
   return request;
 }
 
-/** The client's protocol, from a trusted peer or from the connection. Must be called before the headers are changed. */
-export function schemeOf({ head, peer }: Exchange, trusted: CidrSet): Scheme {
-  const isTrusted = trusted.size > 0 && trusted.has(peer.address);
-  return isTrusted ? forwardedScheme(head.headers, head.scheme, trusted) : head.scheme;
+/** The client's protocol, from a peer that the port believes or from the connection. Must be called before the headers are changed. */
+export function schemeOf({ head, peer }: Exchange, { trustedPeers, addressTrust }: PortTrust): Scheme {
+  const { headers, scheme: received } = head;
+  if (trustedPeers.size > 0 && trustedPeers.has(peer.address))
+    return parseScheme(headers.get('x-forwarded-proto') ?? forwardedProto(headers, trustedPeers)) ?? received;
+  if (addressTrust?.believesProtocol !== true || !addressTrust.peers.has(peer.address)) return received;
+  // If the peer appends to the header instead of replacing it, the earlier entries come from the client.
+  const sent = headers.joined('x-forwarded-proto');
+  return parseScheme(sent.slice(sent.lastIndexOf(',') + 1).trim()) ?? received;
 }
 
-/** What a trusted peer reports about the client's connection. */
-function forwardedScheme(headers: HeaderList, received: Scheme, trusted: CidrSet): Scheme {
-  const sentProto = headers.get('x-forwarded-proto') ?? forwardedProto(headers, trusted);
-  const lower = sentProto.toLowerCase();
-  return lower === 'http' || lower === 'https' ? lower : received;
+function parseScheme(text: string): Scheme | null {
+  const lower = text.toLowerCase();
+  return lower === 'http' || lower === 'https' ? lower : null;
 }
 
 function forwardedProto(headers: HeaderList, trusted: CidrSet): string {

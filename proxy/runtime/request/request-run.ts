@@ -238,7 +238,7 @@ export class RequestRun implements OpenRequest {
   private decorate(response: PipelineResponse, pipelines: PipelineInstance[], prepared: PipelineRequest | null): void {
     const after = this.fallthrough?.pipeline === true && this.stage !== 'after' ? this.after : null;
     if (pipelines.length === 0 && after === null) return;
-    const request = prepared ?? forwardedRequest(this.exchange, this, this.listener.port.trustedPeers);
+    const request = prepared ?? forwardedRequest(this.exchange, this, this.listener.port);
     const ctx = this.contextOf({ ...request, headers: request.headers.clone(), body: null });
     decorate(response, ctx, { pipelines, after });
   }

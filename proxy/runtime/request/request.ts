@@ -274,7 +274,7 @@ function startListenerFilters(
   if (edge !== run.edge && !passEdge(run, edge, isChallenge)) return;
   const sent = { ...exchange.head, headers: exchange.head.headers.clone() };
   const rerouting = prepareRerouting(run, sent);
-  const request = forwardedRequest(exchange, run, listener.port.trustedPeers);
+  const request = forwardedRequest(exchange, run, listener.port);
   request.target = normalisedTarget ?? request.target;
   rerouting.keepBody(request);
   const pipelines = new AttachedPipelines({ through, after: null });
@@ -329,7 +329,7 @@ function redirectToHttps(run: RequestRun, match: Match, before: Before): void {
   const { listener, exchange } = run;
   const redirect = match.path?.redirect ?? null;
   // A client that used https up to a trusted load balancer must not be redirected in a loop.
-  if (redirect === null || schemeOf(exchange, listener.port.trustedPeers) === 'https') return;
+  if (redirect === null || schemeOf(exchange, listener.port) === 'https') return;
   const { head, peer } = exchange;
   const usesForwardedHost =
     match.owner?.content.usesForwardedHost === true && listener.port.trustedPeers.has(peer.address);
@@ -366,7 +366,7 @@ function changeHead(run: RequestRun, match: Match, before: Before): PipelineRequ
   const filtered = run.filteredRequest;
   const request =
     filtered === null
-      ? prepareRequest(exchange, match, run, listener.port.trustedPeers)
+      ? prepareRequest(exchange, match, run, listener.port)
       : applyRoute(match, filtered, run.realIp, exchange)
         ? filtered
         : null;

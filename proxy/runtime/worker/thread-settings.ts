@@ -30,6 +30,7 @@ export interface ThreadSettings extends AccessLogStart, Locality {
   readonly optionalProxyProtocolFrom?: readonly string[];
   readonly realIpFrom?: readonly string[];
   readonly trustedHops?: number;
+  readonly trustForwardedProto?: boolean;
   /** 0 means unlimited. */
   readonly maxConnectionsPerAddress?: number;
   /** Share of the budget per client address, in percent. */

@@ -64,11 +64,7 @@ const rows: readonly (readonly [Difference['requests'], RegExp, string])[] = [
     'entries that name no client are dropped',
   ],
   [17, /^hops-.* # request x-envoy-external-address: none =>/, "the client's address is also stated behind hops"],
-  [
-    4,
-    /^hops-.* # request (x-forwarded-proto: https => http$|x-request-id: mine =>)/,
-    'hops only vouch for the address',
-  ],
+  [2, /^hops-.* # request x-request-id: mine =>/, 'hops only vouch for the address and the protocol'],
   [1, /^no-hops .* # status: 200 => 403$/, 'with zero hops, nobody is believed'],
   [1, /^replaced .* # target: \/%c3%a9%3f(\S+) => \/%C3%A9%3F\1$/, 'a rewritten path is escaped anew'],
   [1, /^defaults TRACE .* # status: 200 => 405$/, 'TRACE could reveal headers'],

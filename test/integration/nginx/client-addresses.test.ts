@@ -17,7 +17,7 @@ import { reservePort, listen } from '#test/support/ports.ts';
 import { startEchoUpstream } from '#test/support/servers/echo-upstream.ts';
 
 const stack = new AsyncDisposableStack();
-const ports = { http: 0, https: 0, hops: 0, strangers: 0, tcp: 0 };
+const ports = { http: 0, https: 0, hops: 0, balanced: 0, strangers: 0, tcp: 0 };
 const chain = 'X-Forwarded-For: 10.0.0.1, 192.0.2.7, 127.0.0.9';
 const proxyHeader = 'PROXY TCP4 192.0.2.7 127.0.0.1 1 80\r\n';
 let world: World;
@@ -40,8 +40,10 @@ beforeAll(async () => {
     }),
     pipeline('app', [{ name: 'proxy', kind: 'Proxy', pools: [{ servers: [{ url: `http://127.0.0.1:${app}` }] }] }]),
     server('hops', ports.hops, [route('/', 'app')], { realIpFrom: ['127.0.0.1'], trustedHops: 2 }),
+    server('balanced', ports.balanced, [route('/', 'app')], { realIpFrom: ['127.0.0.1'], trustForwardedProto: true }),
     server('strangers', ports.strangers, [route('/', 'app')], {
       realIpFrom: ['127.0.0.2'],
+      trustForwardedProto: true,
       optionalProxyProtocolFrom: ['127.0.0.2'],
     }),
     gatewayApiObject('Gateway', 'tcp', {
@@ -97,8 +99,36 @@ it.each([
   expect(headers['x-forwarded-for']).toBe(`${believed}127.0.0.1`);
 });
 
+it.each([
+  [['https'], 'https', '443'],
+  [['http', 'HTTPS'], 'https', '443'],
+  [['https, http'], 'http', '80'],
+  [['forged'], 'http', '80'],
+  [[], 'http', '80'],
+])('takes the protocol from %j with `trustForwardedProto`, and nothing else', async (values, protocol, port) => {
+  const forged = ['Host', 'Port', 'Prefix'].map((name) => `X-Forwarded-${name}: forged`);
+  const fields = [...values.map((value) => `X-Forwarded-Proto: ${value}`), ...forged, 'Forwarded: proto=forged'];
+  const headers = await seen(ports.balanced, 'a', 'X-Forwarded-For: 192.0.2.7', 'X-Real-Ip: forged', ...fields);
+  expect(headers).toMatchObject({
+    'x-forwarded-proto': protocol,
+    'x-forwarded-port': port,
+    forwarded: `for=192.0.2.7;proto=${protocol};host=a, for=127.0.0.1`,
+  });
+  expect(JSON.stringify(headers)).not.toContain('forged');
+});
+
+it('does not redirect a client that has reached the load balancer by HTTPS', async () => {
+  const flags = { 'real-ip-from': '127.0.0.1', 'trust-forwarded-proto': 'true' };
+  await using other = await startNginxWorld([nginxIngress('shop', { 'force-ssl-redirect': 'true' })], {}, flags);
+  expect((await other.ask('shop', '/', 'X-Forwarded-Proto: https')).status).toBe(200);
+  expect((await other.ask('shop', '/', 'X-Forwarded-Proto: http')).status).toBe(308);
+});
+
 it("believes no peer outside the port's own lists", async () => {
-  expect(await seen(ports.strangers, 'a', chain)).toHaveProperty('x-forwarded-for', '127.0.0.1');
+  expect(await seen(ports.strangers, 'a', chain, 'X-Forwarded-Proto: https')).toMatchObject({
+    'x-forwarded-for': '127.0.0.1',
+    'x-forwarded-proto': 'http',
+  });
   expect((await world.ask(ports.strangers, proxyHeader + get('/', 'a'))).status).toBe(400);
 });
 

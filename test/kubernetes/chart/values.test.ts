@@ -102,6 +102,7 @@ const needs: Readonly<Record<string, Json>> = {
   'nginxClass.tcpServices': { references: { configMaps: true } },
   'nginxClass.udpServices': { references: { configMaps: true } },
   'proxy.trustedHops': { proxy: { realIpFrom: ['10.0.0.0/8'] } },
+  'proxy.trustForwardedProto': { proxy: { realIpFrom: ['10.0.0.0/8'] } },
   'proxy.tracing': { proxy: { tracing: { endpoint: 'http://collector:4318' } } },
   'operator.otlp': { operator: { otlp: { endpoint: 'http://collector:4318' } } },
   'proxy.service.enabled': { proxy: { hostPort: { enabled: true } } },

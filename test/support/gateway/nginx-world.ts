@@ -45,7 +45,11 @@ export function seenBy({ body }: Answer): { server: string; method: string; url:
 export type NginxWorld = Awaited<ReturnType<typeof startNginxWorld>>;
 
 /** Loopback is a trusted peer, so `X-Forwarded-For` sets the address of the client. */
-export async function startNginxWorld(objects: readonly Fields[], operatorFlags: Texts = {}) {
+export async function startNginxWorld(
+  objects: readonly Fields[],
+  operatorFlags: Texts = {},
+  flags: Texts = { 'trusted-peers': '127.0.0.0/8' },
+) {
   const rest = new AsyncDisposableStack();
   const [http, https] = [await reservePort(), await reservePort()];
   const services = await Promise.all(
@@ -54,7 +58,7 @@ export async function startNginxWorld(objects: readonly Fields[], operatorFlags:
   const world = rest.use(
     await startWorld({
       operatorFlags: { 'ingress-ports': `${http},${https}`, 'nginx-class': 'nginx', ...operatorFlags },
-      flags: { 'trusted-peers': '127.0.0.0/8' },
+      flags,
       manifests: { 'services.yaml': manifest(...services.flat()), 'objects.yaml': manifest(...objects) },
     }),
   );

@@ -1,7 +1,7 @@
 {{- with .Values.proxy.autoscaling }}
 {{- if and .enabled (not .external) }}
 {{- $name := printf "%s-%s" (include "easegress.fullname" $) (include "easegress.proxyComponent" $) }}
-{{- $targets := dict "cpu" .targetCPUUtilizationPercentage "memory" .targetMemoryUtilizationPercentage }}
+{{- $targets := dict "cpu" (include "easegress.cpuTarget" $.Values.proxy) "memory" .targetMemoryUtilizationPercentage }}
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 {{ include "easegress.metadata" (dict "root" $ "component" "proxy" "name" $name) }}

@@ -139,6 +139,10 @@ spec:
             {{- if not $proxy.realIpFrom }}{{ fail "proxy.trustedHops needs proxy.realIpFrom; list your load balancers there" }}{{ end }}
             - --trusted-hops={{ . }}
             {{- end }}
+            {{- if $proxy.trustForwardedProto }}
+            {{- if not $proxy.realIpFrom }}{{ fail "proxy.trustForwardedProto needs proxy.realIpFrom; list your load balancers there" }}{{ end }}
+            - --trust-forwarded-proto=true
+            {{- end }}
             - --restrict-upstreams={{ $proxy.restrictUpstreams }}
             {{- with $proxy.allowUpstreams }}
             - --allow-upstreams={{ join "," . }}

@@ -47,8 +47,8 @@ function forwardedFor(field: Field, scope: Scope): Part {
     return {};
   }
   return onAllListeners(hops, scope, ['clientIPDetection'], {
-    trust: { realIpFrom: allPeers, trustedHops },
-    difference: `${adviceToNarrow('realIpFrom')}; \`X-Forwarded-Proto\` and \`-Host\` are only believed from its \`proxy.trustedPeers\``,
+    trust: { realIpFrom: allPeers, trustedHops, trustForwardedProto: true },
+    difference: `${adviceToNarrow('realIpFrom')}; \`X-Forwarded-Host\` is only believed from its \`proxy.trustedPeers\``,
   });
 }
 

@@ -40,7 +40,7 @@ async function convert(...objects: Mapping[]) {
 
 describe('trust in every peer', () => {
   it.each<[Mapping, string, Mapping]>([
-    [hops(2), 'realIpFrom', { trustedHops: 2 }],
+    [hops(2), 'realIpFrom', { trustedHops: 2, trustForwardedProto: true }],
     [{ proxyProtocol: { optional: true }, enableProxyProtocol: true }, 'optionalProxyProtocolFrom', {}],
     [{ proxyProtocol: { optional: false } }, 'proxyProtocolFrom', {}],
     [{ enableProxyProtocol: true }, 'proxyProtocolFrom', {}],

@@ -267,6 +267,9 @@ export class Port {
       ...(believesMoreHops(old, now)
         ? [{ kind: 'less-protected' as const, text: 'trustedHops believes more entries of X-Forwarded-For' }]
         : []),
+      ...(now.trustForwardedProto === true && old.trustForwardedProto !== true
+        ? [{ kind: 'less-protected' as const, text: "trustForwardedProto lets peers state a client's protocol" }]
+        : []),
       ...differencesOf(this.ownSettings(old), after.ownSettings(now)),
     ];
   }

@@ -111,6 +111,8 @@ const listenerContent = z.strictObject({
   realIpFrom: strings.optional().meta({ since: 24, protects: true }),
   /** The client's position in X-Forwarded-For, from the right. Only with `realIpFrom`. */
   trustedHops: z.number().int().min(0).optional().meta({ since: 24, protects: true }),
+  /** The peers in `realIpFrom` may also state the client's protocol. */
+  trustForwardedProto: z.literal(true).optional().meta({ since: 25 }),
   limits: portLimits.optional(),
 });
 
