@@ -6,6 +6,7 @@
 //                            │ returns a result at once, a promise of one, or the token of ctx.defer()
 
 import type { z } from 'zod';
+import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Body, Peer, RequestHead, ResponseHead } from '#proxy/protocols/exchange/exchange.ts';
 import type { ProxyError, ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
@@ -321,14 +322,12 @@ export interface FilterScope {
   /** Only while `create` runs. */
   thread(): DataThread;
   /** Counters shared by all data threads of this proxy, under a key that is stable across unit versions. */
-  shared(key: string, slots: number): Int32Array;
+  shared(key: string, slots: number): Counters;
   /**
    * Like shared(), but common to all filters, which distinguish their entries by `id`. These counters may be freed with this
    * build of the filter. A table that must outlive it is also opened in proxy/runtime/threads/shared-memory.ts.
    */
-  sharedByAll(key: string, slots: number): Int32Array;
-  /** Shared counters are freed with the filter. Work that outlives it must stop using them once the lease has ended. */
-  readonly lease: { readonly hasEnded: boolean };
+  sharedByAll(key: string, slots: number): Counters;
   /**
    * The memory of this filter's DataTable, which all threads and proxies share. `version` and `values` come from the
    * `sharedData` field of its spec. Rejects if too many filters have a table.

@@ -81,7 +81,7 @@ export class HeldFilter {
   }
 
   release(): void {
-    if (--this.holders > 0) return;
+    if (--this.holders !== 0) return;
     this.instance.dispose?.();
     for (const background of this.backgrounds?.values() ?? []) background[Symbol.dispose]();
     this.buildLease?.release();

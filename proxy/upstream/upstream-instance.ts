@@ -19,6 +19,7 @@ import { Call } from './call.ts';
 import { type CallOwner, checksUntilStalled } from './call-owner.ts';
 import { createClientAffinity } from './balancing/client-affinity.ts';
 import { noMeshCertificate } from './connections/connect.ts';
+import { privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { Concurrency } from './resilience/concurrency.ts';
 import type { DeadlineQueue } from './resilience/deadlines.ts';
 import { onlyTerminating } from './balancing/endpoint-servers.ts';
@@ -188,7 +189,7 @@ export class UpstreamInstance implements Upstream, CallOwner, RetryOwner {
     if (retry === undefined && breaker === undefined && timeLimit === undefined && !content.redirects) return null;
     const { deps } = this;
     const limits = timeLimit === undefined ? null : queueOf(this.queues, timeLimit, deps);
-    const own: SharedCounters = { now: () => deps.now(), counters: (_, slots) => new Int32Array(slots) };
+    const own: SharedCounters = { now: () => deps.now(), counters: (_, slots) => privateCounters(slots) };
     return new Policies(this.name, content, { owner: this, shared: deps.common ?? own, limits });
   }
 

@@ -19,7 +19,11 @@ const shop = budgetIdOf('default/models', 'shop');
 const daily = { day: 100 };
 
 function startProxy(topic: LedgerTopic, now: () => number) {
-  const table = new BudgetTable(topic, (_, words) => new Int32Array(new SharedArrayBuffer(4 * words)), now);
+  const table = new BudgetTable(
+    topic,
+    (_, words) => ({ words: new Int32Array(new SharedArrayBuffer(4 * words)) }),
+    now,
+  );
   table.want();
   const spend = (tokens: number, limits: BudgetLimits = {}, budget = shop) => {
     const outcome = table.reserve(budgetKey(budget), limits, 1);

@@ -1,8 +1,22 @@
 // The lifetime of counters that threads share (proxy/runtime/threads/shared-arena.ts). Their memory is reused once the
-// last lease on them has ended in every thread, so a holder must not touch the counters after its lease has ended.
+// last lease on them has ended in every thread.
 
-/** Returns the same counters for the same key in all threads. Without a lease, they last as long as the process. */
-export type OpenCounters = (key: string, slots: number, lease?: CounterLease) => Int32Array;
+/**
+ * When this thread's last lease on the counters ends, `words` is replaced by private zeros, so that a late write cannot
+ * reach memory that another key has taken. Keep the handle, and read `words` at each use. Only the `words` of permanent
+ * counters may be stored. `words` is aligned for views with elements of 8 bytes.
+ */
+export interface Counters {
+  readonly words: Int32Array;
+}
+
+/** Returns the same counters for the same key in all threads. Without a lease, they are permanent. */
+export type OpenCounters = (key: string, slots: number, lease?: CounterLease) => Counters;
+
+/** Counters that no other thread sees. */
+export function privateCounters(slots: number): Counters {
+  return { words: new Int32Array(slots) };
+}
 
 export class CounterLease {
   /** The unit that `easegress status` names if there is no room. Empty for the proxy as a whole. */

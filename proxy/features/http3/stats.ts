@@ -34,13 +34,13 @@ const words = maxThreads * names.length;
 
 /** Clears the gauges, which may still hold values of a thread that crashed. */
 export function openStats({ shared, index }: Pick<ThreadContext, 'shared' | 'index'>): AddStat {
-  const row = shared(key, words).subarray(index * names.length);
+  const row = shared(key, words).words.subarray(index * names.length);
   for (const [at, name] of names.entries()) if (!name.endsWith('_total')) row[at] = 0;
   return (stat, change) => void Atomics.add(row, names.indexOf(stat), change);
 }
 
 export function registerStats(metrics: Metrics, arena: SharedArrayBuffer): void {
-  const rows = new SharedArena(arena).counters(key, words);
+  const rows = new SharedArena(arena).counters(key, words).words;
   for (const [at, name] of names.entries()) {
     metrics[name.endsWith('_total') ? 'counter' : 'gauge'](
       { name: `easegress_http3_${name}`, help: help[name] },

@@ -3,12 +3,12 @@
 
 import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { ThreadContext } from '#proxy/runtime/worker/thread-feature.ts';
-import { CounterLease } from '#proxy/common/process/counter-lease.ts';
+import { CounterLease, type Counters } from '#proxy/common/process/counter-lease.ts';
 
 export class ConnectionCounts {
   private readonly context: Pick<ThreadContext, 'shared' | 'index' | 'group'>;
   /** The routes that have connections in this thread. */
-  private readonly routes = new Map<string, { readonly words: Int32Array; readonly lease: CounterLease }>();
+  private readonly routes = new Map<string, { readonly counts: Counters; readonly lease: CounterLease }>();
 
   constructor(context: Pick<ThreadContext, 'shared' | 'index' | 'group'>) {
     this.context = context;
@@ -17,15 +17,18 @@ export class ConnectionCounts {
   /** Returns the function that gives the slot back, or null if the route has `max` connections. */
   take(route: string, max: number): (() => void) | null {
     const { shared, index, group } = this.context;
-    const { words, lease } = getOrInsert(this.routes, route, () => {
+    const { counts, lease } = getOrInsert(this.routes, route, () => {
       const first = new CounterLease(route);
-      return { lease: first, words: shared(`l4/${route}`, group?.count ?? 1, first).fill(0, index, index + 1) };
+      const opened = shared(`l4/${route}`, group?.count ?? 1, first);
+      Atomics.store(opened.words, index, 0);
+      return { lease: first, counts: opened };
     });
     const leave = (): void => {
-      if (lease.hasEnded || Atomics.sub(words, index, 1) > 1) return;
+      if (Atomics.sub(counts.words, index, 1) > 1) return;
       this.routes.delete(route);
       lease.release();
     };
+    const { words } = counts;
     Atomics.add(words, index, 1);
     if (words.reduce((sum, _, thread) => sum + Atomics.load(words, thread), 0) <= max) return leave;
     leave();

@@ -15,14 +15,14 @@ const dropsKey = 'udp/dropped';
 
 export const l4: ProxyFeature = {
   start({ metrics, serving }) {
-    const drops = serving.runtime.memory.main.counters(dropsKey, 1);
+    const drops = serving.runtime.memory.main.counters(dropsKey, 1).words;
     const help = 'Datagrams of UDP routes that were dropped, because a queue for sending was full.';
     metrics.counter({ name: 'easegress_udp_dropped_total', help }, () => Atomics.load(drops, 0) >>> 0);
     return Promise.resolve({});
   },
   thread(context) {
     let drops: Int32Array | undefined;
-    const dropped = (): void => void Atomics.add((drops ??= context.shared(dropsKey, 1)), 0, 1);
+    const dropped = (): void => void Atomics.add((drops ??= context.shared(dropsKey, 1).words), 0, 1);
     const udp = { dropped, closedUdpPorts: new SilentEndpoints(null), udpFlows: { open: 0 } };
     const deps = { ...context, ...udp, counts: new ConnectionCounts(context) };
     return {

@@ -3,7 +3,7 @@
 // yields briefly if another thread has an older request.
 
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
-import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
+import type { CounterLease, Counters } from '#proxy/common/process/counter-lease.ts';
 
 /** How long a thread yields. Limited, because the older request may be waiting for something else. */
 const stepBackMs = 3;
@@ -17,7 +17,7 @@ export class SlotNotifier {
   private isAsleep = false;
 
   constructor({ shared }: ThreadDeps) {
-    this.words = shared('function notifier', 1);
+    this.words = shared('function notifier', 1).words;
   }
 
   /** Counts the notifications. Read it before looking for a slot, and pass it to await(). */
@@ -57,7 +57,7 @@ export interface WaitingRequests {
 
 export class SlotQueue {
   /** Per thread: when its oldest request started to wait, in milliseconds modulo 2^32; 0 = none. */
-  private words: Int32Array;
+  private readonly stamps: Counters;
   private readonly deps: ThreadDeps;
   private readonly notifier: SlotNotifier;
   private readonly line: WaitingRequests;
@@ -70,16 +70,13 @@ export class SlotQueue {
     line: WaitingRequests,
     lease: CounterLease,
   ) {
-    this.words = deps.shared(key, deps.count, lease);
+    this.stamps = deps.shared(key, deps.count, lease);
     this.deps = deps;
     this.notifier = notifier;
     this.line = line;
-    Atomics.store(this.words, deps.index, 0);
-    // A timer or a notification may still advance the line after the function is gone.
-    lease.onEnd(this, () => {
-      Atomics.store(this.words, deps.index, 0);
-      this.words = new Int32Array(deps.count);
-    });
+    Atomics.store(this.stamps.words, deps.index, 0);
+    // Other threads must not yield to a request of a function that is gone from this thread.
+    lease.onEnd(this, () => Atomics.store(this.stamps.words, deps.index, 0));
   }
 
   /** Whether a request is waiting in another thread. */
@@ -106,11 +103,11 @@ export class SlotQueue {
   private advance(mayGo: (since: number) => boolean): void {
     const { deps, notifier, line } = this;
     // Published before the attempt, so that a thread that frees a slot afterwards knows that it must wake this thread.
-    const before = Atomics.exchange(this.words, deps.index, stampOf(line.oldest()));
+    const before = Atomics.exchange(this.stamps.words, deps.index, stampOf(line.oldest()));
     const { sequence } = notifier;
     line.advance(mayGo);
     const stamp = stampOf(line.oldest());
-    const during = Atomics.exchange(this.words, deps.index, stamp);
+    const during = Atomics.exchange(this.stamps.words, deps.index, stamp);
     // It may be another thread's turn.
     if ((during !== stamp || (before !== 0 && before !== stamp)) && this.isContended) notifier.notify();
     if (stamp !== 0) notifier.await(sequence, this.advanceSoon);
@@ -130,8 +127,8 @@ export class SlotQueue {
   }
 
   private someOther(test: (stamp: number) => boolean): boolean {
-    for (let thread = 0; thread < this.words.length; thread++) {
-      const stamp = Atomics.load(this.words, thread);
+    for (let thread = 0; thread < this.deps.count; thread++) {
+      const stamp = Atomics.load(this.stamps.words, thread);
       if (stamp !== 0 && thread !== this.deps.index && test(stamp)) return true;
     }
     return false;

@@ -5,44 +5,41 @@ import { randomInt } from 'node:crypto';
 import type { ThreadDeps } from '#proxy/pipeline/data-thread.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
-import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
+import type { CounterLease, Counters } from '#proxy/common/process/counter-lease.ts';
 
 /** A counter with a limit. A thread must have only one object per key. */
 export class Slots {
   /** The total, then the share of each thread. */
-  private words: Int32Array;
+  private readonly counters: Counters;
   private readonly own: number;
 
   constructor(key: string, { shared, index, count }: ThreadDeps, lease: CounterLease) {
-    this.words = shared(key, 1 + count, lease);
+    this.counters = shared(key, 1 + count, lease);
     this.own = 1 + index;
     this.releaseAll();
-    lease.onEnd(this, () => {
-      this.releaseAll();
-      this.words = new Int32Array(1 + count);
-    });
+    lease.onEnd(this, () => this.releaseAll());
   }
 
   get taken(): number {
-    return Atomics.load(this.words, 0);
+    return Atomics.load(this.counters.words, 0);
   }
 
   take(limit: number): boolean {
     for (let { taken } = this; taken < limit; { taken } = this) {
-      if (Atomics.compareExchange(this.words, 0, taken, taken + 1) !== taken) continue;
-      Atomics.add(this.words, this.own, 1);
+      if (Atomics.compareExchange(this.counters.words, 0, taken, taken + 1) !== taken) continue;
+      Atomics.add(this.counters.words, this.own, 1);
       return true;
     }
     return false;
   }
 
   release(): void {
-    Atomics.sub(this.words, this.own, 1);
-    Atomics.sub(this.words, 0, 1);
+    Atomics.sub(this.counters.words, this.own, 1);
+    Atomics.sub(this.counters.words, 0, 1);
   }
 
   private releaseAll(): void {
-    Atomics.sub(this.words, 0, Atomics.exchange(this.words, this.own, 0));
+    Atomics.sub(this.counters.words, 0, Atomics.exchange(this.counters.words, this.own, 0));
   }
 }
 
@@ -56,7 +53,7 @@ const word = { salt: 0, lock: 1, entries: 2 } as const;
 const field = { first: 0, second: 1, total: 2, threads: 3 } as const;
 
 function openInstanceTable({ shared, count }: Pick<ThreadDeps, 'shared' | 'count'>): Int32Array {
-  return shared('function instances', word.entries + maxBusyInstances * (field.threads + count));
+  return shared('function instances', word.entries + maxBusyInstances * (field.threads + count)).words;
 }
 
 /** The share of the entries of InstanceSlots that is in use. */

@@ -64,7 +64,7 @@ export const oidcAdaptor = defineFilter({
     const claimHeaders = new ClaimHeaders(spec.claimHeaders);
     const logins = scope.shared('logins', 1);
     const refreshes = new Refreshes({
-      table: new RefreshTable(scope.sharedByAll(refreshTableKey, refreshTableWords)),
+      table: new RefreshTable(scope.sharedByAll(refreshTableKey, refreshTableWords).words),
       seal: new CookieSeal(secret, owner),
       now: () => scope.now(),
       keep,
@@ -126,7 +126,7 @@ export const oidcAdaptor = defineFilter({
 
     function logIn(ctx: RequestContext, request: PipelineRequest, isRetry = false): Result {
       if (!isNavigation(request)) return refuse(ctx, noPage);
-      const state = newState(Atomics.add(logins, 0, 1)) + (isRetry ? '-2' : '');
+      const state = newState(Atomics.add(logins.words, 0, 1)) + (isRetry ? '-2' : '');
       const [nonce, verifier] = [randomText(), randomText()];
       const page = provider.loginPage(
         { state, nonce, verifier },

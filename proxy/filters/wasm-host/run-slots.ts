@@ -1,5 +1,6 @@
 // Limits how many data threads run a module at the same time. Each slot is a lock.
 
+import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { tryLock, unlock } from '#proxy/common/process/thread-lock.ts';
 
@@ -9,7 +10,7 @@ const maxSlots = 64;
 const briefWaitMs = 1;
 
 export class RunSlots {
-  private readonly slots: Int32Array | null;
+  private readonly slots: Counters | null;
   private readonly count: number;
   /** Each thread sticks to its own slot where possible. */
   private held: number;
@@ -25,13 +26,13 @@ export class RunSlots {
     const { slots } = this;
     if (slots === null) return true;
     for (let tried = 0; tried < this.count; tried++) {
-      if (tryLock(slots, this.held)) return true;
+      if (tryLock(slots.words, this.held)) return true;
       this.held = (this.held + 1) % this.count;
     }
-    return mayBlock && tryLock(slots, this.held, briefWaitMs);
+    return mayBlock && tryLock(slots.words, this.held, briefWaitMs);
   }
 
   release(): void {
-    if (this.slots !== null) unlock(this.slots, this.held);
+    if (this.slots !== null) unlock(this.slots.words, this.held);
   }
 }

@@ -10,8 +10,8 @@ const crowded = { count: 0 };
 function limiters(table = newTable(), policy: Partial<LimiterPolicy> = {}, owner = 'a'): ClientLimiters {
   const crowd = new Int32Array(new SharedArrayBuffer(limiterSlots * 4));
   return new ClientLimiters(new Permissions({ timeout: 0, period: 1000, perCycle: 2, ...policy }, 0), owner, {
-    table,
-    crowd,
+    table: { words: table },
+    crowd: { words: crowd },
     onCrowd: () => crowded.count++,
   });
 }

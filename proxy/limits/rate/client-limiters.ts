@@ -13,16 +13,16 @@ export class ClientLimiters implements RateCounters {
   take(client: string, now: number): number {
     const { clients } = this;
     clients.find(client, now);
-    const wait = this.algorithm.take(clients.state, clients.at, now);
+    const wait = this.algorithm.take(clients.state.words, clients.at, now);
     if (wait >= 0) clients.hold(clients, now);
     return wait;
   }
 
   retryAfter(now: number): number {
-    return this.algorithm.retryAfter(this.clients.state, this.clients.at, now);
+    return this.algorithm.retryAfter(this.clients.state.words, this.clients.at, now);
   }
 
   quota(now: number): Quota {
-    return this.algorithm.quota(this.clients.state, this.clients.at, now);
+    return this.algorithm.quota(this.clients.state.words, this.clients.at, now);
   }
 }

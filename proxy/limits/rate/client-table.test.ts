@@ -14,9 +14,9 @@ const pausingThread = `
 `;
 
 it('gives a client one slot, however long another thread takes to insert that client', async () => {
-  const table = new Int32Array(new SharedArrayBuffer(clientTableWords * 4));
+  const table = { words: new Int32Array(new SharedArrayBuffer(clientTableWords * 4)) };
   const events: string[] = [];
-  const memory = { table, crowd: new Int32Array(2), onCrowd: () => events.push('crowded') };
+  const memory = { table, crowd: { words: new Int32Array(2) }, onCrowd: () => events.push('crowded') };
   const clients = new ClientTable({ holdMs: 1000, reset: () => events.push('reset') }, 'limit', memory);
   const workerData = { module: new URL('client-table.ts', import.meta.url).href, table };
   await using thread = new Worker(pausingThread, { eval: true, workerData });

@@ -9,6 +9,7 @@
 
 import { hash, randomInt } from 'node:crypto';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
+import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
 import type { RateAlgorithm } from './rate-algorithm.ts';
 
@@ -33,15 +34,16 @@ const maxHoldMs = 2 ** 30 * unit;
 const margin = 1000 / unit;
 
 export interface ClientMemory {
-  readonly table: Int32Array;
+  /** Permanent. */
+  readonly table: Counters;
   /** The shared state of all clients that find no slot. */
-  readonly crowd: Int32Array;
+  readonly crowd: Counters;
   readonly onCrowd: () => void;
 }
 
 /** The location of a client's words. */
 export interface Slot {
-  readonly state: Int32Array;
+  readonly state: Counters;
   readonly at: number;
 }
 
@@ -60,13 +62,13 @@ export function clientTableFill(table: Int32Array, now: number): number {
 
 export class ClientTable implements Slot {
   /** The result of find(). */
-  state: Int32Array;
+  state: Counters;
   at = 0;
-  private readonly table: Int32Array;
+  private readonly table: Counters;
   private readonly lifetime: Lifetime;
   private readonly prefix: string;
   private readonly firstSet: number;
-  private readonly crowd: Int32Array;
+  private readonly crowd: Counters;
   private readonly onCrowd: () => void;
   /** The result of look(). */
   private free = absent;
@@ -78,13 +80,13 @@ export class ClientTable implements Slot {
     this.onCrowd = memory.onCrowd;
     this.state = memory.crowd;
     this.lifetime = lifetime;
-    this.prefix = `${secretOf(this.table)} ${owner} `;
+    this.prefix = `${secretOf(this.table.words)} ${owner} `;
     this.firstSet = sha256(this.prefix).readUInt32LE(0) % sets;
   }
 
   /** Keeps the slot for another `holdMs`. */
   hold({ state, at }: Slot, now: number): void {
-    if (state === this.table) Atomics.store(state, at + 2, this.freeFrom(now));
+    if (state === this.table) Atomics.store(state.words, at + 2, this.freeFrom(now));
   }
 
   find(client: string, now: number): void {
@@ -112,9 +114,9 @@ export class ClientTable implements Slot {
     let slot = this.look(tag, one, now);
     if (slot === absent) slot = this.look(tag, other, now);
     if (slot !== absent) return slot;
-    lock(this.table, lockWord);
+    lock(this.table.words, lockWord);
     slot = this.insert(tag, one, other, now);
-    unlock(this.table, lockWord);
+    unlock(this.table.words, lockWord);
     return slot;
   }
 
@@ -122,7 +124,8 @@ export class ClientTable implements Slot {
   private insert(tag: number, one: number, other: number, now: number): number {
     const inOne = this.look(tag, one, now);
     if (inOne !== absent) return inOne;
-    const { table, free: freeInOne, count: countInOne } = this;
+    const table = this.table.words;
+    const { free: freeInOne, count: countInOne } = this;
     const inOther = this.look(tag, other, now);
     if (inOther !== absent) return inOther;
     const at = countInOne >= this.count ? freeInOne : this.free;
@@ -137,7 +140,7 @@ export class ClientTable implements Slot {
 
   /** Returns the client's slot if it is in the set. Otherwise records the number of free slots, and one of them. */
   private look(tag: number, first: number, now: number): number {
-    const { table } = this;
+    const table = this.table.words;
     const time = Math.floor(now / unit);
     this.free = absent;
     this.count = 0;

@@ -57,7 +57,7 @@ class Simulation {
   start(index: number): void {
     const { now, timer } = this.clock;
     const { shared } = new TestDeps();
-    const table = new FleetCounterTable(shared(fleetCounterTableKey, fleetCounterTableWords));
+    const table = new FleetCounterTable(shared(fleetCounterTableKey, fleetCounterTableWords).words);
     // The clocks of the machines differ by up to 20 ms.
     table.initialize(1_800_000_000_000 + this.random() * 20, this.seed);
     const limit = new RateLimit(this.settings, 'it', { now, timer, sharedByAll: shared, count: () => this.crowded++ });

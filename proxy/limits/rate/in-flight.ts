@@ -14,8 +14,6 @@ const counter = {
 export class InFlight {
   private readonly max: number;
   private readonly clients: ClientTable;
-  /** The shared counter of all clients for which the table has no room. */
-  private readonly crowd: Int32Array;
   private readonly clock: Clock;
   private readonly held = new Set<Slot>();
   private cancel: (() => void) | null = null;
@@ -23,7 +21,6 @@ export class InFlight {
   constructor(max: number, owner: string, deps: ClientMemory & { readonly clock: Clock }) {
     this.max = max;
     this.clients = new ClientTable(counter, owner, deps);
-    this.crowd = deps.crowd;
     this.clock = deps.clock;
   }
 
@@ -31,8 +28,8 @@ export class InFlight {
   enter(client: string, now: number): (() => void) | null {
     this.clients.find(client, now);
     const { state, at } = this.clients;
-    if (Atomics.add(state, at, 1) >= this.max) {
-      Atomics.sub(state, at, 1);
+    if (Atomics.add(state.words, at, 1) >= this.max) {
+      Atomics.sub(state.words, at, 1);
       return null;
     }
     const slot = { state, at };
@@ -42,15 +39,10 @@ export class InFlight {
     return () => this.leave(slot);
   }
 
-  /** Stops counting the requests in `crowd`. That counter is freed with the filter, and requests may end later. */
-  dispose(): void {
-    for (const slot of this.held) if (slot.state === this.crowd) this.leave(slot);
-  }
-
   private leave(slot: Slot): void {
     if (!this.held.delete(slot)) return;
     // The counter was reset if the whole process was suspended for longer than a slot is held.
-    if (Atomics.sub(slot.state, slot.at, 1) <= 0) Atomics.add(slot.state, slot.at, 1);
+    if (Atomics.sub(slot.state.words, slot.at, 1) <= 0) Atomics.add(slot.state.words, slot.at, 1);
     if (this.held.size > 0) return;
     this.cancel?.();
     this.cancel = null;

@@ -7,7 +7,9 @@ import { refused } from './rate-algorithm.ts';
 const block = (): Int32Array => new Int32Array(new SharedArrayBuffer(limiterSlots * 4));
 
 function limiter(policy: Partial<LimiterPolicy> = {}, createdAt = 5000, state = block()): Limiter {
-  return new Limiter(Permissions.since({ timeout: 0, period: 10, perCycle: 3, ...policy }, state, createdAt), state);
+  return new Limiter(Permissions.since({ timeout: 0, period: 10, perCycle: 3, ...policy }, state, createdAt), {
+    words: state,
+  });
 }
 
 /** The results of `count` requests at `now`. */
@@ -74,7 +76,7 @@ describe('the state of a limiter', () => {
     const code = `
       const { parentPort, workerData } = require('node:worker_threads');
       import(workerData.file).then(({ Limiter, Permissions }) => {
-        const limiter = new Limiter(Permissions.since({ timeout: 0, period: 1000, perCycle: 500_000 }, workerData.state, 5000), workerData.state);
+        const limiter = new Limiter(Permissions.since({ timeout: 0, period: 1000, perCycle: 500_000 }, workerData.state, 5000), { words: workerData.state });
         parentPort.postMessage('ready');
         parentPort.once('message', () => {
           let given = 0;

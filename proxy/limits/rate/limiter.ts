@@ -10,6 +10,7 @@
 // itself wraps around after 2^32 idle cycles (49 days at 1 ms). Within about one cycle of that moment, a free permit
 // may be refused, which corrects itself.
 
+import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import { type RateCounters, type RateAlgorithm, type Quota, refused } from './rate-algorithm.ts';
 
 export const limiterSlots = 4;
@@ -118,23 +119,23 @@ export class Permissions implements RateAlgorithm {
 
 export class Limiter implements RateCounters {
   private readonly algorithm: RateAlgorithm;
-  private readonly state: Int32Array;
+  private readonly state: Counters;
 
-  constructor(algorithm: RateAlgorithm, state: Int32Array) {
+  constructor(algorithm: RateAlgorithm, state: Counters) {
     this.algorithm = algorithm;
     this.state = state;
   }
 
   take(_client: string, now: number): number {
-    return this.algorithm.take(this.state, wordsAt, now);
+    return this.algorithm.take(this.state.words, wordsAt, now);
   }
 
   retryAfter(now: number): number {
-    return this.algorithm.retryAfter(this.state, wordsAt, now);
+    return this.algorithm.retryAfter(this.state.words, wordsAt, now);
   }
 
   quota(now: number): Quota {
-    return this.algorithm.quota(this.state, wordsAt, now);
+    return this.algorithm.quota(this.state.words, wordsAt, now);
   }
 }
 

@@ -82,7 +82,7 @@ it.each([{}, { burst: 3 }, { fleet: true }])('treats equal clients equally with 
 
 it('returns to the current period of a fleet-wide limit after a wrong clock, without a second allowance', () => {
   const deps = new TestDeps();
-  const table = new FleetCounterTable(deps.shared(fleetCounterTableKey, fleetCounterTableWords));
+  const table = new FleetCounterTable(deps.shared(fleetCounterTableKey, fleetCounterTableWords).words);
   const limit = limitOf({ fleet: true, perCycle: 1, period: 60_000 }, deps);
   table.setEpoch(60_000);
   expect(limit.take('', 1000)).toBe(0);

@@ -2,6 +2,7 @@
 // All counters are in shared memory under the name of the limit, so they outlive a rebuild.
 
 import type { Clock } from '#proxy/common/process/clock.ts';
+import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { FleetCounterTable, fleetCounterTableKey, fleetCounterTableWords } from './fleet-counter-table.ts';
 import { ClientLimiters } from './client-limiters.ts';
@@ -22,20 +23,20 @@ export interface LimitSettings extends LimiterPolicy {
 }
 
 export interface LimitDeps extends Clock {
-  sharedByAll(key: string, slots: number): Int32Array;
+  sharedByAll(key: string, slots: number): Counters;
   /** Called when a table has no room for a client. */
   count(event: 'crowded'): void;
 }
 
 /** These follow the limiter's words. Each kind of rejection has a count and its latest time, in seconds. */
-const word = { overRate: limiterSlots, overConcurrency: limiterSlots + 2, inFlight: limiterSlots + 4 } as const;
-const slots = word.inFlight + 1;
+const word = { overRate: limiterSlots, overConcurrency: limiterSlots + 2 } as const;
+const slots = limiterSlots + 4;
 /** How long after a rejection a limit is shown as exceeded. */
 const recentSeconds = 60;
 
 export class RateLimit {
   readonly settings: LimitSettings;
-  private readonly state: Int32Array;
+  private readonly state: Counters;
   private readonly counters: RateCounters;
   private readonly inFlight: InFlight | null = null;
   private fleetCounters: FleetCounterTable | null = null;
@@ -46,11 +47,11 @@ export class RateLimit {
     this.state = deps.sharedByAll(owner, slots);
     this.counters = this.localCounters(owner, deps);
     if (settings.maxConcurrent !== undefined) {
-      const memory = clientMemory(this.state.subarray(word.inFlight), deps);
+      const memory = clientMemory(deps.sharedByAll(`in flight ${owner}`, 1), deps);
       this.inFlight = new InFlight(settings.maxConcurrent, `in flight ${owner}`, { ...memory, clock: deps });
     }
     if (settings.fleet !== true) return;
-    const table = new FleetCounterTable(deps.sharedByAll(fleetCounterTableKey, fleetCounterTableWords));
+    const table = new FleetCounterTable(deps.sharedByAll(fleetCounterTableKey, fleetCounterTableWords).words);
     table.countLimit(1);
     this.fleetCounters = table;
     this.counters = new FleetLimiter(settings, owner, {
@@ -100,7 +101,7 @@ export class RateLimit {
       [word.overConcurrency, 'at its concurrency limit', `${maxConcurrent} at a time${each}`],
     ] as const) {
       if (!this.isRecent(at, now)) continue;
-      const refusals = `${Atomics.load(this.state, at) >>> 0} refused, the last ${this.secondsSince(at, now)} s ago`;
+      const refusals = `${Atomics.load(this.state.words, at) >>> 0} refused, the last ${this.secondsSince(at, now)} s ago`;
       yield { ...about, state, reason: `it allows ${limit}; ${refusals}` };
     }
     if (fleetCounters === null) return;
@@ -112,7 +113,6 @@ export class RateLimit {
   }
 
   dispose(): void {
-    this.inFlight?.dispose();
     this.fleetCounters?.countLimit(-1);
     this.fleetCounters = null;
   }
@@ -124,21 +124,21 @@ export class RateLimit {
       // All threads have one clock, so periods may be counted from its start.
       return new ClientLimiters(bucket ?? new Permissions(settings, 0), owner, clientMemory(state, deps));
     }
-    return new Limiter(bucket ?? Permissions.since(settings, state, deps.now()), state);
+    return new Limiter(bucket ?? Permissions.since(settings, state.words, deps.now()), state);
   }
 
   private noteRefusal(at: number, now: number): void {
-    if (!this.isRecent(at, now)) Atomics.store(this.state, at, 0);
-    Atomics.store(this.state, at + 1, Math.floor(now / 1000));
-    Atomics.add(this.state, at, 1);
+    if (!this.isRecent(at, now)) Atomics.store(this.state.words, at, 0);
+    Atomics.store(this.state.words, at + 1, Math.floor(now / 1000));
+    Atomics.add(this.state.words, at, 1);
   }
 
   private isRecent(at: number, now: number): boolean {
-    return Atomics.load(this.state, at) !== 0 && this.secondsSince(at, now) < recentSeconds;
+    return Atomics.load(this.state.words, at) !== 0 && this.secondsSince(at, now) < recentSeconds;
   }
 
   private secondsSince(at: number, now: number): number {
-    return Math.max(0, Math.floor(now / 1000) - Atomics.load(this.state, at + 1));
+    return Math.max(0, Math.floor(now / 1000) - Atomics.load(this.state.words, at + 1));
   }
 }
 
@@ -148,6 +148,6 @@ function periodText(ms: number): string {
   return ms < 1000 ? `${ms} ms` : `${ms / 1000} s`;
 }
 
-export function clientMemory(crowd: Int32Array, deps: LimitDeps): ClientMemory {
+export function clientMemory(crowd: Counters, deps: LimitDeps): ClientMemory {
   return { table: deps.sharedByAll(clientTableKey, clientTableWords), crowd, onCrowd: () => deps.count('crowded') };
 }

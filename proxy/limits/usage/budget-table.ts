@@ -17,6 +17,7 @@ import {
   reservationGraceMs,
   useAt,
 } from '#proxy/common/contract/reports/budgets.ts';
+import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import { lock, unlock } from '#proxy/common/process/thread-lock.ts';
 import type { StoredTable } from './stored-format.ts';
 
@@ -71,10 +72,10 @@ export class BudgetTable {
   private readonly cursors = { [mark.changed]: 0, [mark.urgent]: 0 };
 
   /** `now`: monotonic milliseconds, the same in all threads. */
-  constructor(topic: LedgerTopic, shared: (key: string, words: number) => Int32Array, now: () => number) {
+  constructor(topic: LedgerTopic, shared: (key: string, words: number) => Counters, now: () => number) {
     const { rows } = ledgers[topic];
     const cells = head.size + rows * cell.size;
-    this.words = shared(`budgets ${topic}`, 2 + 2 * cells + rows / 4);
+    this.words = shared(`budgets ${topic}`, 2 + 2 * cells + rows / 4).words;
     this.cells = new Float64Array(this.words.buffer, (this.words.byteOffset + 8) & ~7, cells);
     this.marks = new Uint8Array(this.words.buffer, this.cells.byteOffset + this.cells.byteLength, rows);
     this.now = now;

@@ -20,7 +20,11 @@ async function folderWith(text: string): Promise<string> {
 
 /** Starts a proxy's totals, admits as many of `requests` as a quota of 20 allows, and stops. */
 async function serve(dir: string, requests: number): Promise<number> {
-  const table = new BudgetTable('tokens', (_, words) => new Int32Array(new SharedArrayBuffer(4 * words)), Date.now);
+  const table = new BudgetTable(
+    'tokens',
+    (_, words) => ({ words: new Int32Array(new SharedArrayBuffer(4 * words)) }),
+    Date.now,
+  );
   await using totals = new StoredTotals('tokens', table, {
     log: logTo(() => {}),
     now: Date.now,

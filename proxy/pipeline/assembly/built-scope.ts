@@ -7,7 +7,7 @@ import { withoutSecrets } from '#proxy/common/primitives/schema/redact.ts';
 import { pathId, sourceId, type SourcedText } from '#proxy/common/primitives/schema/sourced-text.ts';
 import type { Outbound } from '#proxy/common/process/outbound.ts';
 import type { Forwarder, ForwarderSettings, Upstream } from '#proxy/upstream/upstream.ts';
-import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
+import { CounterLease, type Counters, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { type Background, BackgroundFetch, type BackgroundDeps, type Backgrounds } from '../background.ts';
 import type { DataThread } from '../data-thread.ts';
 import type { FilterScope, FilterMetricsRecorder } from '../filter.ts';
@@ -192,11 +192,11 @@ export class BuiltScope implements FilterScope {
     return this.startTimer(ms, fn);
   }
 
-  shared(key: string, slots: number): Int32Array {
+  shared(key: string, slots: number): Counters {
     return this.counters(`${this.id}/${key}`, slots, this.lease);
   }
 
-  sharedByAll(key: string, slots: number): Int32Array {
+  sharedByAll(key: string, slots: number): Counters {
     const lease = this.deps === null ? this.lease : (this.buildLease ??= new CounterLease(this.lease.unit));
     return this.counters(key, slots, lease);
   }
@@ -238,6 +238,7 @@ export class BuiltScope implements FilterScope {
   }
 
   counter(event: string): ((amount?: number) => void) | null {
+    // The series of a removed filter must not get new names.
     if (this.lease.hasEnded) return () => {};
     const cell = cellOf(event, (key, slots) => this.shared(key, slots), this.events.length);
     if (cell === null) return null;

@@ -9,8 +9,9 @@
 
 import type { UnitState } from '#proxy/common/contract/reports/live-state.ts';
 import { sha256 } from '#proxy/common/primitives/crypto/digest.ts';
-import type { CounterLease } from '#proxy/common/process/counter-lease.ts';
+import { type CounterLease, type Counters, privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { withLock } from '#proxy/common/process/thread-lock.ts';
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { Throttle } from '#proxy/common/primitives/throttle.ts';
 
 /** Data threads have the indexes below this one. */
@@ -26,6 +27,13 @@ const firstMark = head.size + buckets;
 const firstBlock = firstMark + arenaBlocks / 4;
 /** The tables of rate limits, budgets and logins take 9.6 Mi words of this, and the instances of functions up to 2.1 Mi. */
 const permanentWords = 13 * 1024 * 1024;
+
+/** One thread's use of an entry. */
+interface Hold {
+  /** The handle that all users in the thread share. */
+  readonly counters: { words: Int32Array };
+  leases: number;
+}
 
 /** Untouched pages cost no memory. */
 export function createArena(permanent = permanentWords, blocks = arenaBlocks): SharedArrayBuffer {
@@ -43,8 +51,8 @@ export class SharedArena {
   private readonly thread: number;
   private readonly warn: ((key: string) => void) | undefined;
   private readonly logThrottle = new Throttle();
-  /** The number of this thread's leases, by entry. */
-  private readonly leases = new Map<number, number>();
+  /** By entry. */
+  private readonly holds = new Map<number, Hold>();
   private readonly unshared = new Set<CounterLease>();
   private mayHaveInherited = true;
 
@@ -57,17 +65,17 @@ export class SharedArena {
   }
 
   /** All threads get the same counters for a key. New counters start at zero, and are permanent without a lease. */
-  readonly counters = (key: string, slots: number, lease?: CounterLease): Int32Array => {
-    if (lease?.hasEnded === true) return new Int32Array(slots);
+  readonly counters = (key: string, slots: number, lease?: CounterLease): Counters => {
+    if (lease?.hasEnded === true) return privateCounters(slots);
     const digest = sha256(`${slots} ${key}`);
-    const entry = withLock(this.words, head.lock, () => {
-      const found = this.find(digest) || this.create(digest, slots, lease === undefined);
-      if (found !== 0 && !this.isPermanent(found)) this.hold(found, lease);
-      return found;
+    const shared = withLock(this.words, head.lock, () => {
+      const entry = this.find(digest) || this.create(digest, slots, lease === undefined);
+      if (entry === 0) return null;
+      const words = this.words.subarray(entry + blockWords, entry + blockWords + slots);
+      return this.isPermanent(entry) ? { words } : this.hold(entry, words, lease);
     });
-    if (entry !== 0) return this.words.subarray(entry + blockWords, entry + blockWords + slots);
-    this.reportFull(key, lease);
-    return new Int32Array(slots);
+    if (shared === null) this.reportFull(key, lease);
+    return shared ?? privateCounters(slots);
   };
 
   /** The share of the blocks that is in use. */
@@ -104,7 +112,7 @@ export class SharedArena {
     withLock(this.words, head.lock, () => {
       for (let bucket: number = head.size; bucket < firstMark; bucket++) {
         for (let entry = this.at(bucket); entry !== 0; entry = this.at(entry + header.next))
-          if (!this.isPermanent(entry) && !this.leases.has(entry)) this.leave(entry);
+          if (!this.isPermanent(entry) && !this.holds.has(entry)) this.leave(entry);
       }
     });
   }
@@ -154,16 +162,18 @@ export class SharedArena {
     return entry;
   }
 
-  private hold(entry: number, lease: CounterLease | undefined): void {
-    if (lease?.onEnd(entry, () => this.release(entry)) === false) return;
-    this.leases.set(entry, (this.leases.get(entry) ?? 0) + 1);
+  private hold(entry: number, words: Int32Array, lease: CounterLease | undefined): Counters {
+    const hold = getOrInsert(this.holds, entry, () => ({ counters: { words }, leases: 0 }));
+    if (lease?.onEnd(entry, () => this.release(entry, hold)) !== false) hold.leases++;
     Atomics.or(this.words, entry + header.holders + (this.thread >> 5), 1 << (this.thread & 31));
+    return hold.counters;
   }
 
-  private release(entry: number): void {
-    const left = (this.leases.get(entry) ?? 1) - 1;
-    if (left > 0) return void this.leases.set(entry, left);
-    this.leases.delete(entry);
+  private release(entry: number, hold: Hold): void {
+    if (--hold.leases > 0) return;
+    this.holds.delete(entry);
+    // Zeros and not a copy, because a copy could contain a lock that another thread holds at this moment.
+    hold.counters.words = new Int32Array(hold.counters.words.length);
     withLock(this.words, head.lock, () => this.leave(entry));
   }
 

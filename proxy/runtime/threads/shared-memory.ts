@@ -27,13 +27,15 @@ export class SharedMemory {
   /** The main thread's access to the arena. The data threads report a full arena. */
   readonly main = new SharedArena(this.arena);
   /** The tables that all limits share are opened here without a lease, so they always fit and outlive every filter. */
-  readonly clientLimiters = this.main.counters(clientTableKey, clientTableWords);
-  readonly fleetCounters = new FleetCounterTable(this.main.counters(fleetCounterTableKey, fleetCounterTableWords));
+  readonly clientLimiters = this.main.counters(clientTableKey, clientTableWords).words;
+  readonly fleetCounters = new FleetCounterTable(
+    this.main.counters(fleetCounterTableKey, fleetCounterTableWords).words,
+  );
   readonly budgets = new Map(
     (['tokens', 'usage'] as const).map((topic) => [topic, new BudgetTable(topic, this.main.counters, processNow)]),
   );
   /** Also without a lease, because the refresh of a login session may end after its filter was disposed. */
-  readonly refreshes = new RefreshTable(this.main.counters(refreshTableKey, refreshTableWords));
+  readonly refreshes = new RefreshTable(this.main.counters(refreshTableKey, refreshTableWords).words);
   /** Connections of each client. */
   readonly addresses: SharedArrayBuffer;
   readonly clients: SharedArrayBuffer;

@@ -72,7 +72,7 @@ class World {
         now,
         timer,
         random: () => 0,
-        shared: (_key, slots) => new Int32Array(slots),
+        shared: (_key, slots) => ({ words: new Int32Array(slots) }),
         outbound: new Outbound(allowAll),
       },
       port: {

@@ -87,7 +87,7 @@ function openWriter(
   return new LogWriter({
     place: file,
     isShared: threads > 1,
-    rotation: limits && new LogRotation({ ...limits, file, lock: arena.counters('access log', 1), rotated }),
+    rotation: limits && new LogRotation({ ...limits, file, lock: arena.counters('access log', 1).words, rotated }),
     counted(written, dropped) {
       add(cells, threadCell.logLines, written);
       add(cells, threadCell.logLinesDropped, dropped);

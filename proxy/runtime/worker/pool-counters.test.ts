@@ -63,7 +63,7 @@ it.each(policies)('does not count towards %s in memory that was reused during th
   const lease = new CounterLease('other');
   const reused = arena.counters('other', 600, lease);
   await finish();
-  expect(new Set(reused)).toEqual(new Set([0]));
+  expect(new Set(reused.words)).toEqual(new Set([0]));
   lease.release();
   await expect.poll(() => arena.fill).toBe(0);
 });

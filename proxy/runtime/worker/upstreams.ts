@@ -5,6 +5,7 @@ import type { HasStates, UnitState } from '#proxy/common/contract/reports/live-s
 import type { EndpointsContent, UpstreamContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { getOrInsert, ManyMap } from '#proxy/common/primitives/collections.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
+import { privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { endpointServers, preferNear } from '#proxy/upstream/balancing/endpoint-servers.ts';
 import type { ConnectDeps } from '#proxy/upstream/connections/connect.ts';
 import { withSharedTls } from '#proxy/upstream/connections/connection-settings.ts';
@@ -180,7 +181,7 @@ export class Upstreams {
     return new PoolRate(name, rate, {
       now: () => (deps.common ?? deps).now(),
       timer: (ms, run) => deps.timer(ms, run),
-      sharedByAll: deps.common?.counters ?? ((_, slots) => new Int32Array(slots)),
+      sharedByAll: deps.common?.counters ?? ((_, slots) => privateCounters(slots)),
       count: (event) => deps.common?.count?.(name, `rate_limit_${event}`),
     });
   }

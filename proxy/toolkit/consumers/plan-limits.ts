@@ -4,6 +4,7 @@
 import type { LedgerTopic, Period } from '#proxy/common/contract/reports/budgets.ts';
 import type { PlanContent } from '#proxy/common/contract/units/consumers-unit.ts';
 import type { Consumer } from '#proxy/pipeline/consumer-directory.ts';
+import { privateCounters } from '#proxy/common/process/counter-lease.ts';
 import type { FilterScope, PipelineResponse, RequestContext } from '#proxy/pipeline/filter.ts';
 import { type BudgetRefusal, BudgetTable } from '#proxy/limits/usage/budget-table.ts';
 import {
@@ -54,7 +55,7 @@ export class PlanLimits {
     this.scope = scope;
     this.announces = announces;
     this.budgets = openBudgetTable('usage', scope);
-    this.rates = new FleetCounterTable(scope.sharedByAll(fleetCounterTableKey, fleetCounterTableWords));
+    this.rates = new FleetCounterTable(scope.sharedByAll(fleetCounterTableKey, fleetCounterTableWords).words);
     this.rates.countLimit(1);
   }
 
@@ -138,7 +139,7 @@ export class PlanLimits {
     const policy = { name: 'rate', timeout: 0, period: rate.periodMs, perCycle: rate.requests };
     // The name has neither the plan nor its limit, so that a change of either keeps the count.
     const owner = `consumers ${namespace} ${rate.periodMs}`;
-    const memory = clientMemory(new Int32Array(limiterSlots), this.scope);
+    const memory = clientMemory(privateCounters(limiterSlots), this.scope);
     const fallback = new ClientLimiters(new Permissions(policy, 0), `${owner} ${rate.requests}`, memory);
     const limiter = new FleetLimiter(policy, owner, { table: this.rates, fallback, onCrowd: memory.onCrowd });
     return { limiter, headers: new LimitHeaders(policy), periodMs: rate.periodMs };

@@ -28,12 +28,12 @@ class Circuit {
   constructor(policy: Partial<BreakerPolicy>) {
     this.policy = { ...defaults, ...policy };
     this.words = new Int32Array(new SharedArrayBuffer(breakerWords(this.policy) * 4));
-    this.breaker = new CircuitBreaker(this.policy, this.words);
+    this.breaker = new CircuitBreaker(this.policy, { words: this.words });
   }
 
   /** The same breaker as another thread sees it. */
   other(): CircuitBreaker {
-    return new CircuitBreaker(this.policy, this.words);
+    return new CircuitBreaker(this.policy, { words: this.words });
   }
 
   run(calls: string, ms = 0): string {

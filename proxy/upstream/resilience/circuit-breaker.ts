@@ -11,7 +11,7 @@
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
 import { withLock } from '#proxy/common/process/thread-lock.ts';
-import type { CounterLease, OpenCounters } from '#proxy/common/process/counter-lease.ts';
+import type { CounterLease, Counters, OpenCounters } from '#proxy/common/process/counter-lease.ts';
 
 export type BreakerPolicy = NonNullable<UpstreamContent['breaker']>;
 
@@ -65,15 +65,15 @@ export class CircuitBreaker {
   readonly policy: BreakerPolicy;
   /** Called in the thread that changes the state. */
   onChange: ((to: State) => void) | null = null;
-  private readonly words: Int32Array;
+  private readonly counters: Counters;
   private readonly minimum: number;
   private readonly buckets: number;
   private readonly bucketMs: number;
 
-  /** `words` has the length breakerWords() and is initially zero. */
-  constructor(policy: BreakerPolicy, words: Int32Array) {
+  /** `counters` have the length breakerWords(), and are initially zero. */
+  constructor(policy: BreakerPolicy, counters: Counters) {
     this.policy = policy;
-    this.words = words;
+    this.counters = counters;
     this.minimum = policy.window === 'calls' ? Math.min(policy.minimum, policy.size) : policy.minimum;
     this.buckets = Math.min(policy.size, maxBuckets);
     this.bucketMs = (policy.size / this.buckets) * 1000;
@@ -168,6 +168,10 @@ export class CircuitBreaker {
     // Never negative, so that no permit looks like `notPermitted`.
     Atomics.store(words, word.id, (((this.at(word.id) & ~3) + oneChange) & 0x7fffffff) | state[to]);
     this.onChange?.(to);
+  }
+
+  private get words(): Int32Array {
+    return this.counters.words;
   }
 
   private get since(): number {

@@ -3,7 +3,12 @@
 // counts for the metrics.
 
 import type { UpstreamContent } from '#proxy/common/contract/units/units.ts';
-import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
+import {
+  CounterLease,
+  type Counters,
+  type OpenCounters,
+  privateCounters,
+} from '#proxy/common/process/counter-lease.ts';
 
 const word = { active: 0, refused: 1, threads: 2 } as const;
 const maxThreads = 256;
@@ -12,9 +17,9 @@ const slots = word.threads + maxThreads;
 type Limit = Pick<UpstreamContent, 'maxConcurrent' | 'routeBackend'>;
 
 export class Concurrency {
-  private own: Int32Array;
+  private readonly own: Counters;
   /** The counts that the limit applies to. They are `own` unless the pool belongs to a route. */
-  private limited: Int32Array;
+  private limited: Counters;
   private max: number;
   /** The requests that this object has admitted and not yet released. */
   private held = 0;
@@ -27,36 +32,36 @@ export class Concurrency {
     const { maxConcurrent: max = 0, routeBackend } = limit;
     this.max = max;
     const lease = (this.lease = new CounterLease(upstream));
-    this.own = shared?.counters(`concurrency ${upstream}`, slots, lease) ?? new Int32Array(slots);
+    this.own = shared?.counters(`concurrency ${upstream}`, slots, lease) ?? privateCounters(slots);
     const ofRoute =
       routeBackend === undefined ? undefined : shared?.counters(`limit ${routeBackend} ${max}`, slots, lease);
     this.limited = ofRoute ?? this.own;
   }
 
   get active(): number {
-    return Atomics.load(this.own, word.active);
+    return Atomics.load(this.own.words, word.active);
   }
 
   get refused(): number {
-    return Atomics.load(this.own, word.refused) >>> 0;
+    return Atomics.load(this.own.words, word.refused) >>> 0;
   }
 
   get isFull(): boolean {
-    return Atomics.load(this.limited, word.active) >= this.max;
+    return Atomics.load(this.limited.words, word.active) >= this.max;
   }
 
   acquire(thread = 0): boolean {
     const { limited, own } = this;
     for (;;) {
-      const active = Atomics.load(limited, word.active);
+      const active = Atomics.load(limited.words, word.active);
       if (active >= this.max) break;
-      if (Atomics.compareExchange(limited, word.active, active, active + 1) !== active) continue;
-      Atomics.add(limited, word.threads + thread, 1);
+      if (Atomics.compareExchange(limited.words, word.active, active, active + 1) !== active) continue;
+      Atomics.add(limited.words, word.threads + thread, 1);
       if (limited !== own) add(own, thread, 1);
       this.held++;
       return true;
     }
-    Atomics.add(own, word.refused, 1);
+    Atomics.add(own.words, word.refused, 1);
     return false;
   }
 
@@ -74,10 +79,7 @@ export class Concurrency {
   }
 
   private freeIfUnused(): void {
-    if (this.versions > 0 || this.held > 0 || this.lease.hasEnded) return;
-    // A late retry must not count in memory that another pool has reused.
-    this.own = this.limited = new Int32Array(slots);
-    this.lease.release();
+    if (this.versions === 0 && this.held === 0) this.lease.release();
   }
 
   /** Takes the limit and the lease of the pool's next version. The requests in progress count towards it. */
@@ -94,13 +96,13 @@ export class Concurrency {
 
   /** Releases the requests of a thread that has crashed. */
   releaseAll(thread: number): void {
-    for (const words of [this.own, this.limited]) {
+    for (const { words } of [this.own, this.limited]) {
       Atomics.sub(words, word.active, Atomics.exchange(words, word.threads + thread, 0));
     }
   }
 }
 
-function add(words: Int32Array, thread: number, requests: number): void {
+function add({ words }: Counters, thread: number, requests: number): void {
   Atomics.add(words, word.threads + thread, requests);
   Atomics.add(words, word.active, requests);
 }

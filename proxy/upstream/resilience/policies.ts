@@ -29,8 +29,8 @@ export interface SharedCounters {
 
 export class Policies {
   private readonly limits: DeadlineQueue | null;
-  private circuit: CircuitBreaker | null = null;
-  private lease: CounterLease | null = null;
+  readonly breaker: CircuitBreaker | null = null;
+  private readonly lease: CounterLease | null = null;
   readonly shared: SharedCounters;
   readonly codes: readonly number[];
   private readonly retry: UpstreamContent['retry'];
@@ -53,37 +53,20 @@ export class Policies {
     this.content = content;
     this.codes = breaker?.codes ?? [];
     this.name = name;
-    this.leaseBreaker();
-  }
-
-  /**
-   * Callers must not store the result. After dispose(), the breaker's shared memory may have been reused, so a call that is
-   * still running opens the breaker again, with a lease that ends in the next microtask.
-   */
-  get breaker(): CircuitBreaker | null {
-    if (this.lease?.hasEnded === true) {
-      this.leaseBreaker();
-      queueMicrotask(() => this.dispose());
-    }
-    return this.circuit;
-  }
-
-  dispose(): void {
-    this.lease?.release();
-  }
-
-  private leaseBreaker(): void {
-    const { name } = this;
-    const { breaker, routeBackend = name } = this.content;
     if (breaker === undefined) return;
     this.lease = new CounterLease(name);
-    const circuit = (this.circuit = sharedBreaker(routeBackend, breaker, this.shared.counters, this.lease));
+    const circuit = sharedBreaker(content.routeBackend ?? name, breaker, this.shared.counters, this.lease);
+    this.breaker = circuit;
     circuit.onChange = (to) => {
       if (to === 'halfOpen') return;
       this.count(to === 'open' ? 'breaker_opened' : 'breaker_closed');
       if (circuit.opening.times > 1) return;
       this.shared.breakerChanged?.(name, breakerState(circuit, this.shared.now())?.reason ?? null);
     };
+  }
+
+  dispose(): void {
+    this.lease?.release();
   }
 
   count(event: UpstreamEvent): void {

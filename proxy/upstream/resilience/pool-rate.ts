@@ -7,7 +7,7 @@ import { RateLimitError } from '#proxy/limits/rate/limit-headers.ts';
 import { refused } from '#proxy/limits/rate/rate-algorithm.ts';
 import { type LimitDeps, RateLimit } from '#proxy/limits/rate/rate-limit.ts';
 import { canonicalJson } from '#proxy/common/primitives/canonical.ts';
-import { CounterLease, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
+import { CounterLease, type Counters, type OpenCounters } from '#proxy/common/process/counter-lease.ts';
 import { noCall, type UpstreamCall, type UpstreamCallbacks, type UpstreamRequest } from '../upstream.ts';
 
 export interface PoolRateDeps extends LimitDeps {
@@ -32,14 +32,13 @@ export class PoolRate {
   constructor(unit: string, rate: UpstreamRate, deps: PoolRateDeps) {
     this.deps = deps;
     this.lease = new CounterLease(unit);
-    const sharedByAll = (key: string, slots: number): Int32Array => deps.sharedByAll(key, slots, this.lease);
+    const sharedByAll = (key: string, slots: number): Counters => deps.sharedByAll(key, slots, this.lease);
     this.limit = new RateLimit(rate, `pool limit ${unit} ${canonicalJson(rate)}`, { ...deps, sharedByAll });
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks, next: Forwarding, waited = 0): UpstreamCall {
     const now = this.deps.now();
-    // After dispose() the counters are freed, so a request that still uses this version of the pool is not limited.
-    const wait = this.lease.hasEnded ? 0 : this.limit.take('', now);
+    const wait = this.limit.take('', now);
     if (wait === 0) return next.forward(request, callbacks, waited);
     if (wait !== refused) {
       // If the time limit expires first, the upstream fails the request at that point without sending it.

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import type { PipelineContent, Unit } from '#proxy/common/contract/units/units.ts';
 import { defineFilterSchema } from '#proxy/common/contract/filter-schema.ts';
 import { Outbound } from '#proxy/common/process/outbound.ts';
+import type { Counters } from '#proxy/common/process/counter-lease.ts';
 import { SharedState } from '#proxy/pipeline/shared-state.ts';
 import { Context, type FlowEnd } from '#proxy/pipeline/context.ts';
 import {
@@ -76,13 +77,13 @@ export class TestDeps implements PipelineDeps {
   readonly counted: number[] = [];
   readonly counter = () => (event: number) => void this.counted.push(event);
 
-  readonly shared = (key: string, slots: number): Int32Array => {
+  readonly shared = (key: string, slots: number): Counters => {
     let block = this.blocks.get(key);
     if (block === undefined) {
       block = new Int32Array(new SharedArrayBuffer(slots * 4));
       this.blocks.set(key, block);
     }
-    return block;
+    return { words: block };
   };
 
   readonly stores = new DataStores({

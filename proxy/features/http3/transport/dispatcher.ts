@@ -9,7 +9,7 @@
 
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import type { Destination, UdpSockets } from '#proxy/listeners/udp/udp-sockets.ts';
-import { CounterLease } from '#proxy/common/process/counter-lease.ts';
+import { CounterLease, type Counters, privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { type AddStat, maxThreads } from '../stats.ts';
 import type { DatagramSender } from './datagram-sender.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -51,7 +51,7 @@ export class Dispatcher {
   private readonly add: AddStat;
   private readonly keys: Buffer;
   /** The `threadState` of this port in each thread, in shared memory while this thread has a lease. */
-  private states: Int32Array = new Int32Array(maxThreads);
+  private states = privateCounters(maxThreads);
   private lease: CounterLease | null = null;
   private readonly peerRelay: PeerRelay;
   private threadRelay: ThreadRelay | null = null;
@@ -71,12 +71,12 @@ export class Dispatcher {
   /** False once the port's secret may have been released. A new connection could then be reset by any proxy. */
   get mayOpen(): boolean {
     const lease = new CounterLease(this.port.name);
-    const state = Atomics.load(this.sharedStates(lease), this.deps.index);
+    const state = Atomics.load(this.sharedStates(lease).words, this.deps.index);
     lease.release();
     return state !== threadState.closedForGood;
   }
 
-  private sharedStates(lease: CounterLease): Int32Array {
+  private sharedStates(lease: CounterLease): Counters {
     return this.deps.shared(`http3/states ${this.port.name}`, maxThreads, lease);
   }
 
@@ -85,8 +85,7 @@ export class Dispatcher {
     const { deps, port } = this;
     this.lease = new CounterLease(port.name);
     this.states = this.sharedStates(this.lease);
-    this.lease.onEnd(this, () => (this.states = this.states.slice()));
-    Atomics.store(this.states, deps.index, threadState.open);
+    Atomics.store(this.states.words, deps.index, threadState.open);
     this.threadRelay = new ThreadRelay(port.name, deps, (datagram) => this.onForwarded(datagram));
     deps.open.add(this);
     deps.peers.addOwn(this.keys, port.address);
@@ -110,8 +109,8 @@ export class Dispatcher {
   private markClosed(isProxyStopping: boolean): boolean {
     const { deps, states } = this;
     deps.peers.removeOwn(this.keys);
-    Atomics.store(states, deps.index, isProxyStopping ? threadState.closedForGood : threadState.closed);
-    const threads = Array.from({ length: deps.group.count }, (_, thread) => Atomics.load(states, thread));
+    Atomics.store(states.words, deps.index, isProxyStopping ? threadState.closedForGood : threadState.closed);
+    const threads = Array.from({ length: deps.group.count }, (_, thread) => Atomics.load(states.words, thread));
     return threads.every((state) => state === threadState.closedForGood);
   }
 
@@ -195,7 +194,7 @@ export class Dispatcher {
     if (packet.length > maxDatagramBytes) return reception.taken;
     const result = this.port.endpoint()?.receive(packet, from, socket) ?? reception.taken;
     if (result === reception.taken || result === reception.foreignId) return result;
-    if (result >= 0 && Atomics.load(this.states, result) === threadState.open) return result;
+    if (result >= 0 && Atomics.load(this.states.words, result) === threadState.open) return result;
     const twinHasIt = ({ port }: Dispatcher): boolean =>
       port.endpoint()?.receive(packet, from, socket) === reception.taken;
     if (result >= 0 || !this.twins().some(twinHasIt)) this.reset(packet, this.port.secret, from, socket);

@@ -5,7 +5,7 @@ import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import type { Address } from '#proxy/common/primitives/net/address.ts';
 import { contain } from '#proxy/common/process/contain.ts';
 import type { ThreadContext, ThreadGroupFacts } from '#proxy/runtime/worker/thread-feature.ts';
-import { CounterLease } from '#proxy/common/process/counter-lease.ts';
+import { CounterLease, type Counters } from '#proxy/common/process/counter-lease.ts';
 import { type AddStat, maxThreads } from '../stats.ts';
 
 export interface RelayDeps extends Pick<ThreadContext, 'index' | 'shared'> {
@@ -27,7 +27,7 @@ export class ThreadRelay {
   private readonly prefix: string;
   private readonly add: AddStat;
   /** The number of datagrams that wait for each thread, in shared memory. */
-  private readonly queued: Int32Array;
+  private readonly queued: Counters;
   private readonly lease: CounterLease;
   private readonly inbox: BroadcastChannel;
   private readonly batches = new Map<number, Datagram[]>();
@@ -39,19 +39,18 @@ export class ThreadRelay {
     this.queued = shared(`http3/queued ${port}`, maxThreads, this.lease);
     this.inbox = new BroadcastChannel(`${this.prefix} ${index}`);
     // If this thread replaces one that crashed, the datagrams that waited for it are gone.
-    Atomics.store(this.queued, index, 0);
+    Atomics.store(this.queued.words, index, 0);
     this.inbox.addEventListener('message', (message) => {
-      if (this.lease.hasEnded) return;
       // Only forward() writes to this channel.
       const batch = (message as MessageEvent).data as Datagram[];
-      Atomics.sub(this.queued, index, batch.length);
+      Atomics.sub(this.queued.words, index, batch.length);
       for (const datagram of batch) contain({ work: 'request' }, () => receive(datagram));
     });
   }
 
   forward(thread: number, datagram: Datagram): void {
-    if (Atomics.load(this.queued, thread) >= maxQueued) return this.add('dropped_total', 1);
-    Atomics.add(this.queued, thread, 1);
+    if (Atomics.load(this.queued.words, thread) >= maxQueued) return this.add('dropped_total', 1);
+    Atomics.add(this.queued.words, thread, 1);
     this.add('forwarded_total', 1);
     if (this.batches.size === 0) setImmediate(() => this.post());
     getOrInsert(this.batches, thread, () => []).push(datagram);

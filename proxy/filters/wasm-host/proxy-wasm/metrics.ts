@@ -1,6 +1,7 @@
 // The metrics that a proxy-wasm module defines. Counters are events of the filter, and a histogram is two of them, for its count
 // and its sum. The values that a module reads back are shared by the data threads.
 
+import { type Counters, privateCounters } from '#proxy/common/process/counter-lease.ts';
 import { gaugeMark } from '#proxy/common/process/metrics/series-text.ts';
 import type { FilterScope } from '#proxy/pipeline/filter.ts';
 import { cellOf, maxEvents } from '#proxy/pipeline/own-events.ts';
@@ -13,8 +14,8 @@ const maxDefined = 10_000;
 
 interface Metric {
   readonly type: number;
-  /** A one-element view of the metric's value. */
-  readonly value: BigInt64Array;
+  /** Returns a one-element view of the metric's value. */
+  readonly value: () => BigInt64Array;
   readonly add: ((amount: number) => void) | null;
   readonly count: (() => void) | null;
 }
@@ -45,15 +46,15 @@ export class PluginMetrics {
   }
 
   get(id: number): bigint | undefined {
-    const metric = this.find(id);
-    return metric === undefined ? undefined : Atomics.load(metric.value, 0);
+    const metric = this.metrics[id - 1];
+    return metric === undefined ? undefined : Atomics.load(metric.value(), 0);
   }
 
   increment(id: number, amount: bigint): number {
-    const metric = this.find(id);
+    const metric = this.metrics[id - 1];
     if (metric === undefined) return status.notFound;
     if (amount < 0n && metric.type !== gauge) return status.badArgument;
-    Atomics.add(metric.value, 0, amount);
+    Atomics.add(metric.value(), 0, amount);
     metric.add?.(Number(amount));
     metric.count?.();
     return status.ok;
@@ -61,25 +62,17 @@ export class PluginMetrics {
 
   /** Sets a gauge, and adds to the others. */
   record(id: number, value: bigint): number {
-    const metric = this.find(id);
+    const metric = this.metrics[id - 1];
     if (metric?.type !== gauge) return this.increment(id, value);
-    const former = Atomics.exchange(metric.value, 0, value);
+    const former = Atomics.exchange(metric.value(), 0, value);
     metric.add?.(Number(value - former));
     return status.ok;
   }
 
-  /** A stream may end after its filter, whose values have then been freed. SDKs panic if a metric is missing. */
-  private find(id: number): Metric | undefined {
-    const metric = this.metrics[id - 1];
-    return metric !== undefined && this.scope.lease.hasEnded ? { ...metric, value: new BigInt64Array(1) } : metric;
-  }
-
-  private valueOf(event: string): BigInt64Array {
-    const shared = (key: string, slots: number): Int32Array => this.scope.shared(`metric ${key}`, slots);
+  private valueOf(event: string): Metric['value'] {
+    const shared = (key: string, slots: number): Counters => this.scope.shared(`metric ${key}`, slots);
     const cell = cellOf(event, shared);
-    if (cell === null) return new BigInt64Array(1);
-    // One more slot leaves room to align the values.
-    const { buffer, byteOffset } = shared('values', maxEvents * 2 + 1);
-    return new BigInt64Array(buffer, Math.ceil(byteOffset / 8) * 8 + cell * 8, 1);
+    const values = cell === null ? privateCounters(2) : shared('values', maxEvents * 2);
+    return () => new BigInt64Array(values.words.buffer, values.words.byteOffset + (cell ?? 0) * 8, 1);
   }
 }
