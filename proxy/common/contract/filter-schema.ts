@@ -75,7 +75,7 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
   readonly changesPath?: (spec: z.infer<S>) => boolean;
   /** Whether its result is never empty, so that the flow only continues by `jumpIf`. */
   readonly neverPasses?: (spec: z.infer<S>) => boolean;
-  /** For `diff`, if the filter is no guard by its role: the parts of its spec that refuse requests. */
+  /** For `diff`, if its role does not tell: the parts of its spec that refuse requests. A guard without any only logs. */
   readonly refusals?: (spec: z.infer<S>) => readonly unknown[];
   /** For `diff`: the only paths that those parts refuse. An empty entry means all. */
   readonly refusedPaths?: (spec: z.infer<S>) => readonly RequestSelector['url'][];
@@ -142,6 +142,11 @@ export interface FilterSchema<S extends z.ZodObject = z.ZodObject, R extends str
    * serve: with null, the pipeline is refused.
    */
   readonly withoutValue?: (spec: z.infer<S>, path: readonly (string | number)[]) => ReducedSpec<z.infer<S>> | null;
+  /**
+   * Returns the spec for a proxy with this minor version of the push protocol, if leaving out the newer fields is not
+   * enough. Returns the same object if nothing changes.
+   */
+  readonly forOlderProxy?: (spec: z.infer<S>, minor: number) => z.infer<S>;
   /** Adds the defaults that only apply to objects in Easegress's own form. The fields have not been validated. */
   readonly fromEasegress?: (fields: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>>;
   /** How a valid spec behaves differently from Easegress, with the remedy, for users who migrate. */

@@ -56,15 +56,22 @@ const policy: AccessFields = {
   limitBy: clientKey,
 };
 
+/** A filter in the mode `log` protects nothing, so no change weakens it. */
+const ifEnforced =
+  (rule: AccessRule): AccessRule =>
+  (before, after, parents) =>
+    parents[0]['mode'] === 'log' ? 'harmless' : rule(before, after, parents);
+
 export const rateLimiterAccess = {
   ...harmless('statusCode', 'rateLimitHeaders'),
-  ...each(coverage, 'urls', 'defaultPolicyRef'),
+  mode: ifEnforced((_, after) => weakerIf(after === 'log')),
+  ...each(ifEnforced(coverage), 'urls', 'defaultPolicyRef'),
   policies: group(weakerIfUnset, policy, (parents) =>
-    examplesOf(parents)
+    (parents[0]['mode'] === 'log' ? [] : examplesOf(parents))
       .map((example) => [policyFor(parents[0], example), policyFor(parents[1], example)] as const)
       .filter((pair) => pair.every(Boolean)),
   ),
-  exemptIPs: allowedNetworks,
+  exemptIPs: ifEnforced(allowedNetworks),
 };
 
 function examplesOf(specs: Parents): Example[] {

@@ -28,6 +28,8 @@ export interface Entry {
 }
 
 export function compileEntries(spec: RateLimiterSpec, scope: FilterScope): Entry[] {
+  // Undefined values are left out of a limit's name, so enforced limits have the same name in all versions of the proxy.
+  const onlyLogs = spec.mode === 'log' || undefined;
   return spec.urls.map(({ methods, url, policyRef }) => {
     const name = policyRef || spec.defaultPolicyRef;
     const policy = spec.policies.find((candidate) => candidate.name === name);
@@ -37,9 +39,12 @@ export function compileEntries(spec: RateLimiterSpec, scope: FilterScope): Entry
       ...rateOf(policy),
       maxConcurrent,
       per: limitBy === undefined ? undefined : describeClients(limitBy),
+      onlyLogs,
     };
     const identity =
-      group === undefined ? [scope.id, methods, url, policy] : [scope.tenant, group, { ...settings, name: '' }];
+      group === undefined
+        ? [scope.id, methods, url, { ...policy, onlyLogs }]
+        : [scope.tenant, group, { ...settings, name: '' }];
     const id = `limit ${sha256(canonicalJson(identity)).toString('base64url', 0, 15)}`;
     return {
       id,

@@ -1,5 +1,5 @@
 // RateLimiter: the first entry of `urls` that matches a request decides whether it continues immediately, waits for a
-// permit, or is rejected. The counting is in proxy/limits/rate.
+// permit, or is rejected. In the mode `log`, every request continues immediately. The counting is in proxy/limits/rate.
 
 import type { LiveState } from '#proxy/common/contract/reports/live-state.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
@@ -10,12 +10,14 @@ import {
   type FilterInstance,
   type FilterScope,
   type HandleResult,
+  type PipelineRequest,
   type PipelineResponse,
   type RequestContext,
   defineFilter,
 } from '#proxy/pipeline/filter.ts';
 import { afterDelay } from '#proxy/pipeline/later.ts';
 import { CidrSet } from '#proxy/common/primitives/net/ip.ts';
+import { PathError } from '#proxy/common/primitives/paths/path-readings.ts';
 import { matchPath } from '#proxy/toolkit/fields/path-match.ts';
 import { compileEntries, type Entry } from './entries.ts';
 import { type RateLimiterSpec, rateLimiterSchema } from './schema.ts';
@@ -33,6 +35,7 @@ class RateLimiterFilter implements FilterInstance<Result> {
   private readonly entries: readonly Entry[];
   private readonly exempt: CidrSet | null;
   private readonly status: number;
+  private readonly onlyLogs: boolean;
   /** Created on the first refusal: there are as many filters as routes, and most never refuse a request. */
   private error: ProxyError | null = null;
 
@@ -40,15 +43,15 @@ class RateLimiterFilter implements FilterInstance<Result> {
     this.scope = scope;
     this.exempt = spec.exemptIPs === undefined ? null : new CidrSet(spec.exemptIPs);
     this.status = spec.statusCode ?? 429;
+    this.onlyLogs = spec.mode === 'log';
     this.entries = compileEntries(spec, scope);
   }
 
   handle(ctx: RequestContext): HandleResult<Result> {
     const { request } = ctx;
     if (request === null || this.exempt?.has(ctx.realIp) === true) return '';
-    const entry = matchPath(ctx, request, (path) =>
-      this.entries.find(({ methods, url }) => (methods.length === 0 || methods.includes(request.method)) && url(path)),
-    );
+    if (this.onlyLogs) return this.log(ctx, request);
+    const entry = this.entryFor(ctx, request);
     if (entry === undefined) return '';
     const client = entry.clientOf?.(ctx, request) ?? '';
     const now = this.scope.now();
@@ -81,6 +84,52 @@ class RateLimiterFilter implements FilterInstance<Result> {
 
   dispose(): void {
     for (const { limit } of this.entries) limit.dispose();
+  }
+
+  private entryFor(ctx: RequestContext, request: PipelineRequest): Entry | undefined {
+    return matchPath(ctx, request, (path) =>
+      this.entries.find(({ methods, url }) => (methods.length === 0 || methods.includes(request.method)) && url(path)),
+    );
+  }
+
+  /** Judges a copy, because matching may rewrite the path, and `limitBy` removes the duplicates of its header. */
+  private log(ctx: RequestContext, request: PipelineRequest): Result {
+    // A request may be routed again, but after a refusal it would not have been.
+    const refusal = ctx.sideEffects?.of(`refusal by ${this.scope.id}`);
+    if (refusal?.isDone === true) return '';
+    let reason: string | null;
+    try {
+      reason = this.countAsIfEnforced(ctx, { ...request, headers: request.headers.clone() });
+    } catch (error) {
+      if (!(error instanceof PathError)) throw error;
+      reason = error.message;
+    }
+    if (reason === null) return '';
+    if (refusal !== undefined) refusal.isDone = true;
+    this.scope.count('would_refuse');
+    ctx.addTag(`${this.scope.name} would refuse: ${reason}`);
+    return '';
+  }
+
+  /** Uses the counters as handle() does when it enforces. Returns why the request would be refused, or null. */
+  private countAsIfEnforced(ctx: RequestContext, request: PipelineRequest): string | null {
+    const entry = this.entryFor(ctx, request);
+    if (entry === undefined) return null;
+    const { limit } = entry;
+    const client = entry.clientOf?.(ctx, request) ?? '';
+    const now = this.scope.now();
+    const leave = limit.settings.maxConcurrent === undefined ? undefined : limit.enter(client, now);
+    if (leave === null) return `too many concurrent requests for the policy ${limit.settings.name}`;
+    const permit = ctx.sideEffects?.of(`${entry.id} ${client}`);
+    const wait = permit?.isDone === true ? 0 : limit.take(client, now);
+    if (wait === refused) {
+      leave?.();
+      return `too many requests for the policy ${limit.settings.name}`;
+    }
+    if (permit !== undefined) permit.isDone = true;
+    // A request that had waited for its permit would have been in progress for that much longer.
+    if (leave !== undefined) ctx.onDone(wait === 0 ? leave : () => void this.scope.timer(Math.ceil(wait), leave));
+    return null;
   }
 
   /** An existing response keeps its body and headers, as in Easegress. */

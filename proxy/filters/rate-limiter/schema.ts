@@ -60,6 +60,13 @@ const policySchema = z
   .superRefine(checkRate);
 
 const spec = z.strictObject({
+  mode: z
+    .enum(['enforce', 'log'])
+    .meta({
+      description: '`log` passes every request at once, and reports those that it would refuse. Default: `enforce`.',
+      since: 25,
+    })
+    .optional(),
   policies: list(policySchema, 1000, 'Rate limits by name.').default([]),
   defaultPolicyRef: text('Policy for entries of `urls` without `policyRef`.', 256).optional().meta({ restricts: true }),
   urls: list(
@@ -88,13 +95,22 @@ const spec = z.strictObject({
     .optional(),
 });
 
+/** Matches no request, because paths begin with a slash. */
+const limitsNothing = spec.parse({
+  policies: [{ name: 'none' }],
+  urls: [{ url: { exact: 'none' }, policyRef: 'none' }],
+});
+
 export const rateLimiterSchema = defineFilterSchema({
   kind: 'RateLimiter',
   description: 'Limits the request rate and rejects further requests with 429.',
   spec,
   results: ['rateLimited'],
-  events: ['refused', 'delayed', 'crowded', 'anonymous'],
+  events: ['refused', 'delayed', 'crowded', 'anonymous', 'would_refuse'],
   role: 'guard',
+  refusals: (limiter) => (limiter.mode === 'log' ? [] : [limiter]),
+  // Proxies that do not know `mode` would enforce the limits.
+  forOlderProxy: (limiter, minor) => (limiter.mode === 'log' && minor < 25 ? limitsNothing : limiter),
   selectors: ({ urls }) => urls,
   guesses: { ratelimit: '', throttle: '' },
   access: rateLimiterAccess,

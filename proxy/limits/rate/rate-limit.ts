@@ -20,6 +20,8 @@ export interface LimitSettings extends LimiterPolicy {
   /** What identifies a client, such as `client address`. */
   readonly per?: string | undefined;
   readonly maxConcurrent?: number | undefined;
+  /** The owner passes the requests that the limit refuses. */
+  readonly onlyLogs?: boolean | undefined;
 }
 
 export interface LimitDeps extends Clock {
@@ -91,18 +93,23 @@ export class RateLimit {
   }
 
   *states(subject: string, now: number): Generator<LiveState> {
-    const { perCycle, period, per, maxConcurrent = 0 } = this.settings;
+    const { perCycle, period, per, maxConcurrent = 0, onlyLogs = false } = this.settings;
     const { fleetCounters } = this;
     const each = per === undefined ? '' : ` for each ${per}`;
     const rate = `${perCycle} per ${periodText(period)}${each} ${fleetCounters === null ? 'on each proxy' : 'over all proxies'}`;
-    const about = { kind: 'limit', subject, degraded: true };
+    const about = { kind: 'limit', subject, degraded: !onlyLogs };
     for (const [at, state, limit] of [
       [word.overRate, 'exceeded', rate],
       [word.overConcurrency, 'at its concurrency limit', `${maxConcurrent} at a time${each}`],
     ] as const) {
       if (!this.isRecent(at, now)) continue;
-      const refusals = `${Atomics.load(this.state.words, at) >>> 0} refused, the last ${this.secondsSince(at, now)} s ago`;
-      yield { ...about, state, reason: `it allows ${limit}; ${refusals}` };
+      const count = Atomics.load(this.state.words, at) >>> 0;
+      const refusals = onlyLogs ? `it only logs, and would refuse ${count}` : `${count} refused`;
+      yield {
+        ...about,
+        state,
+        reason: `it allows ${limit}; ${refusals}, the last ${this.secondsSince(at, now)} s ago`,
+      };
     }
     if (fleetCounters === null) return;
     if (fleetCounters.isStale(now)) {

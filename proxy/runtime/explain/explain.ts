@@ -15,6 +15,7 @@ import { allNodes, type NodeContent, requestLine } from '#proxy/common/contract/
 import type { EndpointsContent, PipelineContent } from '#proxy/common/contract/units/units.ts';
 import { joinHostPort } from '#proxy/common/primitives/net/address.ts';
 import { someOf } from '#proxy/common/primitives/text/wording.ts';
+import { filterSchemas } from '#proxy/filters/schemas.ts';
 import { proxyErrors, type ProxyErrorCode } from '#proxy/protocols/exchange/error.ts';
 import type { RequestHead } from '#proxy/protocols/exchange/exchange.ts';
 import { hostName } from '#proxy/common/primitives/net/host-name.ts';
@@ -263,8 +264,14 @@ function summaryOf({ name, current }: Slot): string {
 
 function stepsOf(pipeline: PipelineContent | null): string[] {
   const { filters = [], flow = [] } = pipeline ?? {};
-  const kinds = new Map(filters.map(({ name, kind }) => [name, `${name} (${kind})`]));
+  const kinds = new Map(filters.map((filter) => [filter.name, filterTitle(filter)]));
   return flow.length === 0 ? [...kinds.values()] : flow.map((node) => stepOf(node, kinds));
+}
+
+function filterTitle({ name, kind, spec }: PipelineContent['filters'][number]): string {
+  const schema = filterSchemas.get(kind);
+  const onlyLogs = schema?.role === 'guard' && schema.refusals?.(spec).length === 0;
+  return `${name} (${kind}${onlyLogs ? ', only logs' : ''})`;
 }
 
 function stepOf(node: NodeContent, kinds: ReadonlyMap<string, string>): string {

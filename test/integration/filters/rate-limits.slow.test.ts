@@ -99,6 +99,24 @@ it('shares the quota of the sample between proxies, and shows it in status and e
   expect(await explained('other.test/')).toContain('no proxy reports a problem on this path');
 });
 
+it('only reports what a limit of the fleet would refuse in the mode `log`', async () => {
+  await serve('trial', [{ ...limiter({ scope: 'fleet', limitForPeriod: 2 }), mode: 'log' }, proxyTo(echo)]);
+  for (let i = 0; i < 6; i++) {
+    const { status, headers } = await world.ask(port + (i % 2) * portStep, get('/', 'trial.test'));
+    expect({ status, limit: headers.get('ratelimit') }).toEqual({ status: 200 });
+  }
+  expect((await world.metrics(0)).join('\n')).toMatch(
+    /easegress_filter_events_total\{.*trial.*event="would_refuse".*\} [1-3]\n/,
+  );
+  expect(await output(statusCommand)).toMatch(
+    /default\/trial: .* is exceeded .* it only logs, and would refuse [1-3],/,
+  );
+  const explained = await output((...call) => explainCommand(...call, explain), 'trial.test/', '-f', world.manifests);
+  expect(explained).toContain('limit (RateLimiter, only logs)');
+  const tag = 'limit would refuse: too many requests for the policy p';
+  await until('the access log has the tag', () => readFileSync(world.accessLog(0), 'utf8').includes(tag));
+});
+
 it('counts by the claim of a verified token, and ignores unverified tokens', async () => {
   const secret = Buffer.alloc(32, 7);
   const bearer = async (id: string, jti: string): Promise<string> =>

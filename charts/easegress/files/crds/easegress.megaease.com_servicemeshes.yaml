@@ -412,6 +412,12 @@ spec:
                           rateLimiter:
                             type: object
                             properties:
+                              mode:
+                                type: string
+                                enum:
+                                  - enforce
+                                  - log
+                                description: '`log` passes every request at once, and reports those that it would refuse. Default: `enforce`.'
                               policies:
                                 maxItems: 1000
                                 type: array

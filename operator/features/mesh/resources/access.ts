@@ -10,8 +10,8 @@ import {
   weakerIf,
   weakerIfAdded,
   weakerIfSet,
-  weakerIfUnset,
 } from '#proxy/common/contract/access.ts';
+import { memberOf } from '#proxy/common/primitives/mapping.ts';
 import { rateLimiterAccess } from '#proxy/filters/schemas.ts';
 import { globalTenant, type MeshService } from './service-mesh.ts';
 
@@ -65,7 +65,10 @@ export const meshServiceAccess: AccessFields = {
   ...harmless('name', 'calls', 'mock', 'protocol', 'loadBalance', 'outlierDetection'),
   resilience: {
     ...harmless('retry', 'circuitBreaker', 'timeLimiter', 'failureCodes'),
-    rateLimiter: group(weakerIfUnset, rateLimiterAccess),
+    rateLimiter: group(
+      (before) => weakerIf(before !== undefined && memberOf(before, 'mode') !== 'log'),
+      rateLimiterAccess,
+    ),
   },
 };
 
