@@ -6,9 +6,10 @@ import { isIP } from 'node:net';
 import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
 import { evictOldest } from '#proxy/common/primitives/collections.ts';
 import { messageOf } from '#proxy/common/primitives/errors.ts';
-import { serverOf } from '#proxy/common/primitives/net/address.ts';
+import { joinHostPort, serverOf } from '#proxy/common/primitives/net/address.ts';
 import { ProxyError } from '#proxy/protocols/exchange/error.ts';
 import { connect } from './connections/connect.ts';
+import { FailureTally, type ServerFailures } from './health/failure-tally.ts';
 import { TcpTunnel } from './tcp-tunnel.ts';
 import type { Forwarder, ForwarderSettings, UpstreamCall, UpstreamCallbacks, UpstreamRequest } from './upstream.ts';
 import type { UpstreamDeps, UpstreamQueues } from './deps.ts';
@@ -34,12 +35,15 @@ export class ForwardingUpstream implements Forwarder {
   private readonly servers = new Map<string, UpstreamInstance>();
   private readonly names = new Map<string, Names>();
   private readonly lookups = new Map<string, Promise<readonly string[]>>();
+  /** Clients choose these servers, so their failures are not reported. They only show that a name may have moved. */
+  private readonly failures: FailureTally;
 
   constructor(name: string, settings: ForwardingUpstream['settings'], deps: ForwardingUpstream['deps']) {
     this.name = name;
     this.title = settings.title;
     this.settings = settings;
-    this.deps = deps;
+    this.failures = new FailureTally(deps, (failures) => this.recheck(failures));
+    this.deps = { ...deps, shared: { ...deps.shared, failures: this.failures } };
   }
 
   send(request: UpstreamRequest, callbacks: UpstreamCallbacks): UpstreamCall {
@@ -74,6 +78,18 @@ export class ForwardingUpstream implements Forwarder {
   dispose(): void {
     for (const server of this.servers.values()) server.dispose();
     this.servers.clear();
+    this.failures.dispose();
+  }
+
+  private recheck(failures: readonly ServerFailures[]): void {
+    const unreachable = new Set(
+      failures.map(({ endpoint, isUnreachable }) => isUnreachable && serverOf(endpoint, 0).host),
+    );
+    for (const [host, { addresses, until }] of this.names) {
+      // If DNS fails, the next request that needs a new answer reports that failure.
+      if (until > this.deps.now() && addresses.some((address) => unreachable.has(address)))
+        this.resolve(host).catch(() => {});
+    }
   }
 
   private known(host: string): readonly string[] | null {
@@ -152,6 +168,7 @@ export class ForwardingUpstream implements Forwarder {
         {
           connected: (socket) => new TcpTunnel(socket, request.tunnel).open(callbacks),
           failed: (error) => {
+            this.failures.failed(this.name, joinHostPort(address, to.port), error);
             if (index + 1 < to.addresses.length) attempt(index + 1);
             else callbacks.error(error);
           },

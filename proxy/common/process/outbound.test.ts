@@ -1,9 +1,10 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { allowAll, clusterConnectPolicy, tenantConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import { listen } from '#test/support/ports.ts';
+import { nameCache } from './dns/name-cache.ts';
 import { Outbound } from './outbound.ts';
 
 let server: Server;
@@ -45,6 +46,31 @@ afterAll(() => {
 describe('an outbound call of a filter', () => {
   const { signal } = new AbortController();
   const url = (host: string, path = '/'): string => `http://${host}:${port}${path}`;
+
+  it('tells the cache of names whether it got a connection', async () => {
+    using noted = vi.spyOn(nameCache, 'noteConnection');
+    const outbound = new Outbound(allowAll);
+    await outbound.fetch({ url: url('localhost'), signal });
+    const closed = createServer();
+    await listen(closed);
+    const refusing = `http://localhost:${(closed.address() as AddressInfo).port}`;
+    await closed[Symbol.asyncDispose]();
+    await expect(outbound.fetch({ url: refusing, signal })).rejects.toThrow('ECONNREFUSED');
+    await expect.poll(() => noted.mock.calls.map(([, hasFailed]) => hasFailed)).toEqual([false, true]);
+  });
+
+  it.each([
+    { hasLeft: false, connections: 1 },
+    { hasLeft: true, connections: 2 },
+  ])('uses $connections connections for four calls if the name has left their address: $hasLeft', async (row) => {
+    using _left = vi.spyOn(nameCache, 'hasLeft').mockReturnValue(row.hasLeft);
+    const outbound = new Outbound(allowAll);
+    const connected = vi.fn<() => void>();
+    server.on('connection', connected);
+    for (let call = 0; call < 4; call++) await outbound.fetch({ url: url('localhost'), signal });
+    server.off('connection', connected);
+    expect(connected).toHaveBeenCalledTimes(row.connections);
+  });
 
   it('goes to a name or an address', async () => {
     const outbound = new Outbound(allowAll);

@@ -9,7 +9,7 @@ import { unbracketed } from '../primitives/net/address.ts';
 import { allowAll, type ConnectPolicy } from '../primitives/net/connect-policy.ts';
 import { contentDecoders, isGzip } from '../primitives/content-codings.ts';
 import { addRemedy, explained, ForbiddenAddress, statusError } from '../primitives/net/outbound-errors.ts';
-import { socketLookup } from './dns/name-cache.ts';
+import { nameCache, socketLookup } from './dns/name-cache.ts';
 import { serverOfUrl } from '../primitives/net/proxy-variables.ts';
 import { type Destination, httpProxyAdvice, httpProxyFor } from './egress/route.ts';
 import { trustSystemCas } from './egress/system-cas.ts';
@@ -32,6 +32,8 @@ export interface OutboundCall {
   /** Sends the call again if the server has just closed the idle connection. Always set by `fetch`. */
   readonly repeatable?: boolean;
   readonly signal: AbortSignal;
+  /** The time after which `signal` aborts. Needed below four seconds, so that a silent DNS server leaves enough of it. */
+  readonly timeoutMs?: number;
 }
 
 export interface OutboundAnswer {
@@ -82,6 +84,7 @@ export class Outbound {
     const start = (more?: TunnelOption): ClientRequest =>
       (isSecure ? requestSecurely : requestPlainly)(url, { lookup: this.lookup, ...options, ...more, agent });
     const request = tunnel === null ? start() : tunnelledRequest(start, tunnel);
+    if (tunnel === null) closeIfMoved(request, url.hostname);
     return request.on('error', (error) =>
       addRemedy(error, this.adviceFor(url), (options.ca ?? this.connections.ca) !== undefined),
     );
@@ -106,7 +109,12 @@ export class Outbound {
   }
 
   /** For `net.connect` and APIs that pass their options to it. Resolves names to allowed addresses only. */
-  readonly lookup: LookupFunction = socketLookup((address, host) => this.allows(address, host));
+  readonly lookup: LookupFunction = this.lookupWithin(Infinity);
+
+  /** Like `lookup`, for a call whose timeout may be less than four seconds. */
+  lookupWithin(timeoutMs: number): LookupFunction {
+    return socketLookup((address, host) => this.allows(address, host), timeoutMs);
+  }
 
   /** Throws for a forbidden address. Needed because `net.connect` only calls `lookup` for names. */
   checkHost(host: string): void {
@@ -177,12 +185,13 @@ export class Outbound {
   }
 
   private async send(call: OutboundCall): Promise<IncomingMessage> {
-    const { url, body, headers = {}, insecure = false, repeatable = false, signal } = call;
+    const { url, body, headers = {}, insecure = false, repeatable = false, signal, timeoutMs } = call;
     const sent = this.open(new URL(url), {
       method: body === undefined ? 'GET' : 'POST',
       // Firewalls in front of identity providers often block requests without a User-Agent.
       headers: { Accept: 'application/json', 'User-Agent': 'easegress', ...headers },
       signal,
+      ...(timeoutMs !== undefined && { lookup: this.lookupWithin(timeoutMs) }),
       ...(insecure ? { rejectUnauthorized: false } : {}),
     });
     const response = await responseTo(sent, body).catch((error: NodeJS.ErrnoException) => {
@@ -191,6 +200,13 @@ export class Outbound {
     });
     return response ?? this.send({ ...call, repeatable: false });
   }
+}
+
+/** A busy connection is never idle for long, so it would otherwise stay with a server that its name has left. */
+function closeIfMoved(request: ClientRequest, name: string): void {
+  request.once('socket', ({ remoteAddress }) => {
+    if (remoteAddress !== undefined && nameCache.hasLeft(name, remoteAddress)) request.shouldKeepAlive = false;
+  });
 }
 
 /** For commands. Node's own `fetch` would ignore the system's CAs, and send calls for loopback to the HTTP proxy. */

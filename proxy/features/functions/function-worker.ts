@@ -121,7 +121,7 @@ export class FunctionWorker implements CallHolder {
     const post = (message: ToWorker, transfer?: readonly ArrayBuffer[]): void =>
       this.thread.postMessage(message, transfer);
     this.bodies = new WorkerBodies(post);
-    const network = functionNetwork(policy, confined ? namespace : null);
+    const network = functionNetwork(policy, confined ? namespace : null, () => owner.content.timeout);
     this.broker = new FetchBroker({ network, limits: () => owner.content, bodies: this.bodies, post });
     const destinations = (): readonly string[] | undefined => owner.content.destinations;
     this.sockets = new SocketBroker({ network, destinations, count: (outcome) => owner.connected(outcome), post });

@@ -13,14 +13,24 @@ export interface FunctionNetwork {
   readonly lookup: LookupFunction;
 }
 
-/** `confinedTo`: inside the cluster, only the Services of this namespace can be reached; null = no restriction. */
-export function functionNetwork(policy: ConnectPolicy, confinedTo: string | null): FunctionNetwork {
+/**
+ * `confinedTo`: inside the cluster, only the Services of this namespace can be reached; null = no restriction.
+ * `timeoutMs` returns the time limit of the function's calls.
+ */
+export function functionNetwork(
+  policy: ConnectPolicy,
+  confinedTo: string | null,
+  timeoutMs: () => number,
+): FunctionNetwork {
   const own = (host: string): string | null =>
     confinedTo === null ? host : ownService(host.toLowerCase(), confinedTo);
   const inside = confinedTo === null ? null : { has: (host: string) => own(host) !== null };
   const outbound = new Outbound(policy, inside, idleConnections);
   // Short names are qualified here, because the resolver's search list would also find them in other domains.
-  return { outbound, lookup: (host, options, done) => outbound.lookup(own(host) ?? host, options, done) };
+  return {
+    outbound,
+    lookup: (host, options, done) => outbound.lookupWithin(timeoutMs())(own(host) ?? host, options, done),
+  };
 }
 
 /** The name to resolve, if `name` stands for a Service of the namespace or one of its Pods. */

@@ -89,6 +89,7 @@ class Remote {
       headers: { 'Content-Type': 'application/json' },
       insecure: options.insecure,
       signal: AbortSignal.any([left, timeoutSignal(options.timeoutMs)]),
+      timeoutMs: options.timeoutMs,
     });
     if (status < 200 || status >= 300) throw new Error(`the server responds with ${status}`);
     if (body.length > maxReplyBytes) throw new Error(`the reply is longer than ${maxReplyBytes} bytes`);

@@ -7,6 +7,7 @@ import { upstreamContent } from '#proxy/common/contract/units/units.ts';
 import { listOf, memberOf } from '#proxy/common/primitives/mapping.ts';
 import { goneAfterMs, type Resolver, type UnresolvedName } from '#proxy/common/primitives/net/resolver.ts';
 import { needsLookup } from '#proxy/upstream/connections/http-proxy.ts';
+import type { ServerFailures } from '#proxy/upstream/health/failure-tally.ts';
 import { httpProxyAdvice } from '#proxy/common/process/egress/route.ts';
 
 export class NamesInUse {
@@ -28,6 +29,12 @@ export class NamesInUse {
 
   all(): Iterable<string> {
     return this.counts.keys();
+  }
+
+  /** Asks DNS again for the names of the pools in which requests have got no connection. */
+  recheck(failures: readonly ServerFailures[], resolver: Resolver): void {
+    for (const { upstream, isUnreachable } of failures)
+      if (isUnreachable === true) for (const name of this.byUnit.get(upstream) ?? []) resolver.recheck(name);
   }
 
   *states(resolver: Resolver): Generator<UnitState> {

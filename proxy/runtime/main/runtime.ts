@@ -24,6 +24,7 @@ import { loadUnits, openJournal, type Journal, type JournalStats } from '#proxy/
 import type { ApplyResult, UnitSink, UnitTable as SentTable } from '#proxy/runtime/sources/source.ts';
 import type { ConnectPolicy } from '#proxy/common/primitives/net/connect-policy.ts';
 import type { Resolver } from '#proxy/common/primitives/net/resolver.ts';
+import type { ServerFailures } from '#proxy/upstream/health/failure-tally.ts';
 import { containEach, unitOwner } from '#proxy/common/process/contain.ts';
 import { takeLock, type AddressLock } from './address-lock.ts';
 import { addressText } from '#proxy/runtime/threads/bind-rejection.ts';
@@ -100,6 +101,8 @@ export interface Runtime extends UnitSink, AsyncDisposable {
   /** Statistics for the units on disk; null = none are stored. */
   readonly disk: JournalStats | null;
   addressOf(listener: string): Address | null;
+  /** Asks DNS again for the names of servers that could not be reached. */
+  recheckNames(failures: readonly ServerFailures[]): void;
   /**
    * Shuts down gracefully. Keeps accepting connections for the grace period, and stays ready for that time unless
    * `readyUntil` overrides it. Then closes the listeners and gives requests `deadlineMs` to finish.
@@ -220,6 +223,10 @@ class MainRuntime implements Runtime {
     }
     this.setTimer('operator', operatorTimeoutMs, () => void this.endWaitForOperator());
     this.setTimer('expire', expireMs, () => this.expireSeries());
+  }
+
+  recheckNames(failures: readonly ServerFailures[]): void {
+    this.names.recheck(failures, this.resolver);
   }
 
   private async endWaitForOperator(): Promise<void> {

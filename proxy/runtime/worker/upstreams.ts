@@ -60,9 +60,7 @@ export class Upstreams {
   }
 
   forwarder(name: string, settings: ForwarderSettings, outside: boolean): Forwarder {
-    // Clients choose these servers, so their failures say nothing about the gateway.
-    const shared = { ...this.queues, failures: null };
-    return new ForwardingUpstream(name, { ...settings, outside }, { ...this.deps, shared });
+    return new ForwardingUpstream(name, { ...settings, outside }, { ...this.deps, shared: this.queues });
   }
 
   /** Throws if the build fails. */

@@ -114,7 +114,7 @@ function restrict(connection: Connection, targetOf: (host: string, port: number)
 }
 
 async function addressOf(host: string, port: number, outbound: Outbound): Promise<string> {
-  const socket = connect({ host, port, lookup: outbound.lookup });
+  const socket = connect({ host, port, lookup: outbound.lookupWithin(connectMs) });
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(connectMs) });
     return socket.remoteAddress ?? '';

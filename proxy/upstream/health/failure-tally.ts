@@ -16,6 +16,7 @@ interface Count {
   failed: number;
   requests: number;
   reason: string;
+  isUnreachable: true | undefined;
   /** Reports since the last failure or repair. */
   quiet: number;
   repaired: ServerFailures['repaired'];
@@ -47,7 +48,8 @@ export class FailureTally {
   failed(upstream: string, endpoint: string, { source, code, message }: ProxyError): void {
     if (source !== 'upstream') return;
     // The message of a protocol error may quote the response, which may be private.
-    this.add(upstream, endpoint, code === 'UpstreamProtocol' ? code : `${code}: ${message}`);
+    const isUnreachable = code === 'ConnectFailed' || code === 'ConnectTimeout' || code === 'NoEndpoint';
+    this.add(upstream, endpoint, code === 'UpstreamProtocol' ? code : `${code}: ${message}`, isUnreachable);
   }
 
   repaired(upstream: string, endpoint: string, flaw: string): void {
@@ -60,12 +62,13 @@ export class FailureTally {
     this.cancelTimer?.();
   }
 
-  private add(upstream: string, endpoint: string, reason: string): void {
+  private add(upstream: string, endpoint: string, reason: string, isUnreachable = false): void {
     const count = this.countOf(upstream, endpoint);
     if (count === null) return;
     count.failed++;
     count.requests++;
     count.reason = reason;
+    if (isUnreachable) count.isUnreachable = true;
   }
 
   /** Starts or continues to count for the server. Null if there are too many servers. */
@@ -73,7 +76,7 @@ export class FailureTally {
     let count = this.counts.get(upstream)?.get(endpoint);
     if (count === undefined) {
       if (this.size === maxFailingServers || this.disposed) return null;
-      count = { failed: 0, requests: 0, reason: '', quiet: 0, repaired: undefined };
+      count = { failed: 0, requests: 0, reason: '', isUnreachable: undefined, quiet: 0, repaired: undefined };
       this.counts.set(upstream, (this.counts.get(upstream) ?? new Map<string, Count>()).set(endpoint, count));
       if (this.size++ === 0) this.schedule();
     }
@@ -89,9 +92,10 @@ export class FailureTally {
     const failures: ServerFailures[] = [];
     for (const [upstream, servers] of this.counts) {
       for (const [endpoint, count] of servers) {
-        const { failed, requests, reason, repaired } = count;
+        const { failed, requests, reason, isUnreachable, repaired } = count;
         if (requests > 0 || repaired !== undefined)
-          failures.push({ upstream, endpoint, failed, requests, reason, repaired });
+          failures.push({ upstream, endpoint, failed, requests, reason, isUnreachable, repaired });
+        count.isUnreachable = undefined;
         count.repaired = undefined;
         count.failed = 0;
         count.requests = 0;
@@ -119,6 +123,8 @@ export interface ServerFailures {
   readonly requests: number;
   /** The reason for the last failure. */
   readonly reason: string;
+  /** A request has got no connection, so the server's name may lead elsewhere by now. */
+  readonly isUnreachable?: true | undefined;
   /** Malformed responses that were served, and the flaw of the last one. */
   readonly repaired?: { readonly count: number; readonly flaw: string } | undefined;
 }

@@ -2,7 +2,7 @@
 // a proxy only gets addresses. A name keeps its last addresses while DNS fails.
 
 import { isIP } from 'node:net';
-import { resolveName } from '#proxy/common/process/dns/lookup.ts';
+import { lookupAddresses } from '#proxy/common/process/dns/lookup.ts';
 import type { Clock } from '#proxy/common/process/clock.ts';
 import type { Log } from '#proxy/common/process/log.ts';
 import { createResolver, type Resolver } from '#proxy/common/primitives/net/resolver.ts';
@@ -36,12 +36,12 @@ export class AddressBook implements Disposable {
   constructor(options: AddressBookOptions) {
     this.options = options;
     this.resolver = createResolver({
-      lookup: options.lookup ?? addressesOfName,
+      lookup: options.lookup ?? lookupAddresses,
       timer: (ms, run) => options.clock.timer(ms, run),
       changed: (names) => {
         for (const [name, addresses] of Object.entries(names)) {
           if (!this.users.has(name)) continue;
-          this.resolved.set(name, addresses);
+          this.resolved.set(name, oneFamilyOf(addresses));
           for (const service of this.users.get(name) ?? []) options.changed(service);
         }
       },
@@ -129,8 +129,7 @@ function namesIn(instances: readonly Instance[]): Set<string> {
 }
 
 /** One family only, so that no instance counts twice. */
-async function addressesOfName(name: string, previous: readonly string[]): Promise<string[]> {
-  const { addresses: all } = await resolveName(name, previous);
-  const usual = all.filter(({ family }) => family === 4);
-  return (usual.length > 0 ? usual : all).map(({ address }) => address).toSorted();
+function oneFamilyOf(addresses: readonly string[]): string[] {
+  const usual = addresses.filter((address) => isIP(address) === 4);
+  return (usual.length > 0 ? usual : addresses).toSorted();
 }

@@ -96,7 +96,7 @@ export class Transport {
     const scheme = this.endpoint.secure ? 'https' : 'http';
     const isDirect = tenant === 'service' || spec.type === 'zookeeper';
     this.destination = isDirect ? null : { ...endpoint, scheme, outside: tenant === 'outside' };
-    this.lookup = lookup ?? (async (name) => (await nameCache.resolve(name)).addresses);
+    this.lookup = lookup ?? (async (name) => (await nameCache.resolve(name, this.timeoutMs)).addresses);
     this.round = Math.floor(turn / spec.endpoints.length);
     this.signal = signal;
     this.clock = clock;
@@ -129,6 +129,7 @@ export class Transport {
     for (const address of await this.addresses()) {
       try {
         const socket = await this.established(connectTcp({ host: address, port, noDelay: true }), 'connect');
+        nameCache.noteConnection(this.endpoint.host, false);
         socket.setKeepAlive(true, 15_000);
         return this.endpoint.secure ? await this.secured(socket, alpn) : socket;
       } catch (error) {
@@ -136,6 +137,7 @@ export class Transport {
         if (!(failure instanceof RegistryError) || failure.reason !== 'Unreachable') break;
       }
     }
+    nameCache.noteConnection(this.endpoint.host, true);
     throw failure;
   }
 

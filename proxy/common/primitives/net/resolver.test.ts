@@ -148,3 +148,35 @@ describe('the resolver', () => {
     resolver.dispose();
   });
 });
+
+describe('a name whose server cannot be reached', () => {
+  async function resolved() {
+    const parts = setUp();
+    void parts.resolver.use(['a']);
+    await parts.dns.answer({ a: ['10.0.0.1'] });
+    return parts;
+  }
+
+  it('is looked up at once, and once more after the pause if further failures were reported', async () => {
+    const { resolver, dns, clock } = await resolved();
+    for (const name of ['a', 'a', 'a', 'unused']) resolver.recheck(name);
+    await dns.answer({ a: ['10.0.0.1'] });
+    clock.advance(1000);
+    await dns.answer({ a: ['10.0.0.2'] });
+    clock.advance(5000);
+    expect({ asked: dns.asked, current: resolver.current() }).toEqual({
+      asked: ['a', 'a', 'a'],
+      current: { a: ['10.0.0.2'] },
+    });
+  });
+
+  it('does not lose its addresses earlier because DNS denies it more often', async () => {
+    const { resolver, dns, clock } = await resolved();
+    for (let second = 0; second < 25; second++) {
+      resolver.recheck('a');
+      await dns.answer({}, new LookupError('a', 'ENOTFOUND', true));
+      clock.advance(1000);
+    }
+    expect(resolver.current()).toEqual({ a: ['10.0.0.1'] });
+  });
+});

@@ -1,8 +1,8 @@
 // Keeps the addresses of a set of host names, so that no request waits for DNS. A proxy resolves its static servers
-// with it, and the operator the instances of registries. A name is looked up on first use and then every ten seconds.
-// The last result stays valid while DNS fails, but not if DNS keeps saying that the name does not exist. Only changes
-// are reported. Unanswered lookups cannot block the others: new names go first, and a lookup stops counting towards
-// `concurrency` after `slowMs`.
+// with it, and the operator the instances of registries. A name is looked up on first use, then every ten seconds, and
+// when its server cannot be reached. The last result stays valid while DNS fails, but not if DNS keeps saying that the
+// name does not exist. Only changes are reported. Unanswered lookups cannot block the others: new names go first, and a
+// lookup stops counting towards `concurrency` after `slowMs`.
 
 import { codeOf } from '../errors.ts';
 
@@ -24,6 +24,8 @@ export interface ResolverOptions {
 export interface Resolver {
   /** Exactly these names are in use from now on. Resolves when each has been looked up at least once. */
   use(names: Iterable<string>): Promise<Addresses>;
+  /** Asks DNS again, at once or after `recheckPauseMs`, because the server with this name may have moved. */
+  recheck(name: string): void;
   /** The known addresses of the names in use; an empty list = does not resolve. */
   current(): Addresses;
   /** The names in use that do not exist, or that have no address for another reason. */
@@ -41,7 +43,7 @@ export interface UnresolvedName {
 export class LookupError extends Error {
   readonly hostname: string;
   readonly code: string;
-  /** Every search candidate got NXDOMAIN. `ENOTFOUND` alone can also mean that the machine is offline. */
+  /** Every search candidate got NXDOMAIN or "no data". `ENOTFOUND` alone can also mean that the machine is offline. */
   readonly isGone: boolean;
 
   constructor(hostname: string, code: string, isGone: boolean) {
@@ -59,6 +61,8 @@ export function isNameGone(error: unknown): boolean {
 export const refreshMs = 10_000;
 /** A restarting DNS server may deny a name briefly. Later, the old addresses may belong to somebody else. */
 export const goneAfterMs = 30_000;
+/** The least time between two queries for a name whose server cannot be reached. */
+export const recheckPauseMs = 1000;
 const slowMs = 250;
 
 export function createResolver(options: ResolverOptions): Resolver {
@@ -73,8 +77,11 @@ class NameResolver implements Resolver {
   private readonly names = new Map<string, readonly string[] | null>();
   private readonly newNames = new Set<string>();
   private readonly queue = new Set<string>();
+  private readonly recheckQueue = new Set<string>();
+  /** The names that are in their pause after a recheck. True if another recheck must follow the pause. */
+  private readonly paused = new Map<string, boolean>();
   private readonly pending = new Set<string>();
-  /** Names in use whose last lookup failed, each with its number of NXDOMAIN answers in a row. */
+  /** Names in use whose last lookup failed, each with the number of rounds in a row in which it did not exist. */
   private readonly failed = new Map<string, number>();
   /** The pending names that count towards `concurrency`. */
   private readonly running = new Set<string>();
@@ -95,6 +102,7 @@ class NameResolver implements Resolver {
       this.names.delete(name);
       this.queue.delete(name);
       this.newNames.delete(name);
+      this.recheckQueue.delete(name);
       this.failed.delete(name);
     }
     for (const name of wanted) {
@@ -108,6 +116,20 @@ class NameResolver implements Resolver {
       await new Promise<void>((resolve) => this.waiting.push(resolve));
     }
     return this.current();
+  }
+
+  recheck(name: string): void {
+    if (this.disposed || !this.names.has(name)) return;
+    const isPaused = this.paused.has(name);
+    this.paused.set(name, isPaused);
+    if (isPaused) return;
+    this.options.timer(recheckPauseMs, () => {
+      const isDue = this.paused.get(name);
+      this.paused.delete(name);
+      if (isDue === true) this.recheck(name);
+    });
+    this.recheckQueue.add(name);
+    this.pump();
   }
 
   current(): Addresses {
@@ -127,6 +149,7 @@ class NameResolver implements Resolver {
     this.cancelTimer = null;
     this.queue.clear();
     this.newNames.clear();
+    this.recheckQueue.clear();
     this.wake();
   }
 
@@ -142,16 +165,16 @@ class NameResolver implements Resolver {
   }
 
   private pump(): void {
-    for (const queue of [this.newNames, this.queue]) {
+    for (const queue of [this.newNames, this.recheckQueue, this.queue]) {
       for (const name of queue) {
         if (this.running.size >= this.concurrency) return;
         queue.delete(name);
-        if (!this.pending.has(name)) void this.lookUp(name);
+        if (!this.pending.has(name)) void this.lookUp(name, queue === this.recheckQueue);
       }
     }
   }
 
-  private async lookUp(name: string): Promise<void> {
+  private async lookUp(name: string, isRecheck: boolean): Promise<void> {
     this.pending.add(name);
     this.running.add(name);
     const cancelTimer = this.options.timer(slowMs, () => {
@@ -173,7 +196,8 @@ class NameResolver implements Resolver {
     this.running.delete(name);
     if (this.disposed) return;
     const known = this.names.get(name);
-    if (known !== undefined) {
+    // Failed rechecks are ignored, because the number of denials measures the time for which a name has not existed.
+    if (known !== undefined && (found.length > 0 || !isRecheck || known === null)) {
       this.noteOutcome(name, found.length > 0 ? null : reason, isGone);
       this.learn(name, known, found);
     }
@@ -203,6 +227,6 @@ class NameResolver implements Resolver {
 }
 
 /** DNS servers rotate their answers, so a different order is not a change. */
-function sameSet(a: readonly string[], b: readonly string[]): boolean {
+export function sameSet(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((address) => b.includes(address));
 }

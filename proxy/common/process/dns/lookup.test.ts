@@ -86,8 +86,10 @@ function serviceOf(answer: (name: string, family: number) => string, routed = [4
 }
 
 it.each([
-  ['ESERVFAIL', 'fd00::2', [4, 6], 'fd00::2 10.0.0.1'],
-  ['10.0.0.2', 'ETIMEOUT', [4, 6], '10.0.0.2 fd00::1'],
+  ['ESERVFAIL', 'fd00::1', [4, 6], 'fd00::1 10.0.0.1'],
+  ['10.0.0.1', 'ETIMEOUT', [4, 6], '10.0.0.1 fd00::1'],
+  ['ESERVFAIL', 'fd00::2', [4, 6], 'fd00::2'],
+  ['10.0.0.2', 'ETIMEOUT', [4, 6], '10.0.0.2'],
   ['ENODATA', 'fd00::2', [4, 6], 'fd00::2'],
   ['ESERVFAIL', 'fd00::2', [4], '10.0.0.1'],
   ['10.0.0.2', 'fd00::2', [6], 'fd00::2'],
@@ -98,9 +100,14 @@ it.each([
   expect(addresses.map(({ address }) => address).join(' ')).toBe(expected);
 });
 
+it('drops the kept family when a name that had no other family gets one', async () => {
+  const service = serviceOf((_, family) => (family === 4 ? '10.0.0.2' : 'ESERVFAIL'));
+  expect((await resolveName('web', ['fd00::1'], service)).addresses).toEqual([{ address: '10.0.0.2', family: 4 }]);
+});
+
 it.each([
   ['ENOTFOUND', true],
-  ['ENODATA', false],
+  ['ENODATA', true],
   ['ESERVFAIL', false],
   ['ETIMEOUT', false],
 ])('with %s for one search candidate and NXDOMAIN for the others, calls the name gone: %s', async (code, isGone) => {

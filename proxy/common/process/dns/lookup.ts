@@ -13,7 +13,7 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { resultWithin } from '../clock.ts';
 import { codeOf } from '../../primitives/errors.ts';
-import { LookupError } from '../../primitives/net/resolver.ts';
+import { LookupError, sameSet } from '../../primitives/net/resolver.ts';
 import { readOptionalFile } from '../optional-file.ts';
 import { readResolverConfig, type ResolverConfig } from './resolver-config.ts';
 
@@ -56,7 +56,8 @@ let current: { readonly service: NameService; readonly until: number } | null = 
 
 /**
  * Rejects with the codes of `dns.lookup`. If the query for one family fails, the `previous` addresses of that family
- * stand in. Of a name with both families, addresses to which this machine has no route are left out.
+ * stand in, unless the other family shows that the name has moved. Of a name with both families, addresses to which
+ * this machine has no route are left out.
  */
 export async function resolveName(
   name: string,
@@ -69,7 +70,9 @@ export async function resolveName(
   const isLocal = name === 'localhost' || service.config.isInHosts(name.toLowerCase());
   const { addresses, fullName, failedFamily }: Found =
     asksDns && !isLocal ? await find(name, service) : { addresses: await service.system(name), fullName: name };
-  const all = [...addresses, ...previous.map(withFamily).filter(({ family }) => family === failedFamily)];
+  const kept = previous.map(withFamily).filter(({ family }) => family === failedFamily);
+  const former = previous.filter((address) => isIP(address) !== failedFamily);
+  const all = kept.length === 0 || (await hasMoved(former, addresses, service)) ? addresses : [...addresses, ...kept];
   const routes = hasBothFamilies(all) ? await Promise.all(all.map(service.hasRoute)) : [];
   if (!routes.includes(true)) return { addresses: all, fullName };
   const withoutRoute = all.filter((_, index) => !routes[index]).map(({ address }) => address);
@@ -80,6 +83,17 @@ export async function lookupAddresses(name: string, previous?: readonly string[]
   return (await resolveName(name, previous)).addresses.map(({ address }) => address);
 }
 
+/** Compares the addresses of one family. Those without a route do not count, because `former` leaves them out too. */
+async function hasMoved(
+  former: readonly string[],
+  found: readonly LookupAddress[],
+  service: NameService,
+): Promise<boolean> {
+  const routes = await Promise.all(found.map(service.hasRoute));
+  const reachable = found.filter((_, index) => routes[index]).map(({ address }) => address);
+  return reachable.length > 0 && !sameSet(former, reachable);
+}
+
 async function find(name: string, service: NameService): Promise<Found> {
   const { config, system } = service;
   const startedAt = performance.now();
@@ -87,7 +101,7 @@ async function find(name: string, service: NameService): Promise<Found> {
   const isPrompt = found !== 'silent' && performance.now() - startedAt < promptMs;
   if (typeof found === 'string') {
     const fail = (code: string): never => {
-      throw new LookupError(name, code, found === 'nxdomain' && code === 'ENOTFOUND');
+      throw new LookupError(name, code, !hasFailed(found) && code === 'ENOTFOUND');
     };
     if (!isPrompt) fail(hasFailed(found) ? 'EAI_AGAIN' : 'ENOTFOUND');
     return { addresses: await system(name).catch((error: unknown) => fail(codeOf(error))), fullName: name };

@@ -49,3 +49,79 @@ it('reports its size, which stops at the limit', async () => {
   for (let n = 0; n <= maxCachedNames; n++) await cache.resolve(`host-${n}`);
   expect([sizes[0], sizes[1], sizes.at(-1)]).toEqual([0, 1, maxCachedNames]);
 });
+
+/** A cache that has resolved `web` to `old`. From then on, DNS answers `new` after `dns.ms`, or fails if `dns.fails`. */
+async function afterFirstAnswer() {
+  const dns = { ms: 0, fails: false, queries: -1 };
+  const cache = new NameCache(async (fullName) => {
+    const address = ++dns.queries === 0 ? 'old' : 'new';
+    if (dns.ms > 0) await new Promise((resolve) => setTimeout(resolve, dns.ms));
+    if (dns.fails) throw new LookupError(fullName, 'EAI_AGAIN', false);
+    return { addresses: [{ address, family: 4 }], fullName };
+  });
+  await cache.resolve('web');
+  const callAfter = async (ms: number, timeoutMs?: number) => {
+    await vi.advanceTimersByTimeAsync(ms);
+    const start = performance.now();
+    const call = cache
+      .resolve('web', timeoutMs)
+      .then(({ addresses }) => ({ address: addresses[0]?.address, waited: performance.now() - start }));
+    await vi.advanceTimersByTimeAsync(2000);
+    return call;
+  };
+  return { cache, dns, callAfter };
+}
+
+it.each([
+  { age: 20_000, dnsMs: 500, timeoutMs: undefined, expected: { address: 'old', waited: 250 } },
+  { age: 45_000, dnsMs: 500, timeoutMs: undefined, expected: { address: 'new', waited: 500 } },
+  { age: 45_000, dnsMs: 9000, timeoutMs: undefined, expected: { address: 'old', waited: 2000 } },
+  { age: 45_000, dnsMs: 9000, timeoutMs: 1000, expected: { address: 'old', waited: 500 } },
+])('waits for a DNS server that takes $dnsMs ms, with an answer of $age ms and the timeout $timeoutMs', async (row) => {
+  const { dns, callAfter } = await afterFirstAnswer();
+  dns.ms = row.dnsMs;
+  expect(await callAfter(row.age, row.timeoutMs)).toEqual(row.expected);
+});
+
+it('lets only the first call wait for a silent DNS server, until that server has answered again', async () => {
+  const { dns, callAfter } = await afterFirstAnswer();
+  Object.assign(dns, { ms: 5000, fails: true });
+  expect(await callAfter(45_000)).toEqual({ address: 'old', waited: 2000 });
+  expect(await callAfter(0)).toEqual({ address: 'old', waited: 0 });
+  expect(await callAfter(60_000)).toEqual({ address: 'old', waited: 250 });
+  Object.assign(dns, { ms: 500, fails: false });
+  await callAfter(60_000);
+  expect(await callAfter(60_000)).toEqual({ address: 'new', waited: 500 });
+});
+
+it('asks once a second while connections fail, and only every ten seconds while they succeed', async () => {
+  const { cache, dns } = await afterFirstAnswer();
+  const queriesDuring5s = async (hasFailed: boolean): Promise<number> => {
+    const before = dns.queries;
+    for (let tenth = 0; tenth < 50; tenth++) {
+      await vi.advanceTimersByTimeAsync(100);
+      cache.noteConnection('web', hasFailed);
+      await cache.resolve('web');
+    }
+    return dns.queries - before;
+  };
+  expect({ working: await queriesDuring5s(false), failing: await queriesDuring5s(true) }).toEqual({
+    working: 0,
+    failing: 5,
+  });
+  expect(await queriesDuring5s(false)).toBe(0);
+});
+
+it('tells that a name has left the address of an open connection, but not while DNS fails', async () => {
+  const { cache, dns } = await afterFirstAnswer();
+  const hasLeftLater = async (): Promise<boolean> => {
+    await vi.advanceTimersByTimeAsync(10_000);
+    cache.hasLeft('web', 'old');
+    await vi.advanceTimersByTimeAsync(1);
+    return cache.hasLeft('web', 'old');
+  };
+  dns.fails = true;
+  expect(await hasLeftLater()).toBe(false);
+  dns.fails = false;
+  expect(await hasLeftLater()).toBe(true);
+});

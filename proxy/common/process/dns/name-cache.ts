@@ -1,26 +1,35 @@
 // Remembers DNS answers for the gateway's own calls, by the rules that resolver.ts has for pools: an answer is used for
 // ten seconds, outlasts failures of DNS, and is dropped once its name has not existed for 30 s. These names are not
-// known in advance, so they are only refreshed when a call needs them.
+// known in advance, so they are only refreshed when a call needs them, or when a connection to their server fails.
 
-import type { LookupFunction } from 'node:net';
+import { subscribe } from 'node:diagnostics_channel';
+import type { LookupFunction, Socket } from 'node:net';
 import { resultWithin } from '../clock.ts';
 import { evictOldest } from '#proxy/common/primitives/collections.ts';
-import { goneAfterMs, isNameGone, LookupError, refreshMs } from '../../primitives/net/resolver.ts';
+import { goneAfterMs, isNameGone, LookupError, recheckPauseMs, refreshMs } from '../../primitives/net/resolver.ts';
 import { type Resolved, resolveName } from './lookup.ts';
 import { ForbiddenAddress } from '../../primitives/net/outbound-errors.ts';
 
 /** Functions choose their own names. The least recently used name is dropped. */
 export const maxCachedNames = 1000;
-/** How long a call waits for DNS if it has an older answer. */
-const staleWaitMs = 250;
-/** How long a call waits for DNS if it can do without an answer. */
-const optionalWaitMs = 2000;
+/** The name may have moved since an answer that is older than this. */
+export const oldAnswerMs = 30_000;
+/** How long a call waits for DNS if it only has an old answer, or if it can do without any answer. */
+export const longWaitMs = 2000;
+/** How long a call waits for DNS if it has a recent answer, or if DNS was silent the last time. */
+const shortWaitMs = 250;
 
 interface Entry {
   resolved: Resolved | null;
   error: unknown;
   askedAt: number;
-  /** Since when the name counts as deleted. Null unless the last answer was NXDOMAIN. */
+  /** When the query was sent whose answer is `resolved`. */
+  resolvedAt: number;
+  /** The last query has failed after `longWaitMs` or more. */
+  isDnsSilent: boolean;
+  /** The last connection to the server has failed. */
+  isUnreachable: boolean;
+  /** Since when the name counts as deleted. Null unless the last answer said so. */
   goneSince: number | null;
   asking: Promise<void> | null;
 }
@@ -40,10 +49,15 @@ export class NameCache {
     onSize(this.entries.size);
   }
 
-  /** A name without an answer is asked for each time, because its Service may just have been created. */
-  async resolve(name: string): Promise<Resolved> {
+  /**
+   * A name without an answer is asked for each time, because its Service may just have been created. A call that has an
+   * earlier answer spends at most half of its `timeoutMs` on DNS.
+   */
+  async resolve(name: string, timeoutMs = Infinity): Promise<Resolved> {
     const entry = this.entryOf(name);
-    await (entry.resolved === null ? this.ask(name, entry) : this.refresh(name, entry));
+    const isOld = performance.now() - entry.resolvedAt > oldAnswerMs;
+    const waitMs = Math.min(isOld && !entry.isDnsSilent ? longWaitMs : shortWaitMs, timeoutMs / 2);
+    await (entry.resolved === null ? this.ask(name, entry) : this.refresh(name, entry, waitMs));
     if (entry.resolved === null) throw entry.error;
     return entry.resolved;
   }
@@ -51,8 +65,24 @@ export class NameCache {
   /** For a name that DNS may never answer, as is usual for outside names behind an HTTP proxy. */
   async tryResolve(name: string): Promise<Resolved | null> {
     const entry = this.entryOf(name);
-    await this.refresh(name, entry);
+    await this.refresh(name, entry, entry.resolved === null && entry.error === null ? longWaitMs : shortWaitMs);
     return entry.resolved;
+  }
+
+  /** After a failure, the server may have moved. Its name is then asked for once a second, until a connection succeeds. */
+  noteConnection(name: string, hasFailed: boolean): void {
+    const entry = this.entries.get(name);
+    if (entry === undefined) return;
+    entry.isUnreachable = hasFailed;
+    if (hasFailed) void this.refresh(name, entry, 0);
+  }
+
+  /** Whether the name no longer has the address of an open connection. Refreshes the name in the background. */
+  hasLeft(name: string, address: string): boolean {
+    const entry = this.entries.get(name);
+    if (entry === undefined) return false;
+    void this.refresh(name, entry, 0);
+    return entry.resolved?.addresses.some((each) => each.address === address) !== true;
   }
 
   private entryOf(name: string): Entry {
@@ -61,6 +91,9 @@ export class NameCache {
       resolved: null,
       error: null,
       askedAt: -Infinity,
+      resolvedAt: -Infinity,
+      isDnsSilent: false,
+      isUnreachable: false,
       goneSince: null,
       asking: null,
     };
@@ -71,11 +104,12 @@ export class NameCache {
     return entry;
   }
 
-  private async refresh(name: string, entry: Entry): Promise<void> {
-    const asking = performance.now() - entry.askedAt < refreshMs ? entry.asking : this.ask(name, entry);
-    const isNew = entry.resolved === null && entry.error === null;
-    const waitMs = entry.askedAt + (isNew ? optionalWaitMs : staleWaitMs) - performance.now();
-    if (asking !== null && waitMs > 0) await resultWithin(waitMs, asking);
+  /** `waitMs` counts from the start of the query, so that calls do not wait for a query that has hung for long. */
+  private async refresh(name: string, entry: Entry, waitMs: number): Promise<void> {
+    const isDue = performance.now() - entry.askedAt >= (entry.isUnreachable ? recheckPauseMs : refreshMs);
+    const asking = isDue ? this.ask(name, entry) : entry.asking;
+    const leftMs = entry.askedAt + waitMs - performance.now();
+    if (asking !== null && leftMs > 0) await resultWithin(leftMs, asking);
   }
 
   private ask(name: string, entry: Entry): Promise<void> {
@@ -84,14 +118,17 @@ export class NameCache {
 
   private async update(name: string, entry: Entry): Promise<void> {
     const now = performance.now();
-    // A name that is rarely called may have been deleted long ago, so NXDOMAIN counts from when this query was due.
+    // A name that is rarely called may have been deleted long ago, so a denial counts from when this query was due.
     const dueAt = Math.min(now, entry.askedAt + refreshMs);
     entry.askedAt = now;
     const previous = entry.resolved?.addresses.map(({ address }) => address);
     try {
       entry.resolved = await this.lookUp(name, previous);
+      entry.resolvedAt = now;
       entry.goneSince = null;
+      entry.isDnsSilent = false;
     } catch (error) {
+      entry.isDnsSilent = !isNameGone(error) && performance.now() - now >= longWaitMs;
       entry.error = error;
       entry.goneSince = isNameGone(error) ? (entry.goneSince ?? dueAt) : null;
       if (now - (entry.goneSince ?? now) >= goneAfterMs) entry.resolved = null;
@@ -102,11 +139,32 @@ export class NameCache {
 /** Shared by all calls of a thread. */
 export const nameCache = new NameCache();
 
-/** The `lookup` option of `net.connect`. `allows` is the connect policy. */
-export function socketLookup(allows = (_address: string, _name: string) => true): LookupFunction {
+let watchesSockets = false;
+
+/** A `lookup` function is not told its socket, and libraries hide theirs, so Node's channel reports all new sockets. */
+function watchSockets(): void {
+  if (!watchesSockets)
+    subscribe('net.client.socket', (message) => (message as { socket: Socket }).socket.once('lookup', watchConnection));
+  watchesSockets = true;
+}
+
+/** A socket that closes before it has connected was refused, or has timed out. */
+// oxlint-disable-next-line max-params -- these are the arguments of Node's event
+function watchConnection(this: Socket, error: Error | null, _address: string, _family: number, name: string): void {
+  if (error !== null) return;
+  const onFailure = (): void => nameCache.noteConnection(name, true);
+  this.once('close', onFailure).once('connect', () => {
+    this.off('close', onFailure);
+    nameCache.noteConnection(name, false);
+  });
+}
+
+/** The `lookup` option of `net.connect`. `allows` is the connect policy, and `timeoutMs` the time that the call has. */
+export function socketLookup(allows = (_address: string, _name: string) => true, timeoutMs?: number): LookupFunction {
+  watchSockets();
   return (name, { family: wanted, all }, done) => {
     nameCache
-      .resolve(name)
+      .resolve(name, timeoutMs)
       .then(({ addresses }) => {
         const found = addresses.filter(({ family }) => (wanted !== 4 && wanted !== 6) || family === wanted);
         if (found.length === 0) throw new LookupError(name, 'ENOTFOUND', false);
