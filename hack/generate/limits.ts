@@ -259,7 +259,12 @@ function connections(): Row[] {
       'treated as one without SNI',
     ],
     ['idle timeout of client connections', time(durationMs(server.keepAliveTimeout)), '`keepAliveTimeout`', 'closed'],
-    ['age of a client connection', 'unlimited', '`limits.connectionLifetime`', 'closed after its next response'],
+    [
+      'age of a client connection',
+      'unlimited',
+      '`limits.connectionLifetime`',
+      'closed after its next response, up to a tenth earlier',
+    ],
     ...http2Rows,
     ...http3Rows,
     [

@@ -1,5 +1,6 @@
 // The periodic check of a listener's connections: their deadlines, their memory, and what to close when it runs short.
 
+import { getOrInsert } from '#proxy/common/primitives/collections.ts';
 import { contain, containBug } from '#proxy/common/process/contain.ts';
 import { endGreediest } from '#proxy/protocols/exchange/client-memory.ts';
 import { memoryBudget, overBudget } from '#proxy/protocols/exchange/memory-budget.ts';
@@ -9,12 +10,16 @@ import type { ListenerOptions } from './listener-options.ts';
 
 /** Write timeout while the thread is over its memory budget. */
 const hurriedWriteMs = 5_000;
+/** A connection lasts for at least this share of `connectionLifetime`. */
+const minLifetimeShare = 0.9;
 
 export class MemorySweep {
   private readonly open: ReadonlySet<ServedConnection>;
   private readonly options: ListenerOptions;
   /** Memory of connections that do not have their own account yet, in bytes. */
   private kept = 0;
+  /** The share of `connectionLifetime` that each of the oldest connections gets. */
+  private readonly lifetimeShares = new WeakMap<ServedConnection, number>();
 
   constructor(open: ReadonlySet<ServedConnection>, options: ListenerOptions) {
     this.open = open;
@@ -31,7 +36,7 @@ export class MemorySweep {
       const { memory } = connection;
       const hurries = pressed || isOver(connection);
       if (sweepOne(connection, now, hurries ? hurried : now) && hurries) this.options.onReaderDropped?.();
-      if (connectionLifetime !== 0 && now - connection.madeAt > connectionLifetime) connection.close();
+      if (connectionLifetime !== 0 && this.isTooOld(connection, now, connectionLifetime)) connection.close();
       if (memory === null) bytes += connection.buffered;
       else memory.found(connection.buffered);
       if (memory?.over === true) anyOver = true;
@@ -45,6 +50,13 @@ export class MemorySweep {
   keep(bytes: number): void {
     memoryBudget.connections += bytes - this.kept;
     this.kept = bytes;
+  }
+
+  /** Lifetimes differ at random. Otherwise clients that connected together, as after a rollout, would always reconnect together. */
+  private isTooOld(connection: ServedConnection, now: number, lifetime: number): boolean {
+    const share = (now - connection.madeAt) / lifetime;
+    if (share <= minLifetimeShare) return false;
+    return share > getOrInsert(this.lifetimeShares, connection, () => 1 - Math.random() * (1 - minLifetimeShare));
   }
 
   /** To free memory, slow request heads are closed before any request is refused, starting with the oldest connections. */

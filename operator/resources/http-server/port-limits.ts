@@ -30,7 +30,7 @@ export const portLimitsSchema = z
     bodyTimeout: durationField('Idle timeout while receiving a request body.').meta(protects).optional(),
     writeTimeout: durationField('How long a client may stop reading its response.').meta(protects).optional(),
     connectionLifetime: durationField(
-      'Maximum age of a connection, which then closes after its next response. 0s disables the limit.',
+      'Maximum age of a connection, which then closes after its next response. Each connection gets a random 90 to 100% of it. 0s disables the limit.',
     )
       .meta(protects)
       .optional(),

@@ -274,7 +274,7 @@ spec:
                     connectionLifetime:
                       type: string
                       maxLength: 64
-                      description: Maximum age of a connection, which then closes after its next response. 0s disables the limit.
+                      description: Maximum age of a connection, which then closes after its next response. Each connection gets a random 90 to 100% of it. 0s disables the limit.
                     minBodyRate:
                       type: integer
                       description: Minimum rate of a request body in bytes per second, measured over ten seconds until the response starts. Earlier bytes above the rate allow a pause of up to `bodyTimeout`. 0 disables the limit.

@@ -20,6 +20,15 @@ import { type Part, rewriter, type Scope, type Section, type Step } from './sect
 /** An empty `tcpKeepalive` needs no conversion, because proxies always send keep-alive probes to clients and to servers. */
 export const keepAliveSection: Section = { path: 'tcpKeepalive', convert: (field) => (field.accept({}), {}) };
 
+/** Proxies size their buffers and windows themselves. Policies for clients and for backends both have these fields. */
+export const tuningSections = [
+  'connection.bufferLimit',
+  'connection.socketBufferLimit',
+  'connection.maxAcceptPerSocketEvent',
+  'http2.initialStreamWindowSize',
+  'http2.initialConnectionWindowSize',
+].map((path): Section => ({ path, convert: (field) => (field.ignore('tuning'), {}) }));
+
 export const backendTrafficSections: readonly Section[] = [
   { path: 'mergeType', convert: merging },
   { path: 'rateLimit', protects: true, convert: rateLimits },
@@ -37,6 +46,7 @@ export const backendTrafficSections: readonly Section[] = [
   },
   { path: 'requestBuffer', protects: true, convert: requestBuffer },
   keepAliveSection,
+  ...tuningSections,
 ];
 
 function merging(field: Field): Part {
@@ -93,10 +103,7 @@ function limitSteps({ step, when }: Limit, except: readonly Limit[] = []): Step[
 function rateLimit(rule: Field, { name, isGlobal }: { name: string; isGlobal: boolean }, scope: Scope): Limit[] {
   const selectors = rule.at('clientSelectors').items();
   // Envoy Gateway enforces the local rule without selectors even in shadow mode.
-  if (rule.at('shadowMode').flag() && (isGlobal || selectors.length > 0)) {
-    rule.skip('a limit in shadow mode refuses nothing');
-    return [];
-  }
+  const mode = rule.at('shadowMode').flag() && (isGlobal || selectors.length > 0) ? 'log' : undefined;
   rule.at('shared').flag();
   const matches = selectors.flatMap((selector) => matchesOf(selector, scope));
   const [limitBy, ...others] = matches.flatMap(({ key }) => key ?? []);
@@ -109,8 +116,13 @@ function rateLimit(rule: Field, { name, isGlobal }: { name: string; isGlobal: bo
     scope: isGlobal ? 'fleet' : undefined,
     limitBy,
   };
+  const isWhole = policy.limitForPeriod > 0 && rule.leaves().every(({ outcome }) => outcome.state !== 'refused');
+  if (mode === 'log' && !isWhole) {
+    rule.skip('this limit cannot be converted completely, but in shadow mode it refuses nothing');
+    return [];
+  }
   const urls = [{ url: { prefix: '/' }, policyRef: policy.name }];
-  const step = { filter: { name, kind: 'RateLimiter', policies: [policy], urls } };
+  const step = { filter: { name, kind: 'RateLimiter', mode, policies: [policy], urls } };
   const rate = policy.limitForPeriod / (parseDuration(policy.limitRefreshPeriod) ?? 1);
   return [{ step, when: matches.map(({ condition }) => condition), rate }];
 }

@@ -1,7 +1,7 @@
 // The sections of a ClientTrafficPolicy. Most of them become port settings in the chart's values, which apply to all Gateways.
 
 import type { Mapping } from '#proxy/common/primitives/mapping.ts';
-import { keepAliveSection } from './backend-traffic.ts';
+import { keepAliveSection, tuningSections } from './backend-traffic.ts';
 import { clientAddressSections } from './client-address.ts';
 import { hasOperator, withholdCredential } from './conditions.ts';
 import type { Field } from './field.ts';
@@ -22,14 +22,12 @@ export const clientTrafficSections: readonly Section[] = [
   ...clientAddressSections,
   { path: 'tls', convert: tls },
   { path: 'timeout.http', convert: timeouts },
-  {
-    path: 'connection',
-    convert: (field) => ({ port: { maxConnections: field.at('connectionLimit.value').number() } }),
-  },
+  { path: 'connection.connectionLimit', convert: connectionLimit },
   { path: 'http3', convert: (field) => (field.accept({}) ? { proxy: { http3: true } } : {}) },
   // `TerminateStream` needs no conversion, because our proxies only reset the stream of a malformed HTTP/2 request.
   { path: 'http2.onInvalidMessage', convert: (field) => (field.accept('TerminateStream'), {}) },
   keepAliveSection,
+  ...tuningSections,
 ];
 
 function clientValidation(field: Field): Part {
@@ -99,4 +97,14 @@ function timeouts(field: Field): Part {
   const headerTimeout = field.at('requestHeadersReceivedTimeout').text();
   const limits = headerTimeout === undefined ? undefined : { headerTimeout };
   return { port: { keepAliveTimeout: field.at('idleTimeout').text(), limits } };
+}
+
+function connectionLimit(field: Field): Part {
+  const connectionLifetime = field.at('maxConnectionDuration').text();
+  const maxConnections = field.at('value').number();
+  if (connectionLifetime === undefined) return { port: { maxConnections } };
+  return {
+    port: { maxConnections, limits: { connectionLifetime } },
+    difference: '`maxConnectionDuration` no longer ends WebSockets, or the connections of TCP and TLS routes',
+  };
 }

@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
 import { writeYaml } from '#operator/resources/yaml/yaml.ts';
-import { type Mapping, textOf } from '#proxy/common/primitives/mapping.ts';
+import { type Mapping, mappingOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import { counted } from '#proxy/common/primitives/text/wording.ts';
 import { offFlag } from '#proxy/common/process/flags.ts';
 import { type CommandArguments, commandFields, readArguments } from '../../input/arguments.ts';
@@ -16,11 +16,12 @@ import { backendSections } from './backend.ts';
 import { losesAddresses, withTrust } from './client-address.ts';
 import { clientTrafficSections } from './client-traffic.ts';
 import { convertProxies, exposureOf } from './envoy-proxy.ts';
+import type { Field } from './field.ts';
 import { hasOurClass } from './gateway.ts';
 import { ObjectWriter } from './objects.ts';
 import { apiKindOf, envoyGroup, type Exposure, type Plan, type Report } from './plan.ts';
 import { routeFilterSections } from './route-filter.ts';
-import { type Converted, convertSections, plain, type Section } from './sections.ts';
+import { type Converted, convertSections, type Part, plain, type Section } from './sections.ts';
 import { securitySections } from './security.ts';
 import { attachmentsOf, olderRival } from './targets.ts';
 
@@ -29,7 +30,18 @@ export const envoyFields = {
 };
 
 /** Extensions and patches cannot be converted. They may restrict access, so the converted routes respond with 503. */
-const extensionSections: readonly Section[] = [{ path: '', protects: true, convert: () => ({}) }];
+const extensionSections: readonly Section[] = [{ path: '', protects: true, convert: refuseExtensions }];
+
+/** What can take the place of each kind of extension. */
+const extensionRemedies = {
+  lua: 'no filter runs Lua; a Rewriter can refuse requests, as by their user agent, and ErrorPages can replace responses',
+  wasm: 'load the module with a WasmHost, or use ErrorPages if it renders error pages',
+};
+
+function refuseExtensions(spec: Field): Part {
+  for (const [name, remedy] of Object.entries(extensionRemedies)) spec.at(name).refuse(remedy);
+  return {};
+}
 
 export async function convertEnvoyGateway(argv: readonly string[], terminal: Terminal): Promise<number> {
   const asked = readArguments({ ...envoyFields, ...commandFields }, argv, terminal);
@@ -175,10 +187,10 @@ function planOf(
 
 /** The chart's settings apply to all Gateways, so the first policy that has a setting decides it. */
 function chartValues(policies: readonly Converted[], items: readonly Mapping[], { exposures, report }: Plan): Mapping {
-  const collect = (group: 'proxy' | 'port'): Mapping => {
+  const collect = (settingsOf: (part: Part) => unknown): Mapping => {
     const settings: Record<string, unknown> = {};
     for (const { object, parts } of policies) {
-      for (const [name, value] of parts.flatMap((part) => Object.entries(plain(part[group] ?? {})))) {
+      for (const [name, value] of parts.flatMap((part) => Object.entries(plain(mappingOf(settingsOf(part)))))) {
         settings[name] ??= value;
         const isUsed = isDeepStrictEqual(settings[name], value);
         report(
@@ -190,7 +202,10 @@ function chartValues(policies: readonly Converted[], items: readonly Mapping[], 
     }
     return settings;
   };
-  const { tls, ...port } = collect('port');
+  const { tls, ...others } = collect((part) => ({ ...part.port, limits: undefined }));
+  // Several sections set limits, so each limit is decided by itself.
+  const limits = collect((part) => part.port?.['limits']);
+  const port = Object.keys(limits).length === 0 ? others : { ...others, limits };
   const ports = [
     { name: 'http', port: 80, ...port },
     { name: 'https', port: 443, https: true, ...port, tls },
@@ -198,7 +213,7 @@ function chartValues(policies: readonly Converted[], items: readonly Mapping[], 
   return plain({
     gatewayAPI: { enabled: true, separate: { enabled: true }, ...serviceValues([...exposures.values()]) },
     references: JSON.stringify(items).includes('"configMapKeyRef"') ? { configMaps: true } : undefined,
-    proxy: { ...collect('proxy'), ...((tls !== undefined || Object.keys(port).length > 0) && { ports }) },
+    proxy: { ...collect((part) => part.proxy), ...((tls !== undefined || Object.keys(port).length > 0) && { ports }) },
   });
 }
 
@@ -213,9 +228,12 @@ function serviceValues(exposures: readonly Exposure[]): Mapping {
 }
 
 function summary(all: readonly Converted[], printsValues: boolean): string[] {
-  const fields = all.flatMap(({ spec }) => spec.leaves()).filter(({ outcome }) => outcome.state !== 'harmless');
+  const leaves = all.flatMap(({ spec }) => spec.leaves());
+  const tuning = new Set(leaves.filter(({ outcome }) => outcome.state === 'tuning').map(({ path }) => path));
+  const fields = leaves.filter(({ outcome }) => outcome.state !== 'harmless' && outcome.state !== 'tuning');
   const carried = fields.filter(({ outcome }) => outcome.state === 'carried').length;
   return [
+    ...(tuning.size === 0 ? [] : [`note: these fields only tune Envoy, and are left out: ${[...tuning].join(', ')}`]),
     ...(printsValues
       ? []
       : [

@@ -5,7 +5,7 @@
 // only exists once the chart has the printed values. So the Gateway is never published without its restriction.
 
 import { keyOf, type RawObject } from '#operator/resources/object.ts';
-import { type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
+import { listOf, type Mapping, mappingOf, memberOf, textOf } from '#proxy/common/primitives/mapping.ts';
 import type { Field } from './field.ts';
 import { envoyGroup, type Exposure, type Report } from './plan.ts';
 import { type Converted, convertSections, type Part, plain, type Section } from './sections.ts';
@@ -28,10 +28,12 @@ const harmless = [
   ...inWorkload('container.image', 'container.imageRepository', 'container.resources', 'container.securityContext'),
 ];
 
+const shutdownRemedy = 'set `proxy.graceSeconds` and `proxy.deadlineSeconds` in the chart';
+
 /** Fields that are reported, but protect nothing. */
 const reported: readonly (readonly [paths: readonly string[], reason: string])[] = [
   [['telemetry'], "set up logs, metrics and traces in the chart's values"],
-  [['shutdown'], 'set `proxy.graceSeconds` and `proxy.deadlineSeconds` in the chart'],
+  [['shutdown'], shutdownRemedy],
   [['ipFamily'], "the new Service has the IP families of the chart's values"],
   [['routingType'], 'requests go to the Pods of a Service, not to its cluster IP'],
   [['mergeGateways'], 'each Gateway gets its own address'],
@@ -47,6 +49,7 @@ const reported: readonly (readonly [paths: readonly string[], reason: string])[]
         'pod.annotations',
       ),
       ...inWorkload('pod.affinity', 'pod.tolerations', 'pod.nodeSelector', 'pod.topologySpreadConstraints'),
+      ...inWorkload('patch.value.spec.template.spec.affinity'),
     ],
     "configure the Pods under `proxy` in the chart, and adapt the NetworkPolicies that select Envoy's Pods",
   ],
@@ -84,6 +87,9 @@ function judgeOtherFields(spec: Field): Part {
   for (const [path, value] of Object.entries(defaults)) if (spec.at(path).value === value) spec.at(path).ignore();
   for (const leaf of inWorkload('patch').flatMap((path) => spec.at(path).leaves()))
     if (harmlessPatch.test(leaf.path)) leaf.ignore();
+  const containers = inWorkload('patch.value.spec.template.spec.containers').flatMap((path) => spec.at(path).items());
+  for (const hook of containers.map((container) => container.at('lifecycle.preStop')))
+    if (onlySleeps(hook)) hook.skip(shutdownRemedy);
   // An empty mapping or list configures nothing.
   const parents = [
     'provider.kubernetes',
@@ -92,6 +98,14 @@ function judgeOtherFields(spec: Field): Part {
   ];
   for (const path of [...parents, 'extraArgs', 'backendTLS']) spec.at(path).accept({}, []);
   return {};
+}
+
+/** Whether a hook of a container is Kubernetes' own `sleep`, or runs that command and nothing else. */
+function onlySleeps(hook: Field): boolean {
+  const sleeps = /^(?:(?:\/usr)?(?:\/bin\/)?(?:ba)?sh -c )?(?:\/usr)?(?:\/bin\/)?sleep [\d.]+s?$/;
+  return hook
+    .leaves()
+    .every(({ path, value }) => path.endsWith('.sleep.seconds') || sleeps.test(listOf(value).join(' ')));
 }
 
 function service(field: Field): Part {

@@ -9,9 +9,9 @@ export interface Outcome {
   /**
    * `carried`: the field is converted. `skipped`: the field is lost, but that admits no additional request. `refused`: the
    * field is lost, and that may admit requests which Envoy would have refused. `harmless`: the field is lost, and
-   * no client or backend can notice.
+   * no client or backend can notice. `tuning`: the field is lost, and only concerned Envoy's speed and memory.
    */
-  readonly state: 'carried' | 'skipped' | 'refused' | 'harmless';
+  readonly state: 'carried' | 'skipped' | 'refused' | 'harmless' | 'tuning';
   readonly reason: string;
 }
 
@@ -93,9 +93,9 @@ export class Field {
     for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state: 'skipped', reason });
   }
 
-  /** Marks the field as `harmless`. */
-  ignore(): void {
-    for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state: 'harmless', reason: '' });
+  /** Leaves the field out without a warning. */
+  ignore(state: 'harmless' | 'tuning' = 'harmless'): void {
+    for (const leaf of this.leaves()) this.outcomes.set(leaf.path, { state, reason: '' });
   }
 
   refuse(reason: string): void {

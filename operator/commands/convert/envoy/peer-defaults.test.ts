@@ -35,7 +35,7 @@ async function convert(...objects: Mapping[]) {
   const { code, out, err } = await run();
   const { gatewayAPI, proxy } = JSON.parse((await run('--values')).out);
   const classes = [...out.matchAll(/"gatewayClassName": *"([^"]+)/g)].map(([, name]) => name);
-  return { code, err, classes, proxy, fleets: gatewayAPI.fleets, isClosed: out.includes('"closed"') };
+  return { code, out, err, classes, proxy, fleets: gatewayAPI.fleets, isClosed: out.includes('"closed"') };
 }
 
 describe('trust in every peer', () => {
@@ -103,6 +103,13 @@ it.each<[Mapping, string]>([
   [patched({ livenessProbe: { timeoutSeconds: 5 } }), 'harmless'],
   [deployment({ replicas: 3 }), 'reported'],
   [{ mergeGateways: true }, 'reported'],
+  [
+    deployment({ patch: { value: { spec: { template: { spec: { affinity: { podAntiAffinity: {} } } } } } } }),
+    'reported',
+  ],
+  [patched({ lifecycle: { preStop: { sleep: { seconds: 120 } } } }), 'reported'],
+  [patched({ lifecycle: { preStop: { exec: { command: ['/bin/sh', '-c', 'sleep 120'] } } } }), 'reported'],
+  [patched({ lifecycle: { preStop: { exec: { command: ['/bin/sh', '-c', 'sleep 120; ./other'] } } } }), 'closed'],
   [{ preserveRouteOrder: true }, 'closed'],
   [{ bootstrap: { value: 'a' } }, 'closed'],
   [{ backendTLS: { minVersion: '1.3' } }, 'closed'],
@@ -133,4 +140,57 @@ it.each<[Mapping, boolean]>([
 ])('warns of the missing panic mode for %j: %s', async (healthCheck, warns) => {
   const { err } = await convert(gateway('edge'), envoyPolicy('BackendTrafficPolicy', 'Gateway/edge', { healthCheck }));
   expect(err.includes('panic mode')).toBe(warns);
+});
+
+it('names all tuning in one note', async () => {
+  const http2 = { initialStreamWindowSize: '512Ki', initialConnectionWindowSize: '8Mi' };
+  const { code, err } = await convert(
+    gateway('edge'),
+    client({ connection: { bufferLimit: '4Mi', maxAcceptPerSocketEvent: 0 }, http2 }),
+    envoyPolicy('BackendTrafficPolicy', 'Gateway/edge', { connection: { bufferLimit: '8Mi' }, http2 }),
+  );
+  expect({ code, lines: err.match(/^.*(?:bufferLimit|Window|PerSocket).*$/gm) }).toEqual({
+    code: 0,
+    lines: [
+      expect.stringMatching(/^note: .*bufferLimit, .*PerSocketEvent, .*StreamWindowSize, .*ConnectionWindowSize$/),
+    ],
+  });
+});
+
+it("joins the lifetime of connections with the port's other limits", async () => {
+  const connection = { connectionLimit: { value: 100, maxConnectionDuration: '1h' } };
+  const timeout = { http: { requestHeadersReceivedTimeout: '5s' } };
+  const { code, proxy } = await convert(gateway('edge'), client({ connection, timeout }));
+  expect({ code, port: proxy.ports[0] }).toMatchObject({
+    code: 0,
+    port: { maxConnections: 100, limits: { connectionLifetime: '1h', headerTimeout: '5s' } },
+  });
+});
+
+it.each<[string, Mapping, string[]]>([
+  ['global', {}, ['log']],
+  ['local', { clientSelectors: [{ headers: [{ name: 'x-user', type: 'Distinct' }] }] }, ['log']],
+  ['local', {}, ['enforce']],
+  ['global', { cost: { request: { number: 5 } } }, []],
+  ['global', { limit: { requests: 0, unit: 'Hour' } }, []],
+])('converts a %s limit in shadow mode with %j to the modes %j', async (type, more, modes) => {
+  const rules = [{ shadowMode: true, limit: { requests: 5, unit: 'Hour' }, ...more }];
+  const policy = envoyPolicy('BackendTrafficPolicy', 'Gateway/edge', { rateLimit: { [type]: { rules } } });
+  const { code, out, isClosed } = await convert(gateway('edge'), policy);
+  const limiters = (JSON.parse(out).items as { spec: { beforePipeline?: { filters: Mapping[] } } }[])
+    .flatMap(({ spec }) => spec.beforePipeline?.filters ?? [])
+    .filter(({ kind }) => kind === 'RateLimiter');
+  expect({ code, isClosed, modes: limiters.map(({ mode = 'enforce' }) => mode) }).toEqual({
+    code: 0,
+    isClosed: false,
+    modes,
+  });
+});
+
+it.each([
+  [{ lua: [{ inline: 'script' }] }, 'a Rewriter'],
+  [{ wasm: [{ name: 'pages' }] }, 'a WasmHost'],
+])('closes the extension %j, and names %s', async (spec, remedy) => {
+  const { isClosed, err } = await convert(gateway('edge'), envoyPolicy('EnvoyExtensionPolicy', 'Gateway/edge', spec));
+  expect({ isClosed, err }).toEqual({ isClosed: true, err: expect.stringContaining(remedy) });
 });
